@@ -1,12 +1,11 @@
 """Who takes the writes, what load balancers are answered, and how a member hands its clients over."""
 
-import subprocess
 import time
 
 import pytest
 
+from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import Shell
-from tests.unit.services.galera.tables import SERVICE
 
 # Ids of version 1 as Galera makes them: the third was made first, and its first characters are the highest.
 FIRST = "fffffff0-e5b0-11f1-8e0a-3f2f5b1c7d10/m3/172.16.100.9:3306"
@@ -49,25 +48,6 @@ def test_seniors_and_others_of_a_member(
     assert shell.run("others", GALERA_MEMBER=member).splitlines() == others
 
 
-def answer(shell: Shell, path: str, **notes: str) -> str:
-    """What the health answer says where SQL has just been asked."""
-    for name, text in ({"phase": "joining", "status": "synced yes u", "was_primary": "yes"} | notes).items():
-        (shell.run_dir / name).write_text(f"{text}\n")
-    serves = notes.get("serves", "yes Synced")
-    (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {serves}\n")
-    (shell.run_dir / "asked").mkdir(exist_ok=True)
-    done = subprocess.run(
-        ["bash", str(SERVICE / "lb-health")],
-        input=f"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n",
-        capture_output=True,
-        text=True,
-        env=shell.environment() | {"SOCAT_PEERADDR": "172.16.100.20"},
-        timeout=10,
-        check=False,
-    )
-    return done.stdout.split(" ")[1] + " " + done.stdout.splitlines()[-1]
-
-
 @pytest.mark.parametrize(
     ("path", "notes", "said"),
     [
@@ -105,51 +85,6 @@ def test_who_asked_is_known_and_whether_it_was_told(shell: Shell) -> None:
 def test_nobody_asks_nobody_is_waited_for(shell: Shell) -> None:
     (shell.run_dir / "asked").mkdir()
     assert shell.run("drain; echo done") == "done"
-
-
-def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
-    """Whether one older member counts as serving, after each of these answers of its port."""
-    told = " ".join(f"'{answer}'" for answer in answers)
-    return shell.run(
-        f"{': >$claim_file; ' if claims else ''}"
-        'older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { printf %s "$said"; }; '
-        f"for said in {told}; do an_older_one_serves && echo serves || echo not; done"
-    ).splitlines()
-
-
-@pytest.mark.parametrize(
-    ("answers", "serves"),
-    [
-        (["200"], ["serves"]),
-        (["503"], ["not"]),
-        (["404"], ["not"]),
-        (["000"], ["serves"]),
-        (["000", "000"], ["serves", "not"]),
-        (["000", "200", "000"], ["serves", "serves", "serves"]),
-        ([""], ["serves"]),
-        (["", "200", "503", "200"], ["serves", "serves", "not", "serves"]),
-    ],
-)
-def test_an_older_member_serves_until_it_says_no_or_is_not_reached_twice(
-    shell: Shell, answers: list[str], serves: list[str]
-) -> None:
-    assert contends(shell, *answers) == serves
-
-
-@pytest.mark.parametrize(
-    ("answer", "serves"), [("200", "serves"), ("", "not"), ("000", "not"), ("404", "not"), ("503", "not")]
-)
-def test_who_has_the_claim_gives_it_back_only_on_the_word_of_an_older_one(
-    shell: Shell, answer: str, serves: str
-) -> None:
-    assert contends(shell, answer, claims=True) == [serves]
-
-
-def test_an_older_member_that_is_silent_for_long_does_not_serve(shell: Shell) -> None:
-    asked = "older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { :; }; SECONDS=10; "
-    asked += "an_older_one_serves && echo serves || echo not; SECONDS=20; "
-    asked += "an_older_one_serves && echo serves || echo not"
-    assert shell.run(asked).splitlines() == ["serves", "not"]
 
 
 def test_a_load_balancer_that_leaves_has_its_own_clients_sent_away(shell: Shell) -> None:
@@ -253,15 +188,6 @@ def test_nobody_starts_a_client_for_what_a_fresh_look_has_seen(
     )
 
 
-def test_without_perl_older_members_are_asked_all_the_same(shell: Shell) -> None:
-    shell.peers.program("perl", "exit 127")
-    said = shell.run(
-        "status_of() { printf 503; }; contend 10.0.0.9 & contender=$!; "
-        'until [[ -e $claim_file ]]; do sleep 0.02; done; kill "$contender"'
-    )
-    assert said == "galera-swarm: takes the writes of the load balancers"
-
-
 def test_a_client_whose_server_hangs_does_not_stay(shell: Shell) -> None:
     shell.peers.program("mariadb", 'echo $$ >"$run_dir/client"; exec sleep 60')
     said = shell.run(
@@ -269,34 +195,6 @@ def test_a_client_whose_server_hangs_does_not_stay(shell: Shell) -> None:
         'kill -0 "$(<"$run_dir/client")" 2>&1 | wc -l'
     )
     assert said.splitlines() == ["no no answer over SQL", "1"]
-
-
-@pytest.mark.parametrize(
-    ("meanwhile", "refusals"),
-    [(":", 0), ('rm "$claim_file"', 0), (":", 2)],
-    ids=["as always", "its claim went in a moment without quorum", "its server refuses at first"],
-)
-def test_who_gives_the_writes_back_sends_their_clients_away(
-    shell: Shell, meanwhile: str, refusals: int
-) -> None:
-    """Once the load balancers have heard of it, and send no more."""
-    for name in ("leavers", "asked"):
-        (shell.run_dir / name).mkdir()
-    for path in ("/", "/writer"):
-        answer(shell, path, writer="")
-    (shell.run_dir / "writer").unlink()
-    done = shell.run(
-        "an_older_one_serves() { [[ -e $run_dir/older ]]; }; pause() { sleep 0.02; }; "
-        'log_in_to_end() { :; }; all_asked_since() { echo heard >>"$run_dir/ended"; }; '
-        f'end_pausing() {{ echo "$2" >>"$run_dir/ended"; (($(wc -l <"$run_dir/ended") <= {refusals + 1})) || '
-        '{ echo 0; : >"$run_dir/over"; }; }; '
-        "contend 10.0.0.9 >/dev/null & contender=$!; until [[ -e $claim_file ]]; do sleep 0.02; done; "
-        f'end_job "$contender"; {meanwhile}; [[ ! -e $run_dir/ended ]] || echo early; : >"$run_dir/older"; '
-        "contend 10.0.0.9 >/dev/null & contender=$!; "
-        'await_limit 20 test -e "$run_dir/over"; kill "$contender"; cat "$run_dir/ended"; '
-        "[[ ! -e $claim_file ]] || echo kept"
-    )
-    assert done.split() == ["heard", *["172.16.100.20:%"] * (refusals + 1)]
 
 
 @pytest.mark.parametrize("flavor", ["flavor", "percona/flavor"])

@@ -1,0 +1,26 @@
+"""A load balancer's question to a member."""
+
+import subprocess
+import time
+
+from tests.unit.services.galera.shell import Shell
+from tests.unit.services.galera.tables import SERVICE
+
+
+def answer(shell: Shell, path: str, **notes: str) -> str:
+    """What the health answer says where SQL has just been asked."""
+    for name, text in ({"phase": "joining", "status": "synced yes u", "was_primary": "yes"} | notes).items():
+        (shell.run_dir / name).write_text(f"{text}\n")
+    serves = notes.get("serves", "yes Synced")
+    (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {serves}\n")
+    (shell.run_dir / "asked").mkdir(exist_ok=True)
+    done = subprocess.run(
+        ["bash", str(SERVICE / "lb-health")],
+        input=f"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n",
+        capture_output=True,
+        text=True,
+        env=shell.environment() | {"SOCAT_PEERADDR": "172.16.100.20"},
+        timeout=10,
+        check=False,
+    )
+    return done.stdout.split(" ")[1] + " " + done.stdout.splitlines()[-1]

@@ -1,0 +1,88 @@
+"""How a member comes to take the writes, and gives them back."""
+
+import pytest
+
+from tests.unit.services.galera.balancer import answer
+from tests.unit.services.galera.shell import Shell
+
+
+def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
+    """Whether one older member counts as serving, after each of these answers of its port."""
+    told = " ".join(f"'{answer}'" for answer in answers)
+    return shell.run(
+        f"{': >$claim_file; ' if claims else ''}"
+        'older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { printf %s "$said"; }; '
+        f"for said in {told}; do an_older_one_serves && echo serves || echo not; done"
+    ).splitlines()
+
+
+@pytest.mark.parametrize(
+    ("answers", "serves"),
+    [
+        (["200"], ["serves"]),
+        (["503"], ["not"]),
+        (["404"], ["not"]),
+        (["000"], ["serves"]),
+        (["000", "000"], ["serves", "not"]),
+        (["000", "200", "000"], ["serves", "serves", "serves"]),
+        ([""], ["serves"]),
+        (["", "200", "503", "200"], ["serves", "serves", "not", "serves"]),
+    ],
+)
+def test_an_older_member_serves_until_it_says_no_or_is_not_reached_twice(
+    shell: Shell, answers: list[str], serves: list[str]
+) -> None:
+    assert contends(shell, *answers) == serves
+
+
+@pytest.mark.parametrize(
+    ("answer", "serves"), [("200", "serves"), ("", "not"), ("000", "not"), ("404", "not"), ("503", "not")]
+)
+def test_who_has_the_claim_gives_it_back_only_on_the_word_of_an_older_one(
+    shell: Shell, answer: str, serves: str
+) -> None:
+    assert contends(shell, answer, claims=True) == [serves]
+
+
+def test_an_older_member_that_is_silent_for_long_does_not_serve(shell: Shell) -> None:
+    asked = "older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { :; }; SECONDS=10; "
+    asked += "an_older_one_serves && echo serves || echo not; SECONDS=20; "
+    asked += "an_older_one_serves && echo serves || echo not"
+    assert shell.run(asked).splitlines() == ["serves", "not"]
+
+
+def test_without_perl_older_members_are_asked_all_the_same(shell: Shell) -> None:
+    shell.peers.program("perl", "exit 127")
+    said = shell.run(
+        "status_of() { printf 503; }; contend 10.0.0.9 & contender=$!; "
+        'until [[ -e $claim_file ]]; do sleep 0.02; done; kill "$contender"'
+    )
+    assert said == "galera-swarm: takes the writes of the load balancers"
+
+
+@pytest.mark.parametrize(
+    ("meanwhile", "refusals"),
+    [(":", 0), ('rm "$claim_file"', 0), (":", 2)],
+    ids=["as always", "its claim went in a moment without quorum", "its server refuses at first"],
+)
+def test_who_gives_the_writes_back_sends_their_clients_away(
+    shell: Shell, meanwhile: str, refusals: int
+) -> None:
+    """Once the load balancers have heard of it, and send no more."""
+    for name in ("leavers", "asked"):
+        (shell.run_dir / name).mkdir()
+    for path in ("/", "/writer"):
+        answer(shell, path, writer="")
+    (shell.run_dir / "writer").unlink()
+    done = shell.run(
+        "an_older_one_serves() { [[ -e $run_dir/older ]]; }; pause() { sleep 0.02; }; "
+        'log_in_to_end() { :; }; all_asked_since() { echo heard >>"$run_dir/ended"; }; '
+        f'end_pausing() {{ echo "$2" >>"$run_dir/ended"; (($(wc -l <"$run_dir/ended") <= {refusals + 1})) || '
+        '{ echo 0; : >"$run_dir/over"; }; }; '
+        "contend 10.0.0.9 >/dev/null & contender=$!; until [[ -e $claim_file ]]; do sleep 0.02; done; "
+        f'end_job "$contender"; {meanwhile}; [[ ! -e $run_dir/ended ]] || echo early; : >"$run_dir/older"; '
+        "contend 10.0.0.9 >/dev/null & contender=$!; "
+        'await_limit 20 test -e "$run_dir/over"; kill "$contender"; cat "$run_dir/ended"; '
+        "[[ ! -e $claim_file ]] || echo kept"
+    )
+    assert done.split() == ["heard", *["172.16.100.20:%"] * (refusals + 1)]
