@@ -83,6 +83,7 @@ def test_a_rolling_change_refuses_no_write(stack: Stack, outputs: dict[str, Any]
         assert ledger.lost_on(endpoint) == set()
 
 
+@pytest.mark.long
 def test_another_setting_walks_from_one_server_to_the_next(stack: Stack, outputs: dict[str, Any]) -> None:
     stack.set("loadBalancer.maxConnections", 1000)
     touched = {urn.split("::")[-1] for urns in stack.changes().values() for urn in urns}

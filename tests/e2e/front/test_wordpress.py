@@ -206,6 +206,7 @@ def test_servers_and_replicas_come_and_go_under_clients(stack: Stack, outputs: d
     assert stack.changes() == {}
 
 
+@pytest.mark.long
 def test_switched_off_the_posts_and_the_uploads_are_left(stack: Stack, outputs: dict[str, Any]) -> None:
     stack.set("wordpress", {"enabled": False})
     stack.set("loadBalancer", {"enabled": False})

@@ -85,6 +85,7 @@ def test_a_killed_server_is_not_missed_and_comes_back(stack: Stack, keys: Keys) 
     Cluster.of(stack.outputs()).await_synced()
 
 
+@pytest.mark.long
 def test_a_replaced_server_takes_the_place_of_its_member(stack: Stack, keys: Keys) -> None:
     old = keys.members()["etcd-2"][0]
     stack.set("servers.overrides", {f"{NAME}-2": {"datacenter": "dal13"}})

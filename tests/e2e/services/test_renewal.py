@@ -27,6 +27,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 LIFE = timedelta(minutes=10)
 
 
+@pytest.mark.long
 def test_certificates_near_their_end_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
     where = addresses(stack)
     doors = {(urlsplit(one).hostname or "", urlsplit(one).port or 0) for one in keys.endpoints}
