@@ -165,6 +165,16 @@ def seen_on(hostname: str) -> str:
     )
 
 
+def members_said(hostname: str) -> str:
+    """The last words of a server's members and load balancers, ended ones too: for a test that has failed."""
+    return on_node(
+        hostname,
+        "for c in $(docker ps -aq --filter name=galera --filter name=load-balancer); do"
+        " docker logs -t $c 2>&1 | grep -E 'galera-swarm: [^ ]|Shifting|Server writer/' | tail -n 25;"
+        " done | sort",
+    )
+
+
 def kill_database(hostname: str) -> None:
     """kill -9 of the database process on a server."""
     on_node(hostname, "kill -9 $(pidof mariadbd)")
