@@ -94,7 +94,7 @@ test-long: ## what `make test` leaves out: whole stacks that take a quarter of a
 	@$(MAKE) --no-print-directory test-e2e E2E='-m long'
 
 duration:
-	@echo "make test: about 50 minutes on two cores; each line of an end-to-end test tells how far its part is"
+	@echo "make test: 40 to 60 minutes on two cores; each line of an end-to-end test tells how far its part is"
 
 # Three parts fill two cores, since the providers' mostly waits. More would each import all packages again, and workers of one
 # pytest would each collect all tests, and be told of each one by itself: a tenth of the work.
