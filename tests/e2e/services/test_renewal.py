@@ -21,13 +21,12 @@ from tests.e2e.keys import KeyLedger, Keys
 from tests.e2e.services.agents import DB, addresses, api, names
 from tests.e2e.stack import ROOT, Stack, await_condition
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
 #: How long certificates live that shall expire: longer than the `up` takes that brings them to every server.
 LIFE = timedelta(minutes=10)
 
 
-@pytest.mark.long
 def test_certificates_near_their_end_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
     where = addresses(stack)
     doors = {(urlsplit(one).hostname or "", urlsplit(one).port or 0) for one in keys.endpoints}
@@ -56,7 +55,6 @@ def _ends_tomorrow(resource: dict[str, Any]) -> None:
         resource["outputs"]["expires"] = (datetime.now(UTC) + timedelta(days=1)).isoformat()
 
 
-@pytest.mark.long
 @pytest.mark.timeout(5400)
 def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     stack: Stack, keys: Keys, tmp_path: Path
