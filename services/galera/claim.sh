@@ -4,13 +4,16 @@
 
 # Writing clients may be here. It outlives a claim that was dropped in a moment without quorum, too short for a load balancer to see.
 readonly writers_file=$run_dir/had_writes
+: "${patience_news:=2}" # seconds
 
 # Beside the entrypoint, as long as load balancers ask: keeps the answers ready, and contends for the writes, in each view
-# anew. What may take long runs beside it, so that a new view is seen at once: clients wait for that.
+# anew. It is woken by news, and what may take long runs beside it, so that a new view is seen at once: clients wait for that.
+# Only that nobody asks any more is no news to anybody.
 keep_claim() {
-    local told view="" contender="" noting=""
+    local told view="" contender="" noting="" news
+    exec {news}<>"$run_dir/news"
     while :; do
-        pause 0.2
+        read -r -t "$patience_news" -u "$news" _
         see_off_leavers
         if ! { is_asked_for_writes && read_phase && [[ $told == primary ]]; }; then
             end_job "$contender"

@@ -83,7 +83,11 @@ new_id() {
     printf '%s' "$told"
 }
 
-set_phase() { note "$run_dir/phase" "$1"; }
+# Wakes keep_claim, once a note that it goes by has changed. One word that waits is enough, so the pipe never fills up and holds
+# up nobody, whatever has become of its reader.
+tell_news() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
+
+set_phase() { note "$run_dir/phase" "$1" && tell_news; }
 
 # The phase others see: what the entrypoint is at, refined by what the running server last told notify.
 # A server that has been in the Primary component and is not now runs without quorum.

@@ -1,9 +1,16 @@
 """How a member comes to take the writes, and gives them back."""
 
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Iterator
+
 import pytest
 
 from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import Shell
+from tests.unit.services.galera.tables import SERVICE, UUID_A
 
 
 def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
@@ -86,3 +93,65 @@ def test_who_gives_the_writes_back_sends_their_clients_away(
         "[[ ! -e $claim_file ]] || echo kept"
     )
     assert done.split() == ["heard", *["172.16.100.20:%"] * (refusals + 1)]
+
+
+_KEEPS_CLAIM = """
+is_asked_for_writes() { [[ -e $asked_dir/172.16.100.20-writer ]]; }
+keep_noting() { pause 600; }
+contend() { echo "contends with [$1]" >>"$run_dir/done"; : >"$claim_file"; pause 600; }
+end_sessions() { echo "ends $1" >>"$run_dir/done"; }
+keep_claim
+"""
+
+
+@pytest.fixture
+def keeper(shell: Shell) -> Iterator[Shell]:
+    """A member whose keep_claim would not look by itself for as long as the test lasts."""
+    for name in ("leavers", "asked"):
+        (shell.run_dir / name).mkdir()
+    (shell.run_dir / "done").touch()
+    (shell.run_dir / "view_now").write_text(f"{UUID_A} {UUID_A}/{shell.name}/10.0.0.1:0\n")
+    os.mkfifo(shell.run_dir / "news")
+    kept = os.open(shell.run_dir / "news", os.O_RDWR)  # so that news waits for a shell that starts slowly
+    environment = shell.environment() | {"patience_news": "600"}
+    with subprocess.Popen(shell.command(_KEEPS_CLAIM), env=environment, start_new_session=True) as running:
+        try:
+            yield shell
+        finally:
+            os.killpg(running.pid, signal.SIGKILL)
+            os.close(kept)
+
+
+def await_claim(shell: Shell, *done: str, claims: bool = True) -> None:
+    deadline = time.monotonic() + 20
+    while True:
+        found = (shell.run_dir / "done").read_text().splitlines(), (shell.run_dir / "writer").exists()
+        if found == ([*done], claims):
+            return
+        assert time.monotonic() < deadline, found
+        time.sleep(0.02)
+
+
+def test_a_first_question_and_a_load_balancer_that_leaves_are_news(keeper: Shell) -> None:
+    answer(keeper, "/writer")
+    await_claim(keeper, "contends with []")
+    answer(keeper, "/leaving")
+    await_claim(keeper, "contends with []", "ends 172.16.100.20:%", claims=False)
+
+
+@pytest.mark.parametrize("news", [f"{SERVICE / 'notify'} --status disconnecting", "set_phase stopping"])
+def test_what_the_server_tells_and_another_phase_are_news(keeper: Shell, news: str) -> None:
+    answer(keeper, "/writer")
+    await_claim(keeper, "contends with []")
+    keeper.run(news)
+    await_claim(keeper, "contends with []", claims=False)
+
+
+def test_news_that_nobody_reads_does_not_pile_up(shell: Shell) -> None:
+    """A full pipe would hold up notify, and the server with it."""
+    os.mkfifo(shell.run_dir / "news")
+    said = shell.run(
+        'tell_news; exec {held}<>"$run_dir/news"; for _ in {1..50}; do tell_news; done; '
+        'while read -r -t 0 -u "$held"; do read -r -u "$held"; echo news; done'
+    )
+    assert said == "news"
