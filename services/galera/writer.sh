@@ -106,10 +106,10 @@ keep_noting() {
     done
 }
 
-# A client for each look would cost more than everything else here, so one session serves several. Then there is a new one,
+# A client for each look would cost more than everything else here, so one serves them all. It connects anew after every tenth,
 # since whoever comes has to get in, too. One that was ended proves nothing, and a new one is asked at once.
 look_at_service() { # sets is
-    if [[ -n ${looker-} ]] && ((looks < 10)); then
+    if [[ -n ${looker-} ]]; then
         ask_looker
         (($? == 1)) || return 0
     fi
@@ -134,10 +134,10 @@ end_looks() { # a client whose server hangs does not end by itself
 }
 
 ask_looker() { # 1 if the session has ended, 2 if nothing comes
-    local name value status=0
+    local name value status=0 first=""
     is=()
-    ((++looks))
-    { printf '%s;\n%s\n' "$see_service" "SELECT 'answered', '';" >&"$asks"; } 2>/dev/null
+    ((++looks <= 10)) || first=$'connect\n' looks=1
+    { printf '%s;\n%s\n' "$first$see_service" "SELECT 'answered', '';" >&"$asks"; } 2>/dev/null
     while :; do
         IFS=$'\t' read -r -t 2 name value <&"$hears" || { status=$? && break; }
         [[ $name != answered ]] || return 0

@@ -170,9 +170,28 @@ def fill(held: contextlib.ExitStack, door: Endpoint) -> None:
         held.enter_context(contextlib.closing(connect(door, "a-word", user="visitor")))
 
 
-def look_of(members: Members, number: int) -> str:
-    """The process by which a member sees whether it serves clients."""
-    return members.inside(number, "grep -las '[u]nbuffered' /proc/[0-9]*/cmdline | head -n 1")
+def look_of(members: Members, number: int) -> int:
+    """The newest session by which a member sees whether it serves clients; 0 if there is none."""
+    asked = (
+        "SELECT IFNULL(MAX(id), 0) FROM information_schema.processlist WHERE user = 'galera_swarm_monitor'"
+    )
+    return int(members.sql(number, asked)[0][0])
+
+
+def test_a_members_looks_get_in_anew_without_another_client(balancers: Balancers) -> None:
+    members = balancers.members
+    number = int(balancers.agreed().removeprefix("galera-"))
+    sessions: dict[str, set[int]] = {}
+
+    def one_client_had_several() -> bool:
+        client = members.inside(number, "grep -las '[u]nbuffered' /proc/[0-9]*/cmdline | head -n 1")
+        session = look_of(members, number)
+        if client and session:
+            sessions.setdefault(client, set()).add(session)
+        return len(sessions.get(client, ())) > 2  # the client may have changed between the two questions
+
+    eventually("one client with several sessions", one_client_had_several)
+    balancers.await_checks(number, "yes Synced")
 
 
 def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balancers: Balancers) -> None:
@@ -187,7 +206,7 @@ def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balanc
             fill(held, door)
         # By then one of the member's own looks had to get in anew.
         before = look_of(members, number)
-        eventually("another look", lambda: look_of(members, number) not in {"", before})
+        eventually("another look", lambda: look_of(members, number) > before)
         balancers.await_checks(number, "yes ")
         with kept.cursor() as cursor:
             cursor.execute("SELECT @@wsrep_node_name")

@@ -136,22 +136,25 @@ def test_one_late_look_is_no_evidence_and_a_full_member_is_well(
 _SESSION = """
 echo client >>"$run_dir/clients"
 while read -r line; do
+    [[ $line != connect ]] || echo connect >>"$run_dir/clients"
     [[ $line != *answered* ]] || { cat "$run_dir/said"; printf 'answered\\t\\n'; }
 done
 """
 
 
-def test_one_client_serves_ten_looks_and_one_that_was_ended_is_replaced_at_once(shell: Shell) -> None:
+def test_one_client_connects_for_ten_looks_and_one_that_was_ended_is_replaced_at_once(shell: Shell) -> None:
     (shell.run_dir / "said").write_text(
         "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
     )
     shell.peers.program("mariadb", _SESSION)
-    clients = 'echo "$(cut -d " " -f 2- "$serves_file"), $(wc -l <"$run_dir/clients")"'
+    clients = 'echo "$(cut -d " " -f 2- "$serves_file"), $(paste -sd " " "$run_dir/clients")"'
     said = shell.run(
         f"trap '' PIPE; for n in {{1..10}}; do note_service; done; {clients}; note_service; {clients}; "
         f'kill -KILL "$looker"; note_service; {clients}; end_looks'
     )
-    assert said.splitlines() == ["yes Synced, 1", "yes Synced, 2", "yes Synced, 3"]
+    assert said.splitlines() == [
+        f"yes Synced, {begun}" for begun in ("client", "client connect", "client connect client")
+    ]
 
 
 def test_a_look_like_the_last_one_is_not_judged_again_and_another_one_is(shell: Shell) -> None:
