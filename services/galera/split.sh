@@ -11,7 +11,7 @@
 consider_split() { # PHASE
     local before=$split word names ask_limit=4 # whatever it was before the server ran: who is silent must not hold up the rest
     split=""
-    [[ $1 == primary ]] && somebody_is_outside || return 0
+    [[ $1 == primary ]] && is_time_to_look && somebody_is_outside || return 0
     split=$(ask_all | table 0 | judge_split)
     [[ -n $split && $split == "$before" ]] || { split_told="" && return; }
     read -r word names _ <<<"$split"
@@ -25,6 +25,17 @@ consider_split() { # PHASE
     leave_to_vote
 }
 
+# Looking for peers takes processes. Whoever has seen a larger view misses somebody, and looks each time. Others look every fifth
+# time while they find nobody: their server may have started when the rest was out of sight already.
+is_time_to_look() {
+    local told commas
+    read_note "$run_dir/view_now"
+    commas=${told//[!,]/}
+    ((${#commas} < ${most_commas:=0})) && return
+    most_commas=${#commas}
+    ((${looks_spared:=0} == 0 || looks_spared-- == 0))
+}
+
 somebody_is_outside() { # of the view this server is in
     local told address
     read_note "$run_dir/view_now"
@@ -32,6 +43,7 @@ somebody_is_outside() { # of the view this server is in
     while read -r address _; do
         [[ $inside == *" $address "* ]] || return 0
     done < <(everybody)
+    looks_spared=4
     return 1
 }
 

@@ -131,3 +131,29 @@ def test_who_is_outside_goes_by_one_view_even_if_that_changes_meanwhile(shell: S
     (shell.run_dir / "view_now").write_text(f"{UUID_B} {alone}\n")
     meanwhile = f"everybody() {{ echo 10.0.0.2; }}; view_now() {{ printf %s '{both}'; }}; "
     assert shell.run(meanwhile + "somebody_is_outside && echo outside") == "outside"
+
+
+@pytest.mark.parametrize(
+    ("sizes", "outside", "looked"),
+    [
+        ("3 3 3 3 3 3 3", "", "1 6"),
+        ("3 3 2 2 2 3 3", "", "1 3 4 5"),
+        ("2 3 3 2 2", "", "1 4 5"),
+        ("2 2 2 2 2 2 2 2", "10.0.0.9", "1 6 7 8"),
+    ],
+    ids=["all are there", "one is away for a while", "one came and went", "one comes into sight"],
+)
+def test_who_misses_nobody_looks_for_peers_less_often(
+    shell: Shell, sizes: str, outside: str, looked: str
+) -> None:
+    said = shell.run(
+        f"""split="" look=0; exec 3>&1; ask_all() {{ :; }}; judge_split() {{ cat >/dev/null; }}
+        by_seniority() {{ :; }}
+        everybody() {{ echo "$look" >&3; ((look == 1)) || for one in {outside}; do echo "$one"; done; }}
+        for size in {sizes}; do
+            ((++look))
+            seq -s , "$size" >"$run_dir/view_now"
+            consider_split primary
+        done"""
+    )
+    assert said.split() == looked.split()
