@@ -117,6 +117,18 @@ def test_an_answer_that_was_wrong_does_not_stay(shell: Shell, tmp_path: Path) ->
             time.sleep(0.1)
 
 
+def test_an_answer_that_was_confirmed_stays_longer(shell: Shell, tmp_path: Path) -> None:
+    health, started = tmp_path / "health", shell.run_dir / "started"
+    with opened(shell, health, again_seconds=1) as door:
+        health.write_text(_COUNTS.replace('$(wc -l <"$run_dir/started")', "same"))
+        notes(shell)
+        begun = time.monotonic()
+        while door.get("/") == "/ same" and len(started.read_text().splitlines()) < 3:
+            assert time.monotonic() < begun + 20, "it is given for ever"
+            time.sleep(0.05)
+        assert time.monotonic() - begun > 2, "one second, which may be nearly over, and then two"
+
+
 def test_who_asks_is_noted_each_time(shell: Shell, door: Door) -> None:
     notes(shell)
     door.get("/writer")
@@ -159,12 +171,10 @@ def test_a_question_in_pieces_holds_up_nobody(shell: Shell, door: Door) -> None:
     assert door.ask("GET / HT", "TP/1.1\r\n", "\r\n") == "/ 2"
 
 
-@pytest.mark.parametrize("missing", ["", "IO/Socket/INET", "POSIX"])
+@pytest.mark.parametrize("missing", ["", "Socket", "POSIX"])
 def test_an_image_that_lacks_a_module_of_perl_has_socat(shell: Shell, tmp_path: Path, missing: str) -> None:
     if missing:
-        module = tmp_path / f"{missing}.pm"
-        module.parent.mkdir(parents=True, exist_ok=True)
-        module.write_text("0;\n")
+        (tmp_path / f"{missing}.pm").write_text("0;\n")
     said = shell.run('as_mysql() { echo "$1"; exit; }; keep_answering_balancers', PERL5LIB=str(tmp_path))
     assert said == ("socat" if missing else "perl")
 
@@ -188,3 +198,14 @@ def test_other_members_are_asked_by_one_process(door: Door) -> None:
                 asking, input="127.0.0.1\n" * 2, capture_output=True, text=True, check=True, timeout=30
             )
             assert said.stdout == f"{status}\n" * 2
+
+
+def test_a_member_that_takes_no_connection_is_not_waited_for() -> None:
+    """As a machine that is off: the kernel drops what comes to a port whose queue is full."""
+    with (
+        socket.create_server(("127.0.0.1", 0), backlog=0) as full,
+        socket.create_connection(full.getsockname()),
+    ):
+        asking = ["perl", str(SERVICE / "lb-ask"), str(full.getsockname()[1])]
+        said = subprocess.run(asking, input=b"127.0.0.1\n", capture_output=True, check=True, timeout=30)
+    assert said.stdout == b"000\n"
