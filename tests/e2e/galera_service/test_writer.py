@@ -114,6 +114,20 @@ def test_members_that_stop_in_order_refuse_no_write(balancers: Balancers) -> Non
         assert ledger.lost_on(Endpoint(f"galera-{number}", members.address(number), 3306)) == set()
 
 
+def test_a_member_that_is_told_to_stop_once_more_goes_on_handing_over(balancers: Balancers) -> None:
+    members = balancers.members
+    number = int(balancers.agreed().removeprefix("galera-"))
+    twice = "kill 1; until [ -e /dev/shm/galera-swarm/draining ]; do sleep 0.02; done; kill 1"
+    with Ledger(balancers.doors, members.password, name="twice", pings=True) as ledger:
+        writes(ledger, 100)
+        members.inside(number, twice)
+        docker("wait", members.name(number))
+        writes(ledger, 50)
+    members.start(number)
+    members.synced(1, 2, 3)
+    assert ledger.refusals == []
+
+
 def test_a_member_whose_secret_is_roots_password_of_before_refuses_no_write_when_it_stops(
     balancers: Balancers,
 ) -> None:
