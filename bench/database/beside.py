@@ -35,15 +35,21 @@ def beside_percent(containers: Sequence[str], seconds: float = 20.0) -> float:
 @contextmanager
 def standing_still(containers: Sequence[str]) -> Iterator[None]:
     """All but the database servers, which would fall apart."""
-    stopped = [pid for one in containers for pid, name in _processes(one) if name != SERVER]
-    _signal(stopped, signal.SIGSTOP)
+    stopped = beside_servers(containers)
+    send(stopped, signal.SIGSTOP)
     try:
         yield
     finally:
-        _signal(stopped, signal.SIGCONT)
+        send(stopped, signal.SIGCONT)
 
 
-def _signal(pids: Sequence[int], which: signal.Signals) -> None:
+def beside_servers(containers: Sequence[str]) -> list[int]:
+    """All their processes but the database servers."""
+    return [pid for one in containers for pid, name in _processes(one) if name != SERVER]
+
+
+def send(pids: Sequence[int], which: signal.Signals) -> None:
+    """To those that are still there."""
     for pid in pids:
         with suppress(ProcessLookupError):
             os.kill(pid, which)

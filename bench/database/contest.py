@@ -4,25 +4,30 @@ does meanwhile falls on all of them.
 
 import functools
 import math
+import signal
 import statistics
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TypeVar
 
 import pymysql
 
-from bench.database.beside import beside_percent, server_seconds, standing_still
+from bench.database.beside import beside_percent, beside_servers, send, server_seconds, standing_still
 from bench.database.makers import MakersCluster
+from bench.database.slices import Side, in_slices
 from bench.database.sysbench import (
     ACCOUNT,
+    CLIENTS,
     SECONDS,
     Door,
     SysbenchError,
     account,
     build,
     make_tables,
+    writing,
     writing_transactions,
 )
 from bench.stage import Stage
@@ -37,9 +42,9 @@ from tests.e2e.ledger import Endpoint, ask
 IMAGES = ("mariadb:10.11", "mariadb:11.8")
 #: Turns of each way.
 TURNS = 7
-#: Of ours and theirs, which are measured by themselves so that both have had the same load. One turn differs
-#: from the next by a tenth, and the target is a twentieth.
-PAIRED_TURNS = 24
+#: Of ours and theirs, which are measured by themselves so that both have had the same load. One whole turn
+#: differs from the next by up to a quarter, and the target is a twentieth: so theirs are cut into slices.
+PAIRED_TURNS, SLICES = 14, 16
 #: Of one turn.
 ATTEMPTS = 3
 #: MariaDB's own default, which the makers' cluster has.
@@ -50,6 +55,7 @@ OURS, THEIRS = "through the writer's port", "as its makers have it, through a lo
 DIRECT = "at the member itself"
 LAZY = "with innodb_flush_log_at_trx_commit=2"
 LOGGED = "with the binary log of backups"
+_Found = TypeVar("_Found")
 
 
 @dataclass(frozen=True)
@@ -90,7 +96,7 @@ def contest(stage: Stage) -> None:
                 target=5.0,
             )
             with _makers(image) as theirs:
-                _note_pair(stage, image, in_turns({OURS: ours, THEIRS: theirs}, PAIRED_TURNS))
+                _note_pair(stage, image, in_sliced_turns({OURS: ours, THEIRS: theirs}))
             with _ours(image, Backup(enabled=True).server_options("")) as (_, logged):
                 others = {
                     DIRECT: replace(ours, door=replace(ours.door, host=members.address(1), port=3306)),
@@ -108,7 +114,7 @@ def _note_pair(stage: Stage, image: str, turns: Mapping[str, list[Turn]]) -> Non
     for what, found in ((OURS, ours), (THEIRS, theirs)):
         stage.note("sql", f"{image}: writing transactions {what}", found.rate, unit=UNIT)
     each = [their.rate / our.rate for our, their in zip(turns[OURS], turns[THEIRS], strict=True)]
-    error = f"± {statistics.stdev(each) / math.sqrt(len(each)):.2f} in {len(each)} turns"
+    error = f"± {statistics.stdev(each) / math.sqrt(len(each)):.3f} in {len(each)} turns"
     for what, times, note in (
         ("their transactions for one of ours", theirs.rate / ours.rate, error),
         ("our servers' work for one against theirs", ours.work / theirs.work, ""),
@@ -136,18 +142,68 @@ def in_turns(ways: Mapping[str, Way], turns: int = TURNS) -> dict[str, list[Turn
     return {name: all_turns[1:] for name, all_turns in found.items()}
 
 
+def in_sliced_turns(ways: Mapping[str, Way], turns: int = PAIRED_TURNS) -> dict[str, list[Turn]]:
+    """The same, but the ways have each turn together, slice by slice."""
+    found = []
+    for turn in range(turns + 1):
+        ordered = dict(ways.items() if turn % 2 else reversed([*ways.items()]))
+        found.append(_attempted(functools.partial(_sliced_turn, ordered), *ways.values()))
+    return {name: [turn[name] for turn in found[1:]] for name in ways}
+
+
+def _sliced_turn(ways: Mapping[str, Way]) -> dict[str, Turn]:
+    with ExitStack() as stack:
+        sides = {}
+        for name, way in ways.items():
+            enough = _committed(way.door) + CLIENTS
+            clients = stack.enter_context(writing(way.door))
+            eventually("transactions", functools.partial(_has_committed, way.door, enough))
+            send([clients], signal.SIGSTOP)
+            sides[name] = Side(clients, beside_servers(way.beside))
+        before = {name: _done(way) for name, way in ways.items()}
+        seconds = in_slices(sides, SLICES)
+        after = {name: _done(way) for name, way in ways.items()}
+    turns = {}
+    for name in ways:
+        count, work = (now - then for now, then in zip(after[name], before[name], strict=True))
+        turns[name] = Turn(count / seconds[name], work / count)
+    return turns
+
+
+def _done(way: Way) -> tuple[float, float]:
+    """Transactions, and the servers' processor seconds, so far."""
+    eventually("a way to the database", functools.partial(_answers, way.door))
+    return _committed(way.door), sum(map(server_seconds, way.members))
+
+
+def _has_committed(door: Door, count: int) -> bool:
+    return _committed(door) >= count
+
+
+def _committed(door: Door) -> int:
+    asked = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
+    return int(ask(Endpoint("", door.host, door.port), door.password, asked, user=ACCOUNT)[0][1])
+
+
 def _measured(way: Way) -> Turn:
+    def turn() -> Turn:
+        before = sum(map(server_seconds, way.members))
+        rate = writing_transactions(way.door)
+        return Turn(rate, (sum(map(server_seconds, way.members)) - before) / (rate * SECONDS))
+
+    return _attempted(turn, way)
+
+
+def _attempted(measure: Callable[[], _Found], *ways: Way) -> _Found:
     """Anew where clients were cut off: members lose sight of each other on a machine with too much to do."""
     reason = SysbenchError("not measured")
     for _ in range(ATTEMPTS):
-        eventually("a way to the database", functools.partial(_answers, way.door))
-        before = sum(map(server_seconds, way.members))
+        for way in ways:
+            eventually("a way to the database", functools.partial(_answers, way.door))
         try:
-            rate = writing_transactions(way.door)
+            return measure()
         except SysbenchError as exc:
             reason = exc
-        else:
-            return Turn(rate, (sum(map(server_seconds, way.members)) - before) / (rate * SECONDS))
     raise reason
 
 

@@ -4,8 +4,9 @@ import os
 import re
 import secrets
 import subprocess
+import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -25,7 +26,9 @@ SECONDS = 4
 CONNECTIONS = 2000
 #: Until caches are warm and the log has its size.
 WARM_SECONDS = 4
+LONGEST_SECONDS = 300
 ACCOUNT = "galera_bench"
+_WRITES = "oltp_write_only"
 _RUN = ("docker", "run", "--rm", "--interactive", "--network=host")
 _RATE = re.compile(r"^\s*transactions:\s+\d+\s+\(([0-9.]+) per sec\.\)$", re.MULTILINE)
 
@@ -119,10 +122,63 @@ def rate(report: str) -> float:
     return float(found[1])
 
 
-def _sysbench(
-    door: Door, command: str, seconds: int = 0, work: str = "oltp_write_only", events: int = 0
-) -> str:
-    # The password comes by the standard input: a command line or an environment could be read by others.
+@contextmanager
+def writing(door: Door) -> Iterator[int]:
+    """Clients that write as long as the block lasts; tells their process. Raises SysbenchError if they have
+    ended before.
+    """
+    name = f"{IMAGE}-{secrets.token_hex(3)}"
+    arguments, options = _call(door, "run", LONGEST_SECONDS)
+    with subprocess.Popen(
+        [*_RUN, f"--name={name}", *arguments],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    ) as clients:
+        try:
+            with suppress(subprocess.TimeoutExpired):
+                clients.communicate(options, timeout=0.2)
+            while not (pid := _process_of(name)) and clients.poll() is None:
+                time.sleep(0.05)
+            if pid:
+                yield pid
+            lasted = bool(pid and _process_of(name))
+        finally:
+            subprocess.run(["docker", "rm", "--force", name], capture_output=True, check=False)
+        if not lasted:
+            message = f"sysbench run at {door.host}:{door.port} failed:\n{clients.communicate()[0]}"
+            raise SysbenchError(message)
+
+
+def _process_of(container: str) -> int:
+    """0 if it does not run."""
+    asked = ["docker", "inspect", "--format={{.State.Pid}}", container]
+    return int(subprocess.run(asked, capture_output=True, text=True, check=False).stdout.strip() or 0)
+
+
+def _sysbench(door: Door, command: str, seconds: int = 0, work: str = _WRITES, events: int = 0) -> str:
+    arguments, options = _call(door, command, seconds, work, events)
+    done = subprocess.run(
+        [*_RUN, *arguments],
+        input=options,
+        capture_output=True,
+        text=True,
+        timeout=LONGEST_SECONDS,
+        check=False,
+    )
+    if done.returncode != 0:
+        message = f"sysbench {command} at {door.host}:{door.port} failed:\n{done.stdout}{done.stderr}"
+        raise SysbenchError(message)
+    return done.stdout
+
+
+def _call(
+    door: Door, command: str, seconds: int, work: str = _WRITES, events: int = 0
+) -> tuple[list[str], str]:
+    """Arguments for docker, and the standard input. The password comes by that: a command line or an
+    environment could be read by others.
+    """
     options = {
         "mysql-host": door.host,
         "mysql-port": door.port,
@@ -140,15 +196,5 @@ def _sysbench(
     if door.certificates:
         options["mysql-ssl"] = "on"
         place = [f"--volume={door.certificates}:/certificates:ro", "--workdir=/certificates"]
-    done = subprocess.run(
-        [*_RUN, *place, IMAGE, "--config-file=/dev/stdin", work, command],
-        input="".join(f"{name}={value}\n" for name, value in options.items()),
-        capture_output=True,
-        text=True,
-        timeout=300,
-        check=False,
-    )
-    if done.returncode != 0:
-        message = f"sysbench {command} at {door.host}:{door.port} failed:\n{done.stdout}{done.stderr}"
-        raise SysbenchError(message)
-    return done.stdout
+    arguments = [*place, IMAGE, "--config-file=/dev/stdin", work, command]
+    return arguments, "".join(f"{name}={value}\n" for name, value in options.items())

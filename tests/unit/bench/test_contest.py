@@ -1,12 +1,13 @@
 """Ways to a database, measured in turns, by a clock that stands still."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 import pytest
 
 from bench.database import contest
-from bench.database.contest import Turn, Way, in_turns, mean_of
+from bench.database.contest import Turn, Way, in_sliced_turns, in_turns, mean_of
+from bench.database.slices import Side
 from bench.database.sysbench import Door, SysbenchError
 
 CUT_OFF = SysbenchError("lost connection")
@@ -76,3 +77,33 @@ def test_clients_that_were_cut_off_are_measured_anew(monkeypatch: pytest.MonkeyP
 
 def test_turns_count_as_one_long_one() -> None:
     assert mean_of([Turn(100.0, 4.0), Turn(300.0, 2.0)]) == Turn(200.0, 2.5)
+
+
+def test_in_sliced_turns_each_is_counted_by_its_own_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
+    committed, orders = {"a": 0, "b": 0}, []
+
+    @contextmanager
+    def writing(door: Door) -> Iterator[int]:
+        committed[door.host] += 1000  # until they are stopped: not counted
+        yield ord(door.host)
+
+    def in_slices(sides: Mapping[str, Side], _: int) -> dict[str, float]:
+        orders.append("".join(sides))
+        assert sides["a"] == Side(ord("a"), [2])
+        committed["a"] += 100 * len(orders)
+        committed["b"] += 600
+        return {"a": 2.0, "b": 4.0}
+
+    for name, fake in {
+        "writing": writing,
+        "in_slices": in_slices,
+        "send": lambda *_: None,
+        "beside_servers": lambda containers: [len(containers)],
+        "server_seconds": lambda container: 6.0 * len(orders),
+        "_answers": lambda door: True,
+        "_committed": lambda door: committed[door.host],
+    }.items():
+        monkeypatch.setattr(contest, name, fake)
+    found = in_sliced_turns({"a": way("a"), "b": way("b")}, turns=2)
+    assert orders == ["ba", "ab", "ba"]
+    assert found == {"a": [Turn(100.0, 0.03), Turn(150.0, 0.02)], "b": [Turn(150.0, 0.01)] * 2}

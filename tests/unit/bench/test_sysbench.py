@@ -91,3 +91,31 @@ def test_the_account_goes_with_its_database_whatever_happens() -> None:
         assert any(door.password in statement for statement in said)
         raise ZeroDivisionError
     assert [statement.split()[0] for statement in said] == ["CREATE", "CREATE", "GRANT", "DROP", "DROP"]
+
+
+#: The clients run as long as `pid` is there, and say why they end.
+_DOCKER = """#!/bin/sh
+cd "${0%/*}"
+case $1 in
+run) cat >stdin; [ -e refused ] || echo 4711 >pid; while [ -e pid ]; do sleep 0.02; done; echo "cut off" ;;
+inspect) cat pid ;;
+rm) rm -f pid ;;
+esac
+"""
+
+
+def test_clients_write_as_long_as_the_block_lasts(docker: Path) -> None:
+    (docker / "docker").write_text(_DOCKER)
+    with sysbench.writing(DOOR) as clients:
+        assert clients == 4711
+        assert "mysql-password=a-word\n" in (docker / "stdin").read_text()
+    assert not (docker / "pid").exists()
+
+
+@pytest.mark.parametrize("refused", [True, False], ids=["at once", "in the midst"])
+def test_clients_that_end_before_their_time_are_an_error(docker: Path, refused: bool) -> None:
+    (docker / "docker").write_text(_DOCKER)
+    if refused:
+        (docker / "refused").touch()
+    with pytest.raises(SysbenchError, match="cut off"), sysbench.writing(DOOR):
+        (docker / "pid").unlink()
