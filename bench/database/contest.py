@@ -172,7 +172,7 @@ def _sliced_turn(ways: Mapping[str, Way]) -> dict[str, Turn]:
 
 def _done(way: Way) -> tuple[float, float]:
     """Transactions, and the servers' processor seconds, so far."""
-    eventually("a way to the database", functools.partial(_answers, way.door))
+    _await_door(way)
     return _committed(way.door), sum(map(server_seconds, way.members))
 
 
@@ -199,12 +199,16 @@ def _attempted(measure: Callable[[], _Found], *ways: Way) -> _Found:
     reason = SysbenchError("not measured")
     for _ in range(ATTEMPTS):
         for way in ways:
-            eventually("a way to the database", functools.partial(_answers, way.door))
+            _await_door(way)
         try:
             return measure()
         except SysbenchError as exc:
             reason = exc
     raise reason
+
+
+def _await_door(way: Way) -> None:
+    eventually("a way to the database", functools.partial(_answers, way.door))
 
 
 def _answers(door: Door) -> bool:

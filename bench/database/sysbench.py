@@ -16,6 +16,7 @@ from sandbox.nodes.errors import HostError
 from sandbox.nodes.image_sources import BOOKWORM
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.progress import Progress
+from tests.e2e.galera_service.members import docker
 
 IMAGE = "galera-swarm-sysbench"
 CLIENTS = 8
@@ -137,15 +138,15 @@ def writing(door: Door) -> Iterator[int]:
         text=True,
     ) as clients:
         try:
-            with suppress(subprocess.TimeoutExpired):
+            with suppress(subprocess.TimeoutExpired):  # only to give and close the standard input
                 clients.communicate(options, timeout=0.2)
             while not (pid := _process_of(name)) and clients.poll() is None:
-                time.sleep(0.05)
+                time.sleep(0.05)  # docker tells nobody when the container has begun
             if pid:
                 yield pid
             lasted = bool(pid and _process_of(name))
         finally:
-            subprocess.run(["docker", "rm", "--force", name], capture_output=True, check=False)
+            docker("rm", "--force", name, check=False)
         if not lasted:
             message = f"sysbench run at {door.host}:{door.port} failed:\n{clients.communicate()[0]}"
             raise SysbenchError(message)
@@ -153,8 +154,7 @@ def writing(door: Door) -> Iterator[int]:
 
 def _process_of(container: str) -> int:
     """0 if it does not run."""
-    asked = ["docker", "inspect", "--format={{.State.Pid}}", container]
-    return int(subprocess.run(asked, capture_output=True, text=True, check=False).stdout.strip() or 0)
+    return int(docker("inspect", "--format={{.State.Pid}}", container, check=False) or 0)
 
 
 def _sysbench(door: Door, command: str, seconds: int = 0, work: str = _WRITES, events: int = 0) -> str:
