@@ -33,7 +33,9 @@ is_time_to_look() {
     commas=${told//[!,]/}
     ((${#commas} < ${most_commas:=0})) && return
     most_commas=${#commas}
-    ((${looks_spared:=0} == 0 || looks_spared-- == 0))
+    ((${looks_spared:=0})) || return 0
+    looks_spared=$((looks_spared - 1))
+    return 1
 }
 
 somebody_is_outside() { # of the view this server is in
