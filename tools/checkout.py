@@ -45,8 +45,8 @@ CONSTRAINTS = SOURCE / "constraints.txt"
 
 DEV_STACK = "dev"
 
-#: The last release of the SDK module that still holds the Python language host.
-LANGUAGE_HOST_VERSION = "3.79.0"
+#: The SDK module holds the Python language host only up to 3.79.0, which not every module proxy serves.
+LANGUAGE_HOST_VERSION = "3.68.0"
 
 
 def project_name(text: str) -> str:

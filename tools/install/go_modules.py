@@ -12,12 +12,12 @@ from tools.environment import go_caches
 from tools.errors import ToolError
 from tools.install import kept_builds
 from tools.install.packages import candidate, install_command, missing
-from tools.install.pruned_module import LeftOut, pruned
+from tools.install.pruned_module import Change, LeftOut, pruned
 from tools.install.steps import fingerprint, logged
 
 #: From this release on, Go fetches the toolchain that a go.mod asks for by itself.
 _FIRST_SELF_UPDATING = (1, 21)
-_ANNOUNCED = "1.25.11"
+_ANNOUNCED = "1.26.6"
 _OF_THE_DISTRIBUTION = "/usr/bin/go"
 #: Modules are read-only otherwise, and `rm -rf` fails on the checkout. A variable GOFLAGS would take the
 #: place of what the user has set with `go env -w`.
@@ -45,24 +45,22 @@ _DIRECT_PATH = LeftOut("google.golang.org/grpc", "xds/googledirectpath")
 _UNCOLLECTED = {"GOGC": "off", "GOMEMLIMIT": "1GiB"}
 
 
-def build(
-    name: str, module: Path, package: str, output: Path, version_flags: str, *left_out: LeftOut
-) -> None:
+def build(name: str, module: Path, package: str, output: Path, version_flags: str, *changes: Change) -> None:
     """Build `package` of the module in directory `module` to the file `output`, which appears whole or not at
     all. `version_flags` are the linker's. One that this machine has built already is taken as it is.
 
     Raises ToolError when Go is missing, too old, or fails."""
     flags = ("-trimpath", *_MODULES, *_COMPILER, "-ldflags", f"-s -w {version_flags}")
-    without = (_DIRECT_PATH, *left_out)
+    changed = (_DIRECT_PATH, *changes)
     files = sorted(file for file in module.rglob("*") if file.is_file())
-    content = fingerprint(platform.system(), platform.machine(), package, *flags, repr(without), *files)
+    content = fingerprint(platform.system(), platform.machine(), package, *flags, repr(changed), *files)
     key = f"{output.name}-{content}"
     if kept_builds.take(key, output):
         return
     require_go()
     output.parent.mkdir(parents=True, exist_ok=True)
     unfinished = output.with_name(f".{output.name}.unfinished")
-    with pruned(module, {one: module_directory(module, one.dependency) for one in without}) as modfile:
+    with pruned(module, {one: module_directory(module, one.dependency) for one in changed}) as modfile:
         logged(
             name,
             *("go", "build", *flags, modfile, "-o", str(unfinished), package),

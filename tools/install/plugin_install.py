@@ -9,7 +9,7 @@ from tools.environment import engine_environment
 from tools.errors import ToolError
 from tools.install.engine_install import reachable
 from tools.install.go_modules import build, require_go
-from tools.install.pruned_module import LeftOut
+from tools.install.pruned_module import Extended, LeftOut
 from tools.install.steps import Step, fingerprint, logged
 
 _SOURCES = ("https://get.pulumi.com", "https://api.github.com")
@@ -73,7 +73,15 @@ def _engine(*words: str) -> None:
 
 def _build_docker(version: str) -> None:
     output = BUILT_PLUGINS / "docker" / "pulumi-resource-docker"
-    build("plugins", _DOCKER_MODULE, ".", output, f"-X main.version={version}", _KUBERNETES)
+    hooks = Extended(
+        "github.com/hashicorp/terraform-plugin-sdk/v2",
+        "helper/schema",
+        source=(_DOCKER_MODULE / "bridge_hooks.go.txt").read_text("utf-8"),
+        file="grpc_provider.go",
+        before="identityUnchanged := diff == nil",
+        statement="diff = hookedDiff(ctx, diff)",
+    )
+    build("plugins", _DOCKER_MODULE, ".", output, f"-X main.version={version}", _KUBERNETES, hooks)
 
 
 def _wrap_command() -> None:

@@ -1,4 +1,4 @@
-"""Dependencies without some of their packages, for a build that has no use for what only these bring in."""
+"""Dependencies that a build changes: it leaves out a package that it has no use for, or extends one."""
 
 import json
 import shutil
@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from tools.errors import ToolError
+
 
 @dataclass(frozen=True)
 class LeftOut:
@@ -16,29 +18,58 @@ class LeftOut:
     dependency: str
     package: str
 
+    def apply(self, package: Path) -> None:
+        """Empty a copy of the package."""
+        for file in package.glob("*.go"):
+            file.unlink()
+        (package / "empty.go").write_text(f"package {package.name}\n")
+
+
+@dataclass(frozen=True)
+class Extended:
+    """`package`, below the module `dependency`, with one more file of Go: `source`.
+
+    `statement` is inserted into `file` in front of the text `before`.
+    """
+
+    dependency: str
+    package: str
+    source: str
+    file: str
+    before: str
+    statement: str
+
+    def apply(self, package: Path) -> None:
+        """Extend a copy of the package. Raises ToolError if the dependency has changed."""
+        text = (package / self.file).read_text("utf-8")
+        if text.count(self.before) != 1:
+            message = f"{self.dependency} has changed: {self.file} must contain `{self.before}` once"
+            raise ToolError(message)
+        (package / self.file).write_text(
+            text.replace(self.before, f"{self.statement}\n{self.before}"), "utf-8"
+        )
+        (package / "extension.go").write_text(self.source, "utf-8")
+
+
+Change = LeftOut | Extended
+
 
 @contextmanager
-def pruned(module: Path, sources: Mapping[LeftOut, Path]) -> Iterator[str]:
-    """The flag by which Go builds the module in directory `module` with empty packages in the place of these.
+def pruned(module: Path, sources: Mapping[Change, Path]) -> Iterator[str]:
+    """The flag by which Go builds the module in directory `module` with these changes to its dependencies.
 
     Each dependency is copied from where Go keeps it, since Go lets nothing else replace files there.
     """
     with TemporaryDirectory(prefix="galera-swarm-") as directory:
         modfile = Path(directory, "go.mod")
         lines = [(module / "go.mod").read_text("utf-8")]
-        for number, (left_out, source) in enumerate(sources.items()):
+        for number, (change, source) in enumerate(sources.items()):
             copy = Path(directory, str(number))
-            shutil.copytree(source, copy)
-            _empty(copy / left_out.package)
+            shutil.copytree(source, copy, copy_function=shutil.copyfile)
+            change.apply(copy / change.package)
             # As far as paths go, the rules of Go's strings are those of JSON.
             place = json.dumps(str(copy), ensure_ascii=False)
-            lines.append(f"replace {left_out.dependency} => {place}\n")
+            lines.append(f"replace {change.dependency} => {place}\n")
         modfile.write_text("\n".join(lines), "utf-8")
         shutil.copyfile(module / "go.sum", modfile.with_suffix(".sum"))
         yield f"-modfile={modfile}"
-
-
-def _empty(package: Path) -> None:
-    for file in package.glob("*.go"):
-        file.unlink()
-    (package / "empty.go").write_text(f"package {package.name}\n")
