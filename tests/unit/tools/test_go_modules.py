@@ -13,8 +13,8 @@ from tools.errors import ToolError
 from tools.install import go_modules, kept_builds, packages, steps
 from tools.install.pruned_module import LeftOut
 
-#: The language host is part of an older SDK.
-THEIR_OWN = {"github.com/pulumi/pulumi/sdk/v3"}
+#: The language host is part of an older SDK, and the plugin has the release that its bridge needs.
+THEIR_OWN = {"github.com/pulumi/pulumi/sdk/v3", "github.com/pulumi/pulumi/pkg/v3"}
 #: Writes down its words and what it is told by the environment; makes the file that `-o` names.
 RECORDING = """
 case "$1" in env) echo go1.25.11; exit ;; esac
