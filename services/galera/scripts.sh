@@ -168,7 +168,10 @@ without_secrets() {
             }
             return done text
         }
-        BEGIN { getline secret <file; shown = secret; gsub(/\047/, "\047\\\\\047\047", shown) }
+        BEGIN { # not by gsub: gawk and mawk treat backslashes in its replacement differently
+            getline secret <file
+            for (n = split(secret, parts, "\047"); n; n--) shown = (n > 1 ? "\047\\\047\047" : "") parts[n] shown
+        }
         {
             line = hide(hide($0, secret), shown)
             done = ""
