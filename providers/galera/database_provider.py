@@ -99,7 +99,9 @@ class DatabaseProvider(StatelessProvider):
         form = f"CHARACTER SET {props['charset']} COLLATE {props['collation']}"
 
         def made(connection: "SqlConnection") -> None:
-            rows(connection, f"CREATE DATABASE IF NOT EXISTS {name} {form}")
+            # Even for an existing database, this DDL deadlocks with a session that writes under LOCK TABLES.
+            if not rows(connection, _SELECT, str(props["database"])):
+                rows(connection, f"CREATE DATABASE IF NOT EXISTS {name} {form}")
             charset, collation = rows(connection, _SELECT, str(props["database"]))[0]
             if (charset, collation) != (props["charset"], props["collation"]):
                 rows(connection, f"ALTER DATABASE {name} {form}")

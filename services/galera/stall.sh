@@ -15,6 +15,8 @@
 # Samples in a row without work. They are counted, not timed, so that a busy or frozen machine stretches them.
 readonly samples_to_leave_pool=$((2 + ${GALERA_EXTRA_STALL_SAMPLES:-0}))
 readonly samples_to_end_sessions=$((samples_to_leave_pool + 3)) samples_to_restart=$((samples_to_leave_pool + 5))
+# For a member that pauses nobody, and for such a member whose applier waits for a lock, which a dump may soon release.
+readonly samples_while_harmless=25 samples_behind_lock=90
 
 # ---- with each poll of the server: starts no process while transactions are applied, or none arrive -------------------------
 
@@ -110,14 +112,15 @@ pauses_all_others() {
 
 # Step by step, and no further than the others need. Only a full disk is certain from the start.
 relieve_cluster() { # 1 when the server was killed
-    if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then
-        note_stall 503
-        [[ $cause != disk-full && $flow != @(pausing|mute) ]] || ! leave_stalled
-        return
+    local grace=$samples_while_harmless
+    [[ $cause != stalled-lock ]] || grace=$samples_behind_lock
+    [[ $flow != @(pausing|mute) ]] || grace=0
+    if [[ $cause == disk-full ]] || ((idle >= samples_to_restart)); then note_stall 503; else note_stall 404; fi
+    if [[ $cause == disk-full ]] || ((idle >= grace + samples_to_restart)); then
+        ! leave_stalled
+    elif [[ $cause == stalled-lock ]] && ((idle >= grace + samples_to_end_sessions)); then
+        end_lock_holders || :
     fi
-    note_stall 404
-    [[ $cause != stalled-lock || $flow != @(pausing|mute) ]] || ((idle < samples_to_end_sessions)) || end_lock_holders
-    return 0
 }
 
 hear_peers() { # sets peers (in its view), heard, able (not stalled themselves), paused, leaving, and ahead to one that is

@@ -4,8 +4,10 @@ import os
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
+import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
@@ -103,6 +105,22 @@ def test_a_table_lock_ends_the_session_and_not_the_server(members: Members) -> N
         await_relief(members, ledger, 3)
     assert code(members, 3, INCIDENT_FILE) == "stalled-lock"
     await_return(members, ledger)
+
+
+def test_a_deadlock_of_lock_tables_and_ddl_ends_although_it_pauses_nobody(members: Members) -> None:
+    """The DDL waits for the lock, and the commit of the lock's holder waits for the DDL."""
+    members.sql(1, "CREATE DATABASE dumped")
+    members.sql(1, "CREATE TABLE dumped.t (id INT PRIMARY KEY)")
+    waiting = "SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting for schema metadata lock'"
+    with ThreadPoolExecutor() as pool, members.connection(1, 300) as session:
+        session.cursor().execute("LOCK TABLES dumped.t WRITE")
+        pool.submit(members.sql, 1, "CREATE DATABASE IF NOT EXISTS dumped", 300)
+        eventually("the DDL waits", lambda: bool(members.sql(1, waiting)))
+        with pytest.raises(pymysql.OperationalError, match="Lost connection"):
+            session.cursor().execute("INSERT INTO dumped.t VALUES (1)")
+    assert code(members, 1, INCIDENT_FILE) == "stalled"
+    members.synced(*NUMBERS)
+    assert len({members.sql(n, "SELECT id FROM dumped.t") for n in NUMBERS}) == 1
 
 
 def test_appliers_that_hang_while_clients_read(members: Members) -> None:
