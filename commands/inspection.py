@@ -148,7 +148,9 @@ COMMANDS = (
         name="sql",
         summary="Open a SQL shell as root on the writer, or run a script from stdin",
         details="It runs the member's own client through SSH, so it needs no route to the private network\n"
-        "and no password. Without a terminal it prints tab-separated rows and stops at the first error.",
+        "and no password. Without a terminal it prints tab-separated rows and stops at the first error.\n"
+        "`source FILE` and LOAD DATA LOCAL read files on this machine; in the interactive shell, that needs\n"
+        "the `mariadb` client to be installed here.",
         options=(
             option("database", nargs="?", default="", metavar="DATABASE", help="the default database"),
             option("-e", "--execute", metavar="STATEMENT", help="run this and exit"),

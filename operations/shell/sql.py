@@ -1,17 +1,29 @@
 """`sql`: the member's own SQL client, logged in as root over its Unix socket.
 
-The password is read inside the container and never leaves it. A statement travels through stdin, since it may
-hold a password and arguments are visible to every user of the server.
+The password is read inside the container. A statement travels through stdin, since it may hold a password
+and arguments are visible to every user of the server.
 """
 
+import io
+import os
+import secrets
 import shlex
 import subprocess
 import sys
+from collections.abc import Iterable, Iterator
+from contextlib import AbstractContextManager, suppress
+from dataclasses import dataclass, field
+from itertools import chain
+from queue import Empty, Queue
+from threading import Thread
+from typing import IO
 
 from client.hosts import hosts
 from client.members import Member, members_of, query_all, writer_of
 from client.outputs import Outputs
 from operations.errors import OperationError
+from operations.shell.local_client import InMember, local_client, run_local_client
+from operations.shell.script import Command, LocalLoad, Piece, Script, open_file
 from operations.shell.ssh import is_interactive
 from providers.containers import require_container
 
@@ -23,25 +35,121 @@ rm -f "$login"
 export MYSQL_HISTFILE=/dev/null LC_ALL=C.UTF-8
 exec "$(program mariadb mysql)" --defaults-file=/dev/fd/9 --default-character-set=utf8mb4 --comments "$@"
 """
+#: A script is known before the client starts if it is no longer than this, and arrives without such a pause.
+_KNOWN_BYTES, _KNOWN_SECONDS = 1 << 20, 0.5
+_NO_FILES = (
+    "This shell runs in the member's container, and cannot read files on this machine. For `source` and"
+    " LOAD DATA LOCAL, install the `mariadb` client here, or use `galera-swarm sql -e`."
+)
 
 
 def run_sql(outputs: Outputs, *, statement: str | None, member: str, database: str) -> int:
     """Run the statement, or else stdin; returns the client's exit status. Raises OperationError."""
     chosen = _chosen(members_of(outputs), member)
-    is_shell = statement is None and is_interactive()
-    options = ["--max-allowed-packet=1G", *([f"--database={database}"] if database else [])]
-    if is_shell:
-        options.append(f"--prompt={chosen.name} [\\d]> ")
-    else:
-        # Without --binary-mode the client drops carriage returns and refuses NUL bytes.
-        options += ["--binary-mode", *["--table"] * sys.stdout.isatty()]
-    client = shlex.join(["bash", "-c", _CLIENT, "sql", *options])
-    remote = (
-        f'{require_container(chosen.service)}; exec docker exec -{"it" if is_shell else "i"} "$c" {client}'
-    )
-    with hosts(outputs)[chosen.server].openssh(remote, terminal=is_shell) as command:
-        text = None if statement is None else f"{statement}\n".encode(errors="surrogateescape")
-        return subprocess.run(command, input=text, check=False).returncode
+
+    def in_member(*words: str, terminal: bool = False) -> AbstractContextManager[list[str]]:
+        program = f'exec docker exec -{"it" if terminal else "i"} "$c" {shlex.join(words)}'
+        return hosts(outputs)[chosen.server].openssh(
+            f"{require_container(chosen.service)}; {program}", terminal=terminal
+        )
+
+    options = ["--max-allowed-packet=1G", "--local-infile=1", *[f"--database={database}"] * bool(database)]
+    if statement is not None:
+        return _Batch(in_member).run(io.BytesIO(os.fsencode(statement)), options)
+    if not is_interactive():
+        # Not sys.stdin, whose lock a thread that still reads it would hold at exit.
+        return _Batch(in_member).run(open(sys.stdin.fileno(), "rb", closefd=False), options)
+    options.append(f"--prompt={chosen.name} [\\d]> ")
+    if program := local_client():
+        return run_local_client(program, in_member, options)
+    print(_NO_FILES, file=sys.stderr)
+    with in_member("bash", "-c", _CLIENT, "sql", *options, terminal=True) as command:
+        return subprocess.run(command, check=False).returncode
+
+
+@dataclass
+class _Batch:
+    """One script. Its files for LOAD DATA LOCAL are copied into `directory`, in the container."""
+
+    in_member: InMember
+    directory: str = field(default_factory=lambda: f"/tmp/sql-{secrets.token_hex(8)}")  # noqa: S108
+    uploads: int = 0
+    failure: Exception | None = None
+    queue: Queue[Piece | None] = field(default_factory=lambda: Queue(maxsize=64))
+
+    def run(self, lines: Iterable[bytes], options: list[str]) -> int:
+        """Binary mode keeps NUL bytes, but has no client commands. It is left only when that is safe."""
+        Thread(target=self._read, args=(lines,), daemon=True).start()
+        start, is_whole = self._start()
+        has_nul = any(b"\0" in one for one in start if isinstance(one, bytes))
+        is_binary = has_nul or not is_whole or not any(isinstance(one, Command) for one in start)
+        options = [*options, *["--binary-mode"] * is_binary, *["--table"] * sys.stdout.isatty()]
+        pieces = start if is_whole else chain(start, iter(self.queue.get, None))
+        try:
+            with self.in_member("bash", "-c", _CLIENT, "sql", *options) as command:
+                client = subprocess.Popen(command, stdin=subprocess.PIPE)
+                Thread(target=self._send, args=(pieces, client.stdin, is_binary), daemon=True).start()
+                status = client.wait()
+        finally:
+            if self.uploads:
+                with self.in_member("rm", "-rf", self.directory) as command:
+                    subprocess.run(command, stdin=subprocess.DEVNULL, check=False)
+        if self.failure and not status:
+            raise self.failure
+        return status
+
+    def _read(self, lines: Iterable[bytes]) -> None:
+        try:
+            for piece in Script().pieces(lines):
+                self.queue.put(piece)
+        except Exception as exc:  # noqa: BLE001 - raised by `run`, so that half a script is no success
+            self.failure = exc
+        self.queue.put(None)
+
+    def _start(self) -> tuple[list[Piece], bool]:
+        """The first pieces, and whether they are all."""
+        pieces, size = list[Piece](), 0
+        with suppress(Empty):
+            while size < _KNOWN_BYTES:
+                if (piece := self.queue.get(timeout=_KNOWN_SECONDS)) is None:
+                    return pieces, True
+                pieces.append(piece)
+                size += len(piece) if isinstance(piece, bytes) else 0
+        return pieces, False
+
+    def _send(self, pieces: Iterable[Piece], client: IO[bytes], is_binary: bool) -> None:
+        with suppress(BrokenPipeError), client:  # the client stops at the first error
+            try:
+                for text in self._texts(pieces, is_binary):
+                    # Outside binary mode, the client drops one carriage return at the end of a line.
+                    client.write(text if is_binary else text.replace(b"\n", b"\r\n"))
+                    if self.queue.empty():
+                        client.flush()
+            except OperationError as exc:
+                self.failure = exc
+
+    def _texts(self, pieces: Iterable[Piece], is_binary: bool) -> Iterator[bytes]:
+        for piece in pieces:
+            match piece:
+                case LocalLoad():
+                    yield b"%s'%s'%s" % (piece.before, self._upload(piece).encode(), piece.after)
+                case Command():
+                    if is_binary and piece.text == b"\\G":
+                        print("\\G counts as ; in a script that is long, slow or binary.", file=sys.stderr)
+                    yield piece.instead if is_binary else piece.text
+                case _:
+                    yield piece
+
+    def _upload(self, load: LocalLoad) -> str:
+        with open_file(load.path) as file:
+            self.uploads += 1
+            copy = f"{self.directory}/{self.uploads}"
+            receive = 'umask 077 && mkdir -p "${0%/*}" && cat >"$0"'
+            with self.in_member("bash", "-c", receive, copy) as command:
+                if subprocess.run(command, stdin=file, check=False).returncode == 0:
+                    return copy
+        message = f"{load.path} could not be copied into the member's container"
+        raise OperationError(message)
 
 
 def _chosen(members: list[Member], name: str) -> Member:

@@ -1,0 +1,70 @@
+"""The interactive SQL shell in the workstation's own client, which can read the user's files."""
+
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, suppress
+from threading import Thread
+
+from operations.errors import OperationError
+from providers.galera.sql import ROOTS_FILE
+
+#: Gives the command line that runs a program in the member's container; valid inside its block.
+InMember = Callable[..., AbstractContextManager[list[str]]]
+
+
+def local_client() -> str | None:
+    """The path of MariaDB's client, if it is installed."""
+    return shutil.which("mariadb")
+
+
+def run_local_client(program: str, in_member: InMember, options: Sequence[str]) -> int:
+    """Connects it to the member's Unix socket, through SSH. The password travels through a pipe."""
+    with in_member("cat", ROOTS_FILE) as command:
+        secret = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=False)
+    if secret.returncode:
+        message = "the member cannot be reached; see `galera-swarm status`"
+        raise OperationError(message)
+    password = secret.stdout.rstrip(b"\n").replace(b"\\", b"\\\\").replace(b'"', b'\\"')
+    reading, writing = os.pipe()
+    with open(writing, "wb") as login:
+        login.write(b'[client]\nuser=root\npassword="%s"\nskip-ssl\n' % password)
+    with (
+        open(reading, "rb"),
+        tempfile.TemporaryDirectory() as private,
+        socket.socket(socket.AF_UNIX) as listener,
+        in_member("socat", "-", "UNIX-CONNECT:/run/mysqld/mysqld.sock") as relay,
+    ):
+        listener.bind(f"{private}/sql")
+        listener.listen()
+        Thread(target=_relay, args=(listener, relay), daemon=True).start()
+        words = [
+            f"--defaults-file=/dev/fd/{reading}",
+            "--protocol=socket",
+            f"--socket={private}/sql",
+            "--comments",
+        ]
+        client = subprocess.Popen(
+            [program, *words, "--default-character-set=utf8mb4", *options],
+            pass_fds=[reading],
+            env={**os.environ, "MYSQL_HISTFILE": os.devnull},
+        )
+        before = signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C cancels the client's statement
+        try:
+            return client.wait()
+        finally:
+            signal.signal(signal.SIGINT, before)
+
+
+def _relay(listener: socket.socket, command: Sequence[str]) -> None:
+    """The client opens a second connection to cancel a statement."""
+    with suppress(OSError):
+        while True:
+            with listener.accept()[0] as connection:
+                subprocess.Popen(
+                    command, stdin=connection.fileno(), stdout=connection.fileno(), process_group=0
+                )

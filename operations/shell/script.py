@@ -1,0 +1,176 @@
+"""Finds what a SQL script asks of the workstation: `source FILE`, LOAD DATA LOCAL and client commands.
+
+The client runs in a member's container, where the user's files are not. All other bytes pass unchanged.
+"""
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import BinaryIO
+
+from operations.errors import OperationError
+
+_DEPTH = 32
+_BOM = b"\xef\xbb\xbf"
+_CLOSES = {
+    b"'": re.compile(rb"(?s)(?:[^'\\]++|\\.)*+'"),
+    b'"': re.compile(rb'(?s)(?:[^"\\]++|\\.)*+"'),
+    b"`": re.compile(rb"[^`]*+`"),
+    b"/*": re.compile(rb"(?s).*?\*/"),
+}
+_NAMED = re.compile(rb"(?i)(delimiter|source|\\\.|use|exit|quit|status|warnings|nowarning)(?=[\s;]|$)[ \t]*")
+#: With NO_BACKSLASH_ESCAPES or a multibyte character set, such a quote ends its string. The rest of the file
+#: is then left to the client, which knows; a misreading here could change data.
+_MAY_CLOSE, _ESCAPED_QUOTE = re.compile(rb"""\\['"][,);]"""), re.compile(rb"""\\['"]""")
+_LOAD = re.compile(rb"(?i)LOAD\s")
+_LOCAL_FILE = re.compile(
+    rb"(?is)LOAD\s+(?:DATA|XML)\s+(?:LOW_PRIORITY\s+|CONCURRENT\s+)?LOCAL\s+INFILE\s*"
+    rb"""(?P<literal>(?P<quote>['"])(?P<name>(?:\\.|(?P=quote){2}|(?!(?P=quote))[^\\])*)(?P=quote))"""
+)
+
+
+@dataclass(frozen=True)
+class Command:
+    """A command of the client, which it refuses in binary mode. instead: what is sent in that mode."""
+
+    text: bytes
+    instead: bytes
+
+
+@dataclass(frozen=True)
+class LocalLoad:
+    """A LOAD DATA LOCAL: its text before the quoted file name, the file, and the text after it."""
+
+    before: bytes
+    path: Path
+    after: bytes
+
+
+Piece = bytes | Command | LocalLoad
+
+
+def open_file(path: Path) -> BinaryIO:
+    """Raises OperationError."""
+    try:
+        return path.open("rb")
+    except OSError as exc:
+        message = f"cannot read {path} on this machine: {exc.strerror} (in {Path.cwd()})"
+        raise OperationError(message) from exc
+
+
+class Script:
+    """Follows quotes, comments and the delimiter as the client does."""
+
+    def __init__(self) -> None:
+        self._set_delimiter(b";")
+        self._inside = b""
+        self._has_begun = False
+        self._load: list[bytes] | None = None
+        self._depth, self._is_sandboxed = 0, False
+
+    def pieces(self, lines: Iterable[bytes]) -> Iterator[Piece]:
+        """Raises OperationError, between two statements, for a file that cannot be read."""
+        line = b"\n"
+        ambiguous, is_followed = _MAY_CLOSE, True
+        for number, line in enumerate(lines):
+            ambiguous = _ESCAPED_QUOTE if b"NO_BACKSLASH_ESCAPES" in line else ambiguous
+            if is_followed and not self._load and not _LOAD.match(line) and ambiguous.search(line):
+                is_followed, self._inside = False, b""
+            yield from self._line(line if number else line.removeprefix(_BOM)) if is_followed else [line]
+        if not line.endswith(b"\n"):
+            yield from self._text(b"\n")
+        yield from self._end_statement()
+
+    def _set_delimiter(self, delimiter: bytes) -> None:
+        self._delimiter, mark = delimiter, re.escape(delimiter)
+        plain = rb"""[^'"`\\/#\-%s]++|'(?:[^'\\]++|\\.)*+'|"(?:[^"\\]++|\\.)*+"|`[^`]*+`""" % re.escape(
+            delimiter[:1]
+        )
+        self._plain = re.compile(rb"(?s)(?:(?!%s)(?:%s))++" % (mark, plain))
+        self._token = re.compile(rb"""(?s)%s|(?:--(?=\s|$)|#).*|/\*(?!M?!)|\\[^\n]|.""" % mark)
+
+    def _line(self, line: bytes) -> Iterator[Piece]:
+        at = 0
+        while at < len(line):
+            start = at
+            if self._inside:
+                closed = _CLOSES[self._inside].match(line, at)
+                at, self._inside = (closed.end(), b"") if closed else (len(line), self._inside)
+                yield from self._text(line[start:at])
+            elif not self._has_begun and line[at : at + 1].isspace():
+                at += 1
+                yield line[start:at]
+            elif not self._has_begun and (named := _NAMED.match(line, at)):
+                pieces, at = self._named(named, line)
+                yield from pieces
+            else:
+                if not self._has_begun and _LOAD.match(line, at):
+                    self._load = []
+                plain = self._plain.match(line, at)
+                found = plain or self._token.match(line, at)
+                at = found.end() if found else len(line)
+                self._has_begun |= bool(plain)
+                yield from self._text(line[start:at]) if plain else self._special(line[start:at])
+
+    def _special(self, token: bytes) -> Iterator[Piece]:
+        if token in (self._delimiter, b"\\g", b"\\G"):
+            yield from self._end_statement()
+            yield token if token == self._delimiter else Command(token, self._delimiter)
+        elif len(token) == 2 and token[:1] == b"\\" and token not in (b"\\N", b"\\-", b"\\C"):
+            self._has_begun &= token != b"\\c"
+            yield Command(token, token)
+        else:
+            self._is_sandboxed |= token == b"\\-"  # the first line of a dump: it may not read other files
+            self._inside = token if token in _CLOSES else b""
+            self._has_begun |= not token.startswith((b"--", b"#", b"/*"))
+            yield from self._text(token)
+
+    def _named(self, named: re.Match[bytes], line: bytes) -> tuple[Iterable[Piece], int]:
+        """A command at the start of a statement, and where it ends: at the delimiter or with its line."""
+        name, rest = named[1].lower(), line[named.end() :]
+        if name == b"delimiter":
+            word = b"".join(rest.split()[:1])
+            self._set_delimiter(word.strip(b"'\"`") or self._delimiter)
+            return [b"DELIMITER %s\n" % word], len(line)
+        argument, delimiter, _ = rest.rstrip(b"\r\n").partition(self._delimiter)
+        end = named.end() + len(argument) + len(delimiter)
+        if name in (b"source", b"\\."):
+            return self._source(argument.strip()), end
+        if name == b"use" and (delimiter or not argument):  # ordinary SQL
+            self._has_begun = True
+            return [named[0]], named.end()
+        text = named[0] + argument + self._delimiter
+        return [text if name == b"use" else Command(text, text)], end
+
+    def _source(self, name: bytes) -> Iterator[Piece]:
+        path = Path(os.path.expanduser(os.fsdecode(name)))
+        if self._is_sandboxed or self._depth >= _DEPTH:
+            why = "a dump may not read other files" if self._is_sandboxed else "the files include each other"
+            message = f"source {path} is refused: {why}"
+            raise OperationError(message)
+        self._depth += 1
+        with open_file(path) as file:
+            yield from self.pieces(file)
+        if self._inside:
+            message = f"{path} ends inside a string or a comment"
+            raise OperationError(message)
+        yield self._delimiter + b"\n"  # a file's last statement needs none; an empty statement is ignored
+        self._depth, self._is_sandboxed = self._depth - 1, False
+
+    def _text(self, text: bytes) -> Iterator[Piece]:
+        if self._load is None:
+            yield text
+        else:
+            self._load.append(text)
+
+    def _end_statement(self) -> Iterator[Piece]:
+        statement, self._load = b"".join(self._load or ()), None
+        if found := _LOCAL_FILE.match(statement):
+            name = re.sub(rb"(?s)\\(.)|(%s)\2" % found["quote"], rb"\1\2", found["name"])
+            path = Path(os.path.expanduser(os.fsdecode(name)))
+            yield LocalLoad(statement[: found.start("literal")], path, statement[found.end("literal") :])
+        elif statement:
+            yield statement
+        self._has_begun = False

@@ -1,0 +1,78 @@
+"""What `galera-swarm sql` finds in a script, and that it changes nothing else."""
+
+import io
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from operations.errors import OperationError
+from operations.shell.script import Command, LocalLoad, Script
+
+
+def pieces(script: bytes):
+    return list(Script().pieces(io.BytesIO(script)))
+
+
+def shown(script: bytes) -> bytes:
+    def one(piece) -> bytes:
+        if isinstance(piece, LocalLoad):
+            return b"%s<%s>%s" % (piece.before, bytes(piece.path), piece.after)
+        return b"<%s>" % piece.text if isinstance(piece, Command) else piece
+
+    return b"".join(map(one, pieces(script)))
+
+
+FRAGMENTS = [
+    b";",
+    b"\n",
+    b"\r\n",
+    b"source part\n",
+    b"\\G",
+    b"LOAD DATA LOCAL INFILE ",
+    b"--",
+    b"#",
+    b"\0\xff",
+]
+TEXT = st.lists(st.sampled_from(FRAGMENTS)).map(b"".join)
+
+
+@given(st.lists(st.tuples(st.sampled_from([b"'%s'", b'"\\"%s"', b"`%s `", b"/* %s */", b"'a''%s'"]), TEXT)))
+def test_strings_names_and_comments_pass_unchanged(parts):
+    script = b"".join(b"SELECT %s;\n" % (form % text) for form, text in parts)
+    assert shown(script) == script
+
+
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        (b"source part", b"DO 1\n;\n\n"),
+        (b"-- it's\n/* a */ SOURCE part; DO 2;\n", b"-- it's\n/* a */ DO 1\n;\n DO 2;\n"),
+        (b"SELECT a,\nsource FROM t;\n", b"SELECT a,\nsource FROM t;\n"),
+        (b"DELIMITER //\r\nDO 1;\nsource x//\n", b"DELIMITER //\nDO 1;\nsource x//\n"),
+        (b"use shop\nSELECT \\N\\G\n", b"use shop;\nSELECT \\N<\\G>\n"),
+        (b"LOAD DATA LOCAL INFILE 'a\\'b' INTO TABLE t;\n", b"LOAD DATA LOCAL INFILE <a'b> INTO TABLE t;\n"),
+        (b"CALL p('C:\\','D:\\Games');\n", b"CALL p('C:\\','D:\\Games');\n"),
+        (b"LOAD DATA INFILE 'a' INTO TABLE t\n", b"LOAD DATA INFILE 'a' INTO TABLE t\n"),
+    ],
+)
+def test_what_is_found(script, expected, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("part").write_bytes(b"DO 1")
+    assert shown(script) == expected
+
+
+@pytest.mark.parametrize(
+    ("content", "problem"),
+    [
+        (b"source part\n", "include each other"),
+        (b"/*M!999999\\- enable the sandbox mode */;\nsource other\n", "a dump may not read"),
+        (b"DO 'a", "ends inside a string"),
+    ],
+)
+def test_what_is_refused(content, problem, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("part").write_bytes(content)
+    with pytest.raises(OperationError, match=problem):
+        pieces(b"source part\n")
