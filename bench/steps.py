@@ -11,6 +11,7 @@ from bench.crowd import crowd
 from bench.database.contest import contest
 from bench.database.encryption import encryption
 from bench.database.query_statistics import query_statistics
+from bench.database.row_comparison import row_comparison
 from bench.existing import existing
 from bench.idle import idle, monitoring
 from bench.import_time import import_time
@@ -184,6 +185,7 @@ ALONE = (
     Step("sql", "sysbench at our members and at the same image as its makers have it", contest),
     Step("tls", "sysbench through load balancers, in clear text and with TLS", encryption),
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
+    Step("rows", "sysbench while cluster-checks compares rows", row_comparison),
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
     Step("backup", "backup and restore of 2 GiB, beside mariadb-backup, zstd and openssl", backups),
     Step("replay", "ten minutes of sysbench writes, and their replay from the archive", replay),

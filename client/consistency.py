@@ -50,8 +50,9 @@ class Incident:
 
 @dataclass(frozen=True, kw_only=True)
 class Findings:
-    """Only the oldest member compares. compared_at, compared: when it last did, and whom.
+    """Up to 0.3.0 the oldest member compared schemas; now cluster-checks does.
 
+    compared_at, compared: when it last did, and whom.
     failure: why its latest attempt did not complete.
     """
 

@@ -98,6 +98,10 @@ class Replication(TypedDict, total=False):
     agents: list[BackupAgent]
 
 
+class Checks(TypedDict):
+    service: str
+
+
 class Monitoring(TypedDict):
     server: str
     alerts: str
@@ -150,6 +154,7 @@ class Outputs(TypedDict, total=False):
     loadBalancer: LoadBalancer
     backup: Backup
     replication: Replication
+    checks: Checks
     monitoring: Monitoring
     etcd: Etcd
     consul: Consul

@@ -8,6 +8,7 @@ import pulumi
 
 from components.aerospike import declare_aerospike, kept_copies
 from components.backup import declare_backup
+from components.cluster_checks import declare_cluster_checks
 from components.consul import declare_consul, named_in_certificates
 from components.etcd import declare_etcd, export_etcd
 from components.existing_servers import existing_fleet
@@ -71,6 +72,7 @@ def deploy(settings: Settings, onlooker: Onlooker = lambda *_: None) -> Ground:
     galera = declare_database(ground, etcd, trial.done if trial else ())
     anchor = declare_network_anchor(ground, galera)
     sql = _sql_objects(settings, servers, galera)
+    checks = declare_cluster_checks(ground, galera)
     carrying = {member.server.name for member in settings.members}
     rest = _settings_of_the_rest([one for one in servers if one.hostname not in carrying], galera)
     consul = declare_consul(ground, galera) if settings.consul.enabled else None
@@ -84,8 +86,8 @@ def deploy(settings: Settings, onlooker: Onlooker = lambda *_: None) -> Ground:
     backup = declare_backup(ground, galera, deployed, after=[replication] if replication else [])
     if trial:
         clients.append(declare_monitoring(ground, trial, galera, balancer, consul).asks_members)
-    demands = demand_tls(ground, [galera, sql, *clients, *filter(None, (backup, replication))])
-    further = [service for service in (anchor, etcd, aerospike, consul, backup, replication) if service]
+    demands = demand_tls(ground, [galera, sql, *clients, *filter(None, (backup, replication, checks))])
+    further = [one for one in (anchor, etcd, aerospike, consul, backup, replication, checks) if one]
     _settle(ground, topology, guard, galera, [galera, sql, *swarm.nodes, *rest, *further, *demands])
     export(settings, servers, swarm, galera, sql, trusted_by_clients(ground), fleet.key_file)
     if etcd:

@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from status.certificates import certificates
+from status.checks import checks_json
 from status.cluster import faults
 from status.consistency import consistency_json
 from status.live import MemberNow
@@ -34,6 +35,7 @@ def as_json(report: Report) -> dict[str, Any]:
         },
         "members": [_member(one, endpoints.get(one.member)) for one in now.members],
         "consistency": consistency_json(now.findings),
+        "checks": checks_json(now.checked),
         "schemaChange": now.schema_change and asdict(now.schema_change),
         "servers": [
             {

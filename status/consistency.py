@@ -25,9 +25,9 @@ def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
             yield Text("\n".join(_differences(findings, stack)), style="red")
         elif findings.compared_at and len(findings.compared) > 1:
             equal = f"Schemas and accounts of {', '.join(sorted(findings.compared))} were equal"
-            yield Text(f"\n{equal} at {_time(findings.compared_at)}.")
+            yield Text(f"\n{equal} at {utc_time(findings.compared_at)}.")
         if findings.failure:
-            yield Text(f"\nSchemas could not be compared: {printable(findings.failure)}", style="yellow")
+            yield Text(f"\nThe members could not be compared: {printable(findings.failure)}", style="yellow")
         for incident in findings.incidents:
             if incident.is_new:
                 yield Text("\n".join(_voted_out(member, incident, stack)), style="red")
@@ -39,7 +39,7 @@ def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
 
 
 def _differences(findings: Findings, stack: str) -> Iterator[str]:
-    yield f"\nThe members differ (compared at {_time(findings.compared_at or 0)}):"
+    yield f"\nThe members differ (compared at {utc_time(findings.compared_at or 0)}):"
     for one in findings.differences[:_SHOWN]:
         yield f"  {printable(one.object)}: on {', '.join(one.members)}"
     if len(findings.differences) > _SHOWN:
@@ -48,7 +48,7 @@ def _differences(findings: Findings, stack: str) -> Iterator[str]:
 
 
 def _voted_out(member: str, incident: Incident, stack: str) -> Iterator[str]:
-    yield f"\n{member} was voted out at {_time(incident.time)}. Acknowledged changes may be missing."
+    yield f"\n{member} was voted out at {utc_time(incident.time)}. Acknowledged changes may be missing."
     yield f"  statement: {printable(incident.statement) or 'unknown'}"
     yield f"  votes:     {incident.votes or 'unknown'} (position {incident.position})"
     yield f"  old data:  {incident.whereabouts}"
@@ -56,7 +56,13 @@ def _voted_out(member: str, incident: Incident, stack: str) -> Iterator[str]:
     yield f"  galera-swarm acknowledge --member {member} --stack {stack}"
 
 
-def _time(seconds: int) -> str:
+def iso_time(seconds: float) -> str | None:
+    """For JSON; None for never."""
+    return datetime.fromtimestamp(int(seconds), UTC).isoformat() if seconds else None
+
+
+def utc_time(seconds: float) -> str:
+    """For the screen."""
     return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"
 
 
@@ -64,7 +70,7 @@ def consistency_json(found: Mapping[str, Findings]) -> dict[str, Any]:
     """The key `consistency` of `status --json`."""
     latest = max((one.compared_at or 0 for one in found.values()), default=0)
     return {
-        "compared": datetime.fromtimestamp(latest, UTC).isoformat() if latest else None,
+        "compared": iso_time(latest),
         "problem": next((one.failure for one in found.values() if one.failure), None),
         "differences": [
             {"object": difference.object, "members": list(difference.members)}
@@ -74,7 +80,7 @@ def consistency_json(found: Mapping[str, Findings]) -> dict[str, Any]:
         "votedOut": [
             {
                 "member": member,
-                "time": datetime.fromtimestamp(incident.time, UTC).isoformat(),
+                "time": iso_time(incident.time),
                 "statement": incident.statement or None,
                 "votes": incident.votes or None,
                 "oldData": incident.path if incident.data == "kept" else None,

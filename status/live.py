@@ -14,6 +14,8 @@ from providers.galera.evidence import last_words
 from providers.galera.reports import DISK_FULL, Report
 from providers.replication import agent_name
 from providers.ssh import Session, SshError, connect
+from services.checks.checks_agent.report import Report as ChecksReport
+from status import checks
 from status.certificates import ShownNow, ask_certificates, certificate_doors
 from status.costs import CostsNow
 from status.schema_change import SchemaChange, read_schema_change
@@ -58,6 +60,7 @@ class StackNow:
     """Servers that answered SSH, the swarm's own lists of nodes and services, and each member.
 
     shown: the rows of each of the VIEWS. upkeep: what its owner should see to, or may want to know.
+    checked: the report of `cluster-checks`, if the stack has that service.
     """
 
     answering: frozenset[str]
@@ -70,11 +73,13 @@ class StackNow:
     costs: CostsNow | None = None
     upkeep: tuple[str, ...] = ()
     lacks_leader: bool = False
+    checked: ChecksReport | None = None
 
     @property
     def findings(self) -> dict[str, Findings]:
-        """What each member reports about differences and lost votes."""
-        return {one.member: one.findings for one in self.members}
+        """What each member, and `cluster-checks`, reports about differences and lost votes."""
+        found = {one.member: one.findings for one in self.members}
+        return {**found, "": checks.findings(self.checked)} if self.checked else found
 
     @property
     def is_read_only(self) -> bool:
@@ -84,7 +89,7 @@ class StackNow:
     @property
     def schema_change(self) -> SchemaChange | None:
         """The DDL statement that blocks writes, as the member sees it that has run it for longest."""
-        running = [one.schema_change for one in self.members if one.schema_change]
+        running = [one.schema_change for one in self.members if one.schema_change and one.state != "stalled"]
         return max(running, key=lambda one: one.seconds, default=None)
 
 
@@ -98,6 +103,7 @@ class _Answer:
     rows: Mapping[View, Any] = field(default_factory=dict)
     certificates: tuple[ShownNow, ...] = ()
     is_swarm_silent: bool = False
+    checked: ChecksReport | None = None
 
 
 def ask_stack(outputs: Outputs) -> StackNow:
@@ -120,6 +126,7 @@ def _ask_servers(outputs: Outputs) -> StackNow:
     lacks_leader = any(a.is_swarm_silent for a in answers) and not any(a.nodes for a in answers)
     return StackNow(
         lacks_leader=lacks_leader,
+        checked=checks.newest([a.checked for a in answers]) if "checks" in outputs else None,
         answering=frozenset(a.hostname for a in answers if not a.problem),
         nodes=next((a.nodes for a in answers if a.nodes), ()),
         services=next((a.services for a in answers if a.services), ()),
@@ -148,6 +155,9 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
                 ),
                 rows={view: view.ask(session, hostname, place, outputs) for view, place in places.items()},
                 certificates=ask_certificates(session, hostname, doors),
+                checked=checks.ask_checks(session, outputs["checks"]["service"])
+                if "checks" in outputs
+                else None,
             )
     except SshError as fault:
         silent = tuple(MemberNow(member=member, server=hostname) for member in members)

@@ -8,7 +8,7 @@ from typing import Any
 
 from client.outputs import Outputs
 from client.stack import DeployedStack
-from status import consistency
+from status import checks, consistency
 from status.cluster import is_whole
 from status.costs import ask_costs
 from status.live import StackNow, ask_stack
@@ -23,6 +23,8 @@ CONSISTENCY = "consistency"
 SWARM = "swarm"
 #: A DDL statement blocks the writes.
 SCHEMA_CHANGE = "schemaChange"
+#: Writes do not commit, or that cannot be checked.
+WRITES = "writes"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,6 +40,8 @@ class Report:
         """What makes the stack unhealthy: the constants above, and the names of the views that fail."""
         shown = zip(VIEWS, self.now.shown, strict=False)
         failing = [view.name for view, rows in shown if rows and view.fails(rows)]
+        if checks.problem(self.now.checked):
+            failing.insert(0, WRITES)
         if self.now.schema_change:
             failing.insert(0, SCHEMA_CHANGE)
         if self.now.lacks_leader:

@@ -7,7 +7,7 @@ from rich.table import Table
 from rich.text import Text
 
 from client.outputs import Database, Outputs
-from status import consistency
+from status import checks, consistency
 from status.certificates import certificate_table, certificate_trouble, certificates, succession
 from status.cluster import by_cluster, faults
 from status.costs import cost_line
@@ -46,6 +46,8 @@ def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableTy
     for sentence in now.upkeep:
         yield Text(f"\n{sentence}")
     yield from consistency.paragraphs(now.findings, stack)
+    if now.checked:
+        yield from checks.paragraphs(now.checked)
     if now.schema_change:
         yield Text(f"\n{now.schema_change}", style="red")
     yield from _trouble(now)
@@ -55,8 +57,10 @@ def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableTy
 
 def _verdict(database: Database, now: StackNow) -> str:
     synced = sum(member.state == "Synced" for member in now.members)
-    blocked = ["a schema change blocks writes"] if now.schema_change else []
-    wrong = ", ".join([*faults(database, now.members), *consistency.problems(now.findings), *blocked])
+    blocked = "a schema change blocks writes" if now.schema_change else checks.problem(now.checked)
+    wrong = ", ".join(
+        filter(None, [*faults(database, now.members), *consistency.problems(now.findings), blocked])
+    )
     members = f"{synced} of {len(now.members)} members Synced{f', but {wrong};' if wrong else ','}"
     return f"{members} {len(now.answering)} servers reachable"
 

@@ -40,5 +40,5 @@ def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
             yield (
                 f"{one.count} {'tables have' if many else 'table has'} no primary key: {names}\n  Each"
                 " changed row costs the other members a table scan, and row order may differ. Add one"
-                " (docs/how-to/import-data.md)."
+                " (docs/how-to/schema-changes.md#add-a-primary-key)."
             )

@@ -5,6 +5,8 @@ members' scripts would be two fifths of all.
 """
 
 from collections.abc import Mapping
+from importlib.util import find_spec
+from pathlib import Path
 from shlex import quote
 
 
@@ -32,3 +34,14 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
         lines += [f"cat >{path} <<{quote(end)}", text.removesuffix("\n"), end]
     lines += [f"chmod 0555 {' '.join(paths.values())}", f'exec {paths[start]} "$@"']
     return "\n".join(lines) + "\n"
+
+
+def python_bundle(sources: Path, *, into: str) -> str:
+    """An agent's directory, started by its `do`. With PyMySQL, so that servers need no package index."""
+    spec = find_spec("pymysql")
+    library = Path(spec.origin if spec and spec.origin else "").parent
+    own = [sources / "do", *sources.rglob("*.py"), *sources.rglob("*.sql")]
+    texts = {path.relative_to(sources).as_posix(): path.read_text() for path in own}
+    for path in library.rglob("*.py"):
+        texts[path.relative_to(library.parent).as_posix()] = path.read_text().rstrip("\n") + "\n"
+    return bundle(texts, into=into, start="do")

@@ -13,6 +13,7 @@ import bcrypt
 
 from components.galera.ordered import HEALTH_PORT
 from components.load_balancer.config import STATS_USER
+from services.checks.checks_agent.report import METRICS_PORT
 from settings.model.monitoring import ACCOUNT
 
 #: The ports inside the containers: those of the images.
@@ -108,6 +109,7 @@ class Targets:
 
     place: the server with Prometheus, which is not silent as long as that runs.
     members_alias: the name on the overlay network that resolves to every member.
+    checks: the name of the service `cluster-checks`, if the stack has it.
     """
 
     members: Sequence[Target]
@@ -119,6 +121,7 @@ class Targets:
     balancers: Sequence[Target] = ()
     etcd: Sequence[Target] = ()
     consul: Sequence[Target] = ()
+    checks: str = ""
 
 
 def configuration(targets: Targets, alertmanager: str) -> str:
@@ -129,9 +132,11 @@ def configuration(targets: Targets, alertmanager: str) -> str:
     login = {"username": PAGE_USER, "password_file": PAGE_WORD}
     own = Target(name="prometheus", server=targets.place, address=f"127.0.0.1:{PAGE_PORT}")
     teller = Target(name="alertmanager", server=targets.place, address=alertmanager)
+    checks = {"targets": [f"{targets.checks}:{METRICS_PORT}"], "labels": {"instance": targets.checks}}
     jobs: list[dict[str, Any]] = [
         _members(targets),
         _consistency(targets),
+        {"job_name": "checks", "static_configs": [checks] if targets.checks else []},
         {"job_name": "server", "static_configs": _static(targets.servers)},
         {"job_name": "engine", "static_configs": _static(targets.engines), **_only(_OF_ENGINES)},
         *_services(targets),
@@ -173,7 +178,7 @@ def _members(targets: Targets) -> dict[str, Any]:
 
 
 def _consistency(targets: Targets) -> dict[str, Any]:
-    """What each member knows about differences and lost votes. It labels its metrics with its own name."""
+    """What each member knows about lost votes and long DDL. It labels its metrics with its own name."""
     found = {"names": [targets.members_alias], "type": "A", "port": HEALTH_PORT, "refresh_interval": "15s"}
     return {
         "job_name": "consistency",

@@ -12,7 +12,8 @@ from settings.receivers import Receiver, receivers
 _FOLLOWS: Sequence[tuple[str, Sequence[str], Sequence[str]]] = (
     ("ServerSilent", ("MemberDown", "LoadBalancerDown"), ("server",)),
     ("NoPrimary", ("MemberDown", "ClusterTooSmall", "NoWriter", "BackupOverdue", "SiteDown"), ()),
-    ("NoPrimary", ("ReplicationStopped",), ()),
+    ("NoPrimary", ("ReplicationStopped", "ClusterUnchecked"), ()),
+    ("WritesBlocked", ("WritesWait",), ()),
     ("NoWriter", ("SiteDown",), ()),
     ("MemberDown", ("ClusterTooSmall",), ()),
     ("TwoClusters", ("ClusterTooSmall",), ()),

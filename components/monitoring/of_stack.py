@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pulumi
 
+from components import cluster_checks
 from components.consul import Consul
 from components.etcd import CLIENT_PORT as ETCD_PORT
 from components.galera import Cluster
@@ -103,6 +104,7 @@ def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
                 for member, address in zip(settings.members, members, strict=True)
             ],
             members_alias=f"{settings.database.cluster_name}-members",
+            checks=cluster_checks.NAME if settings.database.flavor == "mariadb" else "",
             exporter=f"{MEMBERS}:{config.MEMBERS_PORT}",
             place=monitoring_place(settings.config),
             servers=[

@@ -3,17 +3,17 @@
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
-from operations.consistency import checksums
-from operations.consistency.barrier import BarrierError, Sessions, open_snapshots
-from operations.consistency.checksums import ABSENT, Item, Reading, Table
-from operations.consistency.verdict import Observation, Verdict
 from operations.errors import OperationError
 from providers.galera.sql import SqlBusyError, rows
+from services.checks.checks_agent import checksums
+from services.checks.checks_agent.barrier import BarrierError, Sessions, open_snapshots
+from services.checks.checks_agent.checksums import ABSENT, Item, Reading, Table
+from services.checks.checks_agent.sql import on_each
+from services.checks.checks_agent.verdict import Observation, Verdict
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
@@ -26,7 +26,6 @@ ATTEMPTS = 5
 _PROGRESS_SECONDS = 5.0
 _ALTERED = Reading(failure="DDL changed it during the check")
 _NOT_REACHED = Reading(failure="DDL aborted the snapshot before it was read")
-T = TypeVar("T")
 
 
 @dataclass
@@ -74,10 +73,10 @@ class Comparison:
         first = next(iter(sessions))
         sender = session(first)
         # A definition that is the same before and after the position is the one at the position.
-        before = _on_each(sessions, lambda _, one: checksums.definitions(one.control))
+        before = on_each(sessions, lambda _, one: checksums.definitions(one.control))
         position = open_snapshots(sessions, sender)
         tables = checksums.tables(sessions[first].control)
-        after = _on_each(sessions, lambda _, one: checksums.definitions(one.control))
+        after = on_each(sessions, lambda _, one: checksums.definitions(one.control))
         if self.position is None:
             known = {item for found in (*before.values(), *after.values()) for item in found}
             wanted = known | {Item("rows", item.name) for item in known if item.kind == "table"}
@@ -124,7 +123,7 @@ class Comparison:
                     shown = time.monotonic()
             return found
 
-        read_by = _on_each(sessions, read)
+        read_by = on_each(sessions, read)
         for index, table in enumerate(ordered):
             readings = {
                 name: got[index] if index < len(got) else _NOT_REACHED for name, got in read_by.items()
@@ -138,11 +137,3 @@ class Comparison:
                 is_replicated=table.is_replicated,
             )
             self.verdict.add(Item("rows", table.name), seen)
-
-
-def _on_each(sessions: Mapping[str, Sessions], work: Callable[[str, Sessions], T]) -> dict[str, T]:
-    pool = ThreadPoolExecutor(max_workers=len(sessions))
-    try:
-        return dict(zip(sessions, pool.map(work, sessions, sessions.values()), strict=True))
-    finally:
-        pool.shutdown(wait=False)  # after Ctrl-C, closing the sessions ends the threads

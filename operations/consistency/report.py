@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from client.consistency import printable
-from operations.consistency.checksums import ABSENT, Item
-from operations.consistency.verdict import Observation, Verdict
+from services.checks.checks_agent.checksums import ABSENT, Item
+from services.checks.checks_agent.verdict import Observation, Verdict
 
 RUNBOOK = "docs/runbooks/cluster.md#members-differ"
 

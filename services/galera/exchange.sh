@@ -4,7 +4,7 @@
 #
 # A line is sealed with the exchange token, so nobody without the token learns or forges anything; a nonce in the request
 # is sealed into the reply, so an old reply proves nothing.
-#   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SEAL      VERB: ask | vote | release | catalog (compare.sh)
+#   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SEAL      VERB: ask | vote | release
 #   reply:    answer KEY=VALUE ...           (the line of decide.sh's table, with vote= and voted= of this member)
 #             SEAL over NONCE and that line
 
@@ -166,7 +166,6 @@ serve_request() { # one request on stdin, the reply on stdout; silence for whate
     ask) ;;
     vote) voted=$(grant_vote "$from" "$from_epoch" "$attempt" "$to_epoch") ;;
     release) release_vote "$from/$from_epoch/$attempt" ;;
-    catalog) exec "$program_dir/consistency" send "$nonce" ;;
     *) return 0 ;;
     esac
     line=$(own_answer "$voted")

@@ -27,7 +27,6 @@ default_options() { # what the user's files may change
 		system_versioning_alter_history=KEEP
 		innodb_strict_mode=OFF
 		automatic_sp_privileges=OFF
-		wsrep_ignore_apply_errors=$(ignored_apply_errors)
 	OPTIONS
     # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into its later write
     # sets. The other members cannot apply those, and vote this one out.
@@ -38,20 +37,6 @@ default_options() { # what the user's files may change
         _events_{waits,stages,statements,transactions}_history{,_long}_size=0 \
         _max_{cond,file,mutex,rwlock,socket,table,program,prepared_statements}_instances=0 \
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
-}
-
-# 3 ignores only errors that leave the members equal: dropping an object, or deleting a row, that is not there. With MariaDB's 7,
-# DDL that fails on some members leaves them different, and the vote on a later write loses that write. Older releases keep 7:
-# they may vote on the text of an error, which can name a temporary table and so differ on every member.
-ignored_apply_errors() {
-    local major minor patch
-    IFS=. read -r major minor patch <<<"$(noted "$run_dir/server" 0.0.0)"
-    case $major.$minor in
-    10.11) ((patch >= 19)) ;;
-    11.4) ((patch >= 13)) ;;
-    11.8) ((patch >= 9)) ;;
-    *) ((major * 100 + minor >= 1203)) ;;
-    esac && printf 3 || printf 7
 }
 
 # What is the product's, beside what every flavor has. A directory that is listed here is no database.

@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: The members form more than one cluster (split brain), and their data is diverging
           help: docs/runbooks/cluster.md#a-member-is-down-or-parked
-      # The oldest member compares schemas and accounts every two minutes.
+      # From the service cluster-checks: schemas, accounts and rows.
       - alert: MembersDiffer
         expr: max by (object, members) (galera_swarm_schema_differs)
         for: 1m
@@ -92,6 +92,18 @@ groups:
         annotations:
           summary: Flow control pauses writes {{ $value | humanizePercentage }} of the time because a member is behind
           help: docs/runbooks/cluster.md#writes-are-blocked
+      - alert: WritesBlocked
+        expr: max by (member, cause, statement) (galera_swarm_writes_blocked_seconds) > 20
+        for: 0m
+        annotations:
+          summary: "Writes do not commit. On {{ $labels.member }}, {{ $labels.cause }}{{ with $labels.statement }}: {{ . }}{{ end }}"
+          help: docs/runbooks/cluster.md#writes-are-blocked
+      - alert: ClusterUnchecked
+        expr: up{job="checks"} == 0 or galera_swarm_check_overdue == 1
+        for: 15m
+        annotations:
+          summary: "{{ with $labels.what }}The check of the cluster's {{ . }} is overdue{{ else }}cluster-checks is down, so blocked writes and differences go unnoticed{{ end }}"
+          help: docs/runbooks/cluster.md#the-cluster-is-not-checked
       - alert: SchemaChangeBlocksWrites
         expr: max by (statement) (galera_swarm_blocking_ddl_seconds) > 15
         for: 0m

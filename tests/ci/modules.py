@@ -99,7 +99,7 @@ _EXISTING = (
     " sandbox/images/node-systemd/ components/host/shell/stop_containers.sh components/host/images.py"
 )
 _SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
-_CONSISTENCY = _members("catalog", "compare", "consistency", "flavor", "voted_out", "write-set")
+_CONSISTENCY = _members("consistency", "flavor", "voted_out", "write-set")
 _RECOVERY = _members(
     "entrypoint", "decide", "elect", "evidence", "exchange", "lineage", "state", "view", "vote"
 )
@@ -118,7 +118,9 @@ MODULES = (
     Module("galera_service/backup_faults", 12, 3, f"{_AGENT} providers/galera/backup_first.py"),
     Module("galera_service/backup_history", 3, 4, _AGENT),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
-    Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/"),
+    Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
+    Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
+    Module("galera_service/sql_client", 1, 18, "operations/shell/"),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
     Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst")),
     Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),

@@ -13,6 +13,7 @@ from tests.e2e.cloud import ROOT
 
 RULES = ROOT / "services" / "monitoring" / "alerts.yml"
 _MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
+_CHECKS = "galera_service/test_checks.py"
 _REPLICA = "galera_service/test_replication_mysql.py"
 #: What makes each alert fire in front of real programs, and in which test.
 FIRED = {
@@ -21,8 +22,22 @@ FIRED = {
     "NoPrimary": ("two of three members killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "ClusterTooSmall": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "TwoClusters": ("a member bootstrapped by itself", _MEMBERS, "test_two_histories"),
-    "MembersDiffer": ("a table on one member only", _MEMBERS, "test_members_differ_and_one_is_voted_out"),
-    "MemberVotedOut": ("a write to that table", _MEMBERS, "test_members_differ_and_one_is_voted_out"),
+    "MembersDiffer": (
+        "rows changed on one member",
+        _CHECKS,
+        "test_rows_that_differ_are_found_remembered_and_cleared",
+    ),
+    "MemberVotedOut": (
+        "a write to a table that one member has alone",
+        _MEMBERS,
+        "test_a_member_is_voted_out",
+    ),
+    "WritesBlocked": (
+        "a session keeps a table locked",
+        _CHECKS,
+        "test_a_write_behind_a_lock_is_named_without_its_values",
+    ),
+    "ClusterUnchecked": ("cluster-checks stopped", _CHECKS, "test_a_stopped_agent_is_no_good_news"),
     "DonorForLong": (
         "a slow transfer of the whole data",
         _MEMBERS,

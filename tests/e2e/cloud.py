@@ -12,6 +12,7 @@ from typing import Any, TextIO
 
 from sandbox.cli import serving
 from sandbox.nodes.layout import checkout_layout
+from settings.model.backup import Backup
 from settings.model.database import Database
 from settings.model.servers import DEFAULT_OS
 
@@ -60,7 +61,8 @@ def sandbox_up() -> Iterator[None]:
                 _BROUGHT_UP.unlink(missing_ok=True)  # what a killed run left up is somebody's by now
             fcntl.flock(users, fcntl.LOCK_SH)
             if not answers():
-                started = sandbox("up", "--image", Database().effective_image, "--os", DEFAULT_OS)
+                images = (Database().effective_image, Backup().agent_image)
+                started = sandbox("up", *(f"--image={image}" for image in images), "--os", DEFAULT_OS)
                 said = f"the sandbox does not start:\n{started.stdout}\n{started.stderr}"
                 assert started.returncode == 0, said
                 _BROUGHT_UP.touch()

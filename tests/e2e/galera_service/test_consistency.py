@@ -13,11 +13,12 @@ from pymysql.constants import CLIENT
 from client.consistency import Findings, parse_findings
 from client.outputs import Outputs
 from operations.consistency import check, repair
-from operations.consistency.checksums import Item
 from operations.consistency.comparison import Comparison
-from operations.consistency.verdict import Verdict
+from services.checks.checks_agent.checksums import Item
+from services.checks.checks_agent.verdict import Verdict
 from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.checks import Checks, checked
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import fake_stack
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
@@ -61,7 +62,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
     """Three members with the binary log of a stack with backups."""
     build_image(request.param)
     made = Members(scratch=tmp_path_factory.mktemp("consistency"), image=request.param)
-    made.settings = ["compare_seconds=4", "GALERA_GCACHE_MB=32"]
+    made.settings = ["GALERA_GCACHE_MB=32"]
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
         members.born(1, 2, 3)
@@ -69,6 +70,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
         # Under Galera the statements of one request share a time, which leaves no history.
         run(members, 1, "UPDATE Sys.history SET n = 2")
         yield members
+
+
+@pytest.fixture(scope="module")
+def checks(cluster: Members) -> Iterator[Checks]:
+    with checked(cluster) as made:
+        yield made
 
 
 @pytest.fixture
@@ -111,10 +118,6 @@ def assert_equal(members: Members) -> None:
 
 def findings(members: Members, n: int) -> Findings:
     return parse_findings(members.inside(n, f"{PROGRAM} show").splitlines())
-
-
-def differences(members: Members) -> set[tuple[str, tuple[str, ...]]]:
-    return {(one.object, one.members) for n in (1, 2, 3) for one in findings(members, n).differences}
 
 
 def view_number(members: Members) -> str:
@@ -191,6 +194,25 @@ def test_ddl_that_fails_everywhere_evicts_nobody(cluster: Members, app: Callable
     assert_equal(cluster)
 
 
+#: Each has another outcome on the client's member than on the others, and leaves them equal.
+HARMLESS = {
+    "a view is created twice": """
+        CREATE VIEW IF NOT EXISTS v AS SELECT 1; CREATE VIEW IF NOT EXISTS v AS SELECT 2""",
+    "a partition is exchanged with a temporary table": """
+        CREATE TABLE p (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2;
+        CREATE TEMPORARY TABLE t (id INT PRIMARY KEY); ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE t""",
+}
+
+
+@pytest.mark.parametrize("script", HARMLESS)
+def test_equal_members_are_not_voted_out(cluster: Members, app: Callable[[str], None], script: str) -> None:
+    with (
+        pytest.raises(pymysql.MySQLError, match="1733") if "temporary" in script else contextlib.nullcontext()
+    ):
+        app(HARMLESS[script])
+    assert_equal(cluster)
+
+
 @contextlib.contextmanager
 def load(members: Members, scripts: Sequence[tuple[int, str]]) -> Iterator[list[int]]:
     """Repeats each script on its member; counts how often each succeeded."""
@@ -219,7 +241,7 @@ def load(members: Members, scripts: Sequence[tuple[int, str]]) -> Iterator[list[
 
 
 def test_no_false_alarm_while_all_members_take_writes_and_ddl(
-    cluster: Members, app: Callable[[str], None]
+    cluster: Members, checks: Checks, app: Callable[[str], None]
 ) -> None:
     app("CREATE TABLE busy (id INT PRIMARY KEY, n INT); INSERT INTO busy SELECT seq, 0 FROM seq_1_to_500")
     write = "UPDATE app.busy SET n = n + 1 WHERE id = {id}"
@@ -234,7 +256,7 @@ def test_no_false_alarm_while_all_members_take_writes_and_ddl(
             assert {item.name for item in verdict.undecided} <= {"`app`.`flaps`"}
             assert Item("rows", "`app`.`busy`") in verdict.equal
             assert all(now > then for now, then in zip(done[:3], before, strict=False))
-            assert differences(cluster) == set()
+            assert (checks.differences(), checks.report().blockage) == ({}, None)
     run(cluster, 1, "ALTER EVENT Sys.e DISABLE")
 
 
@@ -280,7 +302,7 @@ def test_the_smallest_change_of_a_value_is_found(cluster: Members, change: str, 
 
 
 def test_every_kind_of_difference_is_named_and_a_resync_repairs_it(
-    cluster: Members, outputs: Outputs, capsys: pytest.CaptureFixture[str]
+    cluster: Members, checks: Checks, outputs: Outputs, capsys: pytest.CaptureFixture[str]
 ) -> None:
     run(cluster, 2, "SET wsrep_on = OFF; USE Sys; " + "; ".join(DAMAGE))
     verdict = compare(cluster)
@@ -288,8 +310,8 @@ def test_every_kind_of_difference_is_named_and_a_resync_repairs_it(
         item: [["galera-2"]] for item in DAMAGE.values()
     }
     assert verdict.undecided == {}
-    schemas = {(f"{kind} {name}", ("galera-2",)) for kind, name in DAMAGE.values() if kind != "rows"}
-    eventually("the members find the schemas by themselves", lambda: differences(cluster) == schemas, 300)
+    schemas = {f"{kind} {name}": ["galera-2"] for kind, name in DAMAGE.values() if kind != "rows"}
+    eventually("the agent finds the schemas", lambda: checks.report().schemas.differences == schemas, 300)
 
     assert check.check_consistency(outputs, cluster.password, "t") == check.DIFFERENT
     assert "galera-swarm resync --member galera-2 --donor galera-1" in capsys.readouterr().out
@@ -299,7 +321,7 @@ def test_every_kind_of_difference_is_named_and_a_resync_repairs_it(
     assert "Old data: kept in" in capsys.readouterr().out
     cluster.synced(1, 2, 3)
     assert check.check_consistency(outputs, cluster.password, "t") == check.EQUAL
-    eventually("no difference is reported", lambda: differences(cluster) == set(), 300)
+    eventually("no difference is reported", lambda: checks.differences() == {}, 300)
     (kept,) = findings(cluster, 2).incidents
     assert "(galera-3)(SYNCED) as donor" in cluster.log(2)
     assert (kept.is_new, kept.data) == (False, "kept")
@@ -341,14 +363,12 @@ SALVAGE = f"""
 """
 
 
-def test_ddl_that_fails_on_one_member_only_is_not_ignored(cluster: Members) -> None:
+def test_ddl_that_fails_on_one_member_only_is_reported(cluster: Members, checks: Checks) -> None:
     """The client is refused, and the other members, which apply it with all privileges, create the view."""
     run(cluster, 3, "CREATE USER limited IDENTIFIED BY 'word'; GRANT ALL ON Sys.* TO limited")
     with pytest.raises(pymysql.MySQLError):
         run(cluster, 3, "CREATE DEFINER = root@localhost VIEW Sys.refused AS SELECT 1", user="limited")
-    eventually("the vote is recorded", lambda: bool(findings(cluster, 3).incidents))
-    (incident,) = findings(cluster, 3).incidents
-    assert incident.statement.endswith("VIEW `Sys`.`refused` AS SELECT 1")
-    assert "galera-3: error 1227" in incident.votes
-    cluster.synced(1, 2, 3)
+    eventually("the difference", lambda: checks.differences() == {"view `Sys`.`refused`": ["galera-3"]}, 300)
+    run(cluster, 3, "DROP VIEW IF EXISTS Sys.refused")
+    eventually("no difference", lambda: checks.differences() == {}, 300)
     assert_equal(cluster)

@@ -33,7 +33,6 @@ _ON_DISK = "/disks/data/full"
 
 @pytest.fixture(scope="module")
 def watching(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watching]:
-    lasting.settings = ["compare_seconds=10"]
     lasting.born(1, 2, 3)
     made = Watching(lasting, tmp_path_factory.mktemp("watching"))
     try:
@@ -232,16 +231,12 @@ def a_locked_table(members: Members) -> Iterator[None]:
         client.result()
 
 
-def test_members_differ_and_one_is_voted_out(watching: Watching, diary: Diary) -> None:
+def test_a_member_is_voted_out(watching: Watching, diary: Diary) -> None:
     members = watching.members
     members.sql(1, "CREATE DATABASE odd")
-    diary.caused("a table on one member only", "MembersDiffer")
     members.sql(2, 'SET STATEMENT wsrep_on = OFF FOR CREATE TABLE odd.`a"b\\ü` (id INT PRIMARY KEY)')
-    diary.await_came("MembersDiffer")
-    assert ("MembersDiffer", 'table `odd`.`a"b\\\\ü`') in said_to_status(watching)
-
     rejoins = ("MemberDown", "ClusterTooSmall", "DonorForLong")
-    diary.caused("a write to that table", "MemberVotedOut", *rejoins)
+    diary.caused("a write to a table that one member has alone", "MemberVotedOut", *rejoins)
     members.sql(2, 'INSERT INTO odd.`a"b\\ü` VALUES (1)')
     diary.await_came("MemberVotedOut")
     members.synced(1, 2, 3)
@@ -254,8 +249,8 @@ def test_members_differ_and_one_is_voted_out(watching: Watching, diary: Diary) -
     members.inside(2, f"/opt/galera-swarm/consistency delete-data $(ls {NOTES}/voted-out)")
     diary.healed("MemberVotedOut")
     diary.await_gone("MemberVotedOut")
-    diary.healed("MembersDiffer", *rejoins)
-    diary.await_gone("MembersDiffer", *rejoins)
+    diary.healed(*rejoins)
+    diary.await_gone(*rejoins)
     assert diary.strangers == set()
 
 

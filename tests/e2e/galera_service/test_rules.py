@@ -246,6 +246,15 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"galera_swarm_blocking_ddl_seconds{statement='ALTER TABLE t FORCE'}": "_x599 40x1"},
         {"SchemaChangeBlocksWrites"},
     ),
+    "writes that do not commit": (
+        {"galera_swarm_writes_blocked_seconds{member='galera-2',cause='a lock'}": "_x599 40x1"},
+        {"WritesBlocked"},
+    ),
+    "cluster-checks gone": ({"up{job='checks'}": "1x580 0x20"}, {"ClusterUnchecked"}),
+    "rows not compared for a week": (
+        {"galera_swarm_check_overdue{what='rows'}": "1x600"},
+        {"ClusterUnchecked"},
+    ),
     "Alertmanager gone": ({_MANAGER: "1x590 0x10"}, {"AlertsUnsent"}),
     "nobody takes the mail": ({_UNTAKEN: "0x580 1x4 2x4 3x4 4x4"}, {"AlertsUnsent"}),
     "nobody took the mail for a while": ({_UNTAKEN: "0x560 1x4 2x4 3x29"}, set()),

@@ -49,6 +49,8 @@ class Watching:
     started: list[str] = field(default_factory=list)
     metrics: Sequence[str] = ()
     """Options of `docker run` that give node_exporter the agents' metrics."""
+    checks: str = ""
+    """The container of `cluster-checks`, if there is one."""
 
     def __post_init__(self) -> None:
         self.balancers = Balancers(self.members, self.scratch)
@@ -118,6 +120,7 @@ class Watching:
                 for n in numbers
             ],
             members_alias=f"{prefix}-peers",
+            checks=self.checks,
             exporter=f"{prefix}-members:{config.MEMBERS_PORT}",
             place="db-1",
             servers=[Target(name="server", server="db-1", address=f"{prefix}-server:{config.SERVER_PORT}")],

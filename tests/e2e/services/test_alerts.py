@@ -193,9 +193,15 @@ def frozen_engine(hostname: str) -> Iterator[None]:
 
 def test_an_engine_that_does_not_answer(outputs: dict[str, Any], diary: Diary) -> None:
     with frozen_engine(SECOND):
-        diary.caused("the engine of a server frozen", "ServerSilent", "MemberDown", "LoadBalancerDown")
+        diary.caused(
+            "the engine of a server frozen",
+            "ServerSilent",
+            "MemberDown",
+            "LoadBalancerDown",
+            "ClusterUnchecked",
+        )
         diary.await_came("MemberDown", "LoadBalancerDown")
-    diary.healed("ServerSilent", "MemberDown", "LoadBalancerDown")
+    diary.healed("ServerSilent", "MemberDown", "LoadBalancerDown", "ClusterUnchecked")
     diary.await_gone("ServerSilent", "MemberDown", "LoadBalancerDown", seconds=300)
 
 
@@ -209,7 +215,7 @@ def test_two_of_three_servers_lost(outputs: dict[str, Any], diary: Diary) -> Non
         "ConsulWithoutLeader",
         "LoadBalancerDown",
     }
-    followers = {"MemberDown", "ClusterTooSmall", "SiteDown"}
+    followers = {"MemberDown", "ClusterTooSmall", "SiteDown", "ClusterUnchecked"}
     diary.caused("the power of two servers off", *causes, *followers)
     docker("kill", node_container(FIRST), node_container(SECOND))
     diary.await_came(*causes)

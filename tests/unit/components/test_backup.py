@@ -49,7 +49,8 @@ def on(stacks: Stacks) -> FakeEngine:
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.first(3)
-    assert not [one.name for one in engine.registered.values() if "backup" in one.name]
+    names = [one.name for one in engine.registered.values() if "backup" in one.name]
+    assert names == ["backup-agent-image"], "cluster-checks runs that image too"
     assert not [key for key in engine.outputs if "backup" in key]
 
 

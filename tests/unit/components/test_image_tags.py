@@ -25,6 +25,7 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def found(changes: dict[str, Any], images: dict[str, str]) -> list[Problem]:
+    images = {"backup.agentImage": "python:3.13-slim", **images}
     outcome = parse(
         spoil(changes), "dev", Path("/nowhere"), further=(IMAGE_TAGS,), images=images, today=TODAY
     )

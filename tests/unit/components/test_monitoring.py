@@ -99,6 +99,7 @@ def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
 
 def test_everybody_with_figures_is_asked(on: FakeEngine) -> None:
     assert asked(on) == {
+        "checks": [("cluster-checks:9200", "cluster-checks", "")],
         "member": [(f"galera-{n}:3306", f"galera-{n}", f"db-{n}") for n in (1, 2, 3)],
         "server": [
             (f"monitoring-server-{n}:9100", f"monitoring-server-{n}", f"db-{n}") for n in (1, 2, 3, 4)
@@ -117,7 +118,14 @@ def test_everybody_with_figures_is_asked(on: FakeEngine) -> None:
 
 
 def test_who_is_off_is_not_asked(stacks: Stacks) -> None:
-    assert set(asked(stacks.deployed(ON))) == {"member", "server", "engine", "prometheus", "alertmanager"}
+    assert set(asked(stacks.deployed(ON))) == {
+        "member",
+        "checks",
+        "server",
+        "engine",
+        "prometheus",
+        "alertmanager",
+    }
 
 
 def test_members_that_share_a_service_are_asked_at_their_servers(stacks: Stacks) -> None:

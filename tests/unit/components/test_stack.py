@@ -44,6 +44,8 @@ class TestNames:
             f"{GUARD} topology",
             f"{SETTLED} topology-settled",
             f"{IMAGE} database-image",
+            f"{IMAGE} backup-agent-image",
+            "galera-swarm:galera:ClusterChecks cluster-checks",
             "pulumi-python:dynamic/softlayer:SshKey ssh-key",
             "pulumi:providers:docker docker",
             "galera-swarm:swarm:Service network-anchor",
@@ -83,6 +85,7 @@ class TestOutputs:
     def test_the_stack_gives_out_what_is_promised(self, stacks: Stacks) -> None:
         outputs = stacks.first(3).outputs
         assert set(outputs) == {
+            "checks",
             "servers",
             "swarm",
             "database",

@@ -87,6 +87,7 @@ class TestGrowth:
             *(f"{COMMAND} db-{number}-neighbours" for number in (1, 2, 3)),
             f"{CERTIFICATE} galera-certificate",
             "pulumi-python:dynamic/swarm:SwarmHeartbeat swarm-heartbeat",
+            "pulumi-python:dynamic/swarm:RunningService cluster-checks-running",
         }
         assert {what for what, how in grown.operations.items() if how == "update"} == updated
         doors = {"managers", "manager_ssh", "members", "ssh_of_members", "servers"}

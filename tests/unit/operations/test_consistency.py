@@ -7,11 +7,11 @@ from hypothesis import strategies as st
 from client.consistency import Findings, Incident
 from client.members import Answer
 from operations.consistency.check import comparable
-from operations.consistency.checksums import ABSENT, Item, Reading
 from operations.consistency.repair import due_incidents, require_donor
 from operations.consistency.report import report
-from operations.consistency.verdict import CONFIRMATIONS, Observation, Verdict
 from operations.errors import OperationError
+from services.checks.checks_agent.checksums import ABSENT, Item, Reading
+from services.checks.checks_agent.verdict import CONFIRMATIONS, Observation, Verdict
 
 MEMBERS = ("galera-1", "galera-2", "galera-3")
 TABLE, ROWS = Item("table", "`a`.`t`"), Item("rows", "`a`.`t`")

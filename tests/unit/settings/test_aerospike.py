@@ -105,7 +105,7 @@ def test_what_works_is_let_through_without_a_word(changes: dict[str, Any]) -> No
 
 def test_it_is_off_until_asked_for() -> None:
     assert sound().aerospike.enabled is False
-    assert len(sound().images) == 1
+    assert sound().aerospike.image not in sound().images
 
 
 def test_its_images_are_fetched_while_it_is_on() -> None:

@@ -56,7 +56,7 @@ def test_what_a_stack_needs_is_told_once_each(tmp_path: Path, capsys: pytest.Cap
     assert main(["needs", "--stack", "test", "--root", str(tmp_path)]) == 0
     first, *rest = capsys.readouterr().out.splitlines()
     assert first.startswith("image mariadb:")
-    assert rest == ["os DEBIAN_13_64", "os UBUNTU_24_64"]
+    assert rest == ["image python:3.13-slim", "os DEBIAN_13_64", "os UBUNTU_24_64"]
 
 
 def test_problems_are_listed_and_end_with_1(check, capsys: pytest.CaptureFixture[str]) -> None:
@@ -118,7 +118,7 @@ def test_the_images_of_a_stack_that_is_up_stay(
         capsys.readouterr()
         monkeypatch.setattr(sys, "stdin", io.StringIO(json.dumps(state)))
         assert main([*command, "--running", "-"]) == 0
-        assert capsys.readouterr().out == f"{image}\n"
+        assert capsys.readouterr().out == f"{image}\npython:3.13-slim\n"
     monkeypatch.setattr(sys, "stdin", io.StringIO("half a st"))
     assert main([*command, "--running", "-"]) == 1
     assert "not a Pulumi state export" in capsys.readouterr().err

@@ -58,7 +58,7 @@ def test_an_old_stack_keeps_all_that_it_runs(state: dict[str, Any]) -> None:
     on = {f"{key.split('.')[0]}.enabled": True for key in OLD if not key.startswith("database")}
     site = {"wordpress.adminEmail": "a@example.com", "wordpress.uploads": {"kind": "volume"}}
     settings = sound(spoil({**on, **site, "servers.memoryMb": 8192}), images=images)
-    assert set(settings.images) == set(OLD.values())
+    assert set(settings.images) == {*OLD.values(), settings.backup.agent_image}
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_whoever_writes_an_image_gets_it_and_whoever_takes_it_out_keeps_it() -> 
 
 def test_a_service_that_is_new_to_an_old_stack_is_as_in_a_new_one() -> None:
     settings = sound(spoil({"loadBalancer.enabled": True}), images={"database.image": "mariadb:10.11"})
-    assert settings.images == ("mariadb:10.11", "haproxy:3.0")
+    assert settings.images == ("mariadb:10.11", "haproxy:3.0", "python:3.13-slim")
 
 
 def test_what_a_new_stack_would_have_is_said_in_one_sentence_with_what_to_write() -> None:

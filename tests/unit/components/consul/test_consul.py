@@ -72,7 +72,7 @@ def test_switched_on_it_changes_of_the_rest_only_what_tells_the_health(
     for service in stacks.first(3).of_type(SERVICE):
         before, after = service.plain, three[SERVICE, service.name].plain
         changed = {key for key in after if after[key] != before[key]}
-        if service.name == "network-anchor":
+        if service.name in ("network-anchor", "cluster-checks"):
             assert changed == set()
             continue
         assert changed == {"endpointSpec"}

@@ -130,34 +130,3 @@ def test_only_what_was_shown_is_acknowledged(shell: Shell) -> None:
     assert incidents(shell) == (incident,)
     shell.run(f'"$program_dir/consistency" acknowledge {incident.time}')
     assert [one.is_new for one in incidents(shell)] == [False]
-
-
-@pytest.mark.parametrize(
-    ("sums", "odd"),
-    [("111", None), ("112", "c"), ("211", "a"), ("1--", "a"), ("1-1", "b"), ("123", "b,c"), ("12", "b")],
-)
-def test_the_minority_differs(shell: Shell, sums: str, odd: str | None) -> None:
-    for member, value in zip("abc", sums, strict=False):
-        # As numbers, these would all be the same.
-        line = "" if value == "-" else f"table\t`x`.`a b`\t11529215046068469760{value}\n"
-        (shell.run_dir / member).write_text(f"11.8.9\ndatabase\t`x`\t5\n{line}")
-    members = " ".join("abc"[: len(sums)])
-    found = shell.run(f'. "$program_dir/compare.sh"; cd "$run_dir"; differences {members} | cut -f 1-3')
-    assert found == (f"table\t`x`.`a b`\t{odd}" if odd else "")
-
-
-@pytest.mark.parametrize(
-    ("version", "ignored"),
-    [
-        ("10.6.25", 7),
-        ("10.11.14", 7),
-        ("10.11.19", 3),
-        ("11.4.13", 3),
-        ("11.8.8", 7),
-        ("11.8.9", 3),
-        ("12.3.2", 3),
-    ],
-)
-def test_ddl_errors_are_voted_on_where_that_is_safe(shell: Shell, version: str, ignored: int) -> None:
-    (shell.run_dir / "server").write_text(f"{version}\n")
-    assert f"wsrep_ignore_apply_errors={ignored}" in shell.run("default_options").splitlines()

@@ -4,16 +4,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from pymysql import MySQLError
 
-from providers.galera.sql import identifier, rows
+from .sql import Connection, identifier, rows
 
-if TYPE_CHECKING:
-    from providers.galera.sql import SqlConnection
-
-_CATALOG = Path(__file__).resolve().parents[2] / "services" / "galera" / "catalog.sql"
+#: A checksum for each schema object and account. It leaves out what differs between healthy members:
+#: AUTO_INCREMENT counters, statistics, creation times, the status of events, grantors and salted hashes.
+_CATALOG = Path(__file__).with_name("catalog.sql")
 #: Whatever the user's option file says, the same rows give the same text, and no limit ends a long read.
 SESSION = """SET SESSION autocommit = 1, wsrep_sync_wait = 0, sql_mode = '', time_zone = '+00:00',
     sql_select_limit = 18446744073709551615, sql_big_selects = 1, max_statement_time = 0,
@@ -57,6 +56,7 @@ class Table:
 
     name: str
     query: str
+    columns: Sequence["Column"] = ()
     has_snapshot: bool
     is_replicated: bool
 
@@ -70,7 +70,7 @@ class Column(NamedTuple):
     expression: str | None
 
 
-def _despite_ddl(connection: "SqlConnection", statement: str) -> list[tuple[Any, ...]]:
+def _despite_ddl(connection: Connection, statement: str) -> list[tuple[Any, ...]]:
     for _ in range(_TRIES - 1):
         try:
             return rows(connection, statement)
@@ -80,7 +80,7 @@ def _despite_ddl(connection: "SqlConnection", statement: str) -> list[tuple[Any,
     return rows(connection, statement)
 
 
-def definitions(connection: "SqlConnection") -> dict[Item, Reading]:
+def definitions(connection: Connection) -> dict[Item, Reading]:
     """Every schema object and account."""
     return {
         Item(kind, name.decode(errors="replace")): Reading(checksum=str(checksum))
@@ -88,19 +88,19 @@ def definitions(connection: "SqlConnection") -> dict[Item, Reading]:
     }
 
 
-def tables(connection: "SqlConnection") -> dict[str, Table]:
+def tables(connection: Connection) -> dict[str, Table]:
     """Every table and sequence, by its quoted name."""
     columns: dict[tuple[str, str], list[Column]] = defaultdict(list)
     for database, table, *column in _despite_ddl(
         connection,
-        "SELECT table_schema, table_name, column_name, data_type, extra, generation_expression"  # noqa: S608
+        "SELECT table_schema, table_name, column_name, data_type, extra, generation_expression"
         f" FROM information_schema.columns WHERE {_USER_DATABASES} ORDER BY ordinal_position",
     ):
         columns[database, table].append(Column(*column))
     found = {}
     for database, table, kind, engine, in_mode in _despite_ddl(
         connection,
-        "SELECT table_schema, table_name, table_type, engine,"  # noqa: S608
+        "SELECT table_schema, table_name, table_type, engine,"
         " FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode) FROM information_schema.tables"
         f" WHERE {_USER_DATABASES} AND table_type <> 'VIEW'",
     ):
@@ -108,6 +108,7 @@ def tables(connection: "SqlConnection") -> dict[str, Table]:
         found[name] = Table(
             name=name,
             query=checksum_query(name, kind, columns[database, table]),
+            columns=columns[database, table],
             has_snapshot=engine == "InnoDB" and kind != "SEQUENCE",
             is_replicated=engine == "InnoDB" or bool(in_mode),
         )
@@ -119,7 +120,7 @@ def checksum_query(name: str, kind: str, columns: Sequence[Column]) -> str:
     values = [f"QUOTE(CAST({one} AS BINARY))" for one in _values(kind, columns)]
     row = f"MD5(CONCAT_WS(',', 1, {', '.join(values) or '1'}))"
     source = f"{name} FOR SYSTEM_TIME ALL" if kind == "SYSTEM VERSIONED" else name
-    return f"SELECT COUNT(*), SUM(CAST(CONV(LEFT({row}, 16), 16, 10) AS UNSIGNED)) FROM {source}"  # noqa: S608
+    return f"SELECT COUNT(*), SUM(CAST(CONV(LEFT({row}, 16), 16, 10) AS UNSIGNED)) FROM {source}"
 
 
 def _values(kind: str, columns: Sequence[Column]) -> Iterator[str]:
@@ -138,7 +139,7 @@ def _values(kind: str, columns: Sequence[Column]) -> Iterator[str]:
         yield from ("ROW_START", "ROW_END")
 
 
-def read_rows(reader: "SqlConnection", wanted: Sequence[Table]) -> Iterator[Reading]:
+def read_rows(reader: Connection, wanted: Sequence[Table]) -> Iterator[Reading]:
     """The tables in the reader's snapshot. Ends early if that is lost, as when DDL aborts the transaction."""
     try:
         rows(reader, "SAVEPOINT unlocked")
@@ -155,7 +156,7 @@ def read_rows(reader: "SqlConnection", wanted: Sequence[Table]) -> Iterator[Read
         return
 
 
-def _read(reader: "SqlConnection", table: Table) -> Reading:
+def _read(reader: Connection, table: Table) -> Reading:
     limit = "" if table.has_snapshot else f"SET STATEMENT max_statement_time = {LOCKING_READ_SECONDS} FOR "
     try:
         try:
@@ -163,7 +164,7 @@ def _read(reader: "SqlConnection", table: Table) -> Reading:
         except MySQLError as exc:
             if exc.args[0] != _TIMED_OUT:
                 raise
-            ((count,),) = rows(reader, f"{limit}SELECT COUNT(*) FROM {table.name}")  # noqa: S608
+            ((count,),) = rows(reader, f"{limit}SELECT COUNT(*) FROM {table.name}")
             return Reading(
                 rows=count, failure="it is not InnoDB, and too large to read without blocking writes"
             )

@@ -8,7 +8,7 @@ rounds in a row agree.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from operations.consistency.checksums import Item, Reading
+from .checksums import Item, Reading
 
 CONFIRMATIONS = 3
 

@@ -10,15 +10,10 @@ import secrets
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from pymysql import MySQLError
 
-from operations.errors import OperationError
-from providers.galera.sql import rows
-
-if TYPE_CHECKING:
-    from providers.galera.sql import SqlConnection
+from .sql import Connection, rows
 
 #: The longest that a member waits for its snapshot while it holds up commits.
 HOLD_SECONDS = 0.3
@@ -26,7 +21,7 @@ HOLD_SECONDS = 0.3
 REACH_SECONDS = 20
 
 
-class BarrierError(OperationError):
+class BarrierError(Exception):
     """The snapshots are not at one position. Another attempt may succeed."""
 
 
@@ -39,12 +34,12 @@ class Sessions:
     KILL ends the transaction of whoever runs it.
     """
 
-    reader: "SqlConnection"
-    holder: "SqlConnection"
-    control: "SqlConnection"
+    reader: Connection
+    holder: Connection
+    control: Connection
 
 
-def open_snapshots(members: Mapping[str, Sessions], sender: "SqlConnection") -> int:
+def open_snapshots(members: Mapping[str, Sessions], sender: Connection) -> int:
     """Start a transaction in each reader; returns their position. `sender` is one more session, anywhere."""
     gate = f"mysql.galera_swarm_check_{secrets.token_hex(8)}"
     marker = f"DROP TABLE IF EXISTS {gate}"
@@ -70,14 +65,14 @@ def open_snapshots(members: Mapping[str, Sessions], sender: "SqlConnection") -> 
 
 
 def _in_processlist(condition: str) -> str:
-    return f"EXISTS (SELECT 1 FROM information_schema.processlist WHERE {condition})"  # noqa: S608
+    return f"EXISTS (SELECT 1 FROM information_schema.processlist WHERE {condition})"
 
 
-def _is_busy(session: "SqlConnection") -> str:
+def _is_busy(session: Connection) -> str:
     return _in_processlist(f"id = {_id(session)} AND command = 'Query'")
 
 
-def _id(session: "SqlConnection") -> int:
+def _id(session: Connection) -> int:
     return int(session.thread_id())  # type: ignore[no-untyped-call]
 
 
@@ -97,7 +92,7 @@ def _lock(member: Sessions, gate: str) -> bool:
     )
 
 
-def _snapshot(reader: "SqlConnection", is_held: str) -> int | None:
+def _snapshot(reader: Connection, is_held: str) -> int | None:
     """None unless the marker was waiting both before and after the snapshot was opened."""
     statement = f"""BEGIN NOT ATOMIC
         DECLARE seqno BIGINT;
@@ -108,7 +103,7 @@ def _snapshot(reader: "SqlConnection", is_held: str) -> int | None:
                 WHERE variable_name = 'wsrep_last_committed';
         END IF;
         SELECT IF({is_held}, seqno, NULL);
-    END"""  # noqa: S608
+    END"""
     position = rows(reader, statement)[0][0]
     return None if position is None else int(position)
 

@@ -1,0 +1,100 @@
+"""The agent that checks that writes commit and that the members are equal (services/checks)."""
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import pulumi
+
+from components.galera import Cluster
+from components.galera.script_bundle import python_bundle
+from components.galera.tls import trusted_by_own_clients
+from components.ground import Ground
+from components.swarm_file import SwarmFile, SwarmFileArgs
+from components.swarm_service import NO_HEALTH_CHECK, Proof, SwarmService, SwarmServiceArgs
+from providers.secrets import RandomPassword, RandomPasswordArgs
+from providers.ssh import SshInputs
+
+NAME = "cluster-checks"
+CONFIG, PROGRAM = "/run/secrets/checks", "/opt/checks.sh"
+_MEMORY_MB = 512
+
+
+@dataclass(frozen=True, kw_only=True)
+class ClusterChecksArgs:
+    """members: the name that resolves to every member. image: any with Python 3.11 and bash.
+
+    authority: verifies the members.
+    """
+
+    members: str
+    image: pulumi.Input[str]
+    root_password: pulumi.Input[str]
+    authority: pulumi.Input[str] | None
+    managers: Sequence[SshInputs]
+    network_id: pulumi.Input[str]
+    search_domains: Sequence[str]
+
+
+class ClusterChecks(pulumi.ComponentResource):
+    """One container on any server. It keeps its progress in the database, so the swarm may move it."""
+
+    def __init__(
+        self, name: str, args: ClusterChecksArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        super().__init__("galera-swarm:galera:ClusterChecks", name, None, opts)
+        child = pulumi.ResourceOptions(parent=self)
+        salt = RandomPassword(f"{name}-file-salt", RandomPasswordArgs(), child).result
+        login = pulumi.Output.all(args.root_password, args.authority).apply(
+            lambda known: agent_config(args.members, *known)
+        )
+        files = {
+            "scripts": SwarmFileArgs(path=PROGRAM, content=agent_bundle(), mode=0o555),
+            "config": SwarmFileArgs(path=CONFIG, content=login, mode=0o400, salt=salt),
+        }
+        SwarmService(
+            name,
+            SwarmServiceArgs(
+                service_name=name,
+                image=args.image,
+                command=[PROGRAM],
+                network_id=args.network_id,
+                search_domains=args.search_domains,
+                files=[SwarmFile(f"{name}-{role}", one, child) for role, one in files.items()],
+                health=NO_HEALTH_CHECK,
+                memory_mb=_MEMORY_MB,
+                proof=Proof(managers=args.managers),
+            ),
+            child,
+        )
+        self.register_outputs({})
+
+
+def agent_bundle() -> str:
+    """The script with which the container starts."""
+    return python_bundle(Path(__file__).resolve().parents[1] / "services" / "checks", into="/opt/checks")
+
+
+def agent_config(members: str, root_password: str, authority: str | None) -> str:
+    """The text of the agent's secret (`Login` in checks_agent/sql.py)."""
+    return json.dumps({"name": members, "password": root_password, "authority": authority or ""})
+
+
+def declare_cluster_checks(ground: Ground, galera: Cluster) -> ClusterChecks | None:
+    """Its SQL is MariaDB's."""
+    settings = ground.settings
+    if settings.database.flavor != "mariadb":
+        return None
+    args = ClusterChecksArgs(
+        members=f"{settings.database.cluster_name}-members",
+        image=ground.pinned("backup-agent", settings.backup.agent_image),
+        root_password=galera.root_password,
+        authority=trusted_by_own_clients(ground),
+        managers=ground.managers,
+        network_id=ground.network.network_id,
+        search_domains=ground.search_domains,
+    )
+    pulumi.export("checks", {"service": NAME})
+    after = pulumi.ResourceOptions(depends_on=[galera])
+    return ClusterChecks(NAME, args, pulumi.ResourceOptions.merge(ground.on_swarm, after))

@@ -1,0 +1,1 @@
+"""Checks a running cluster: that writes commit, and that the members are equal."""

@@ -1,0 +1,102 @@
+"""The agent's process. It samples the members, compares them in a second thread, and serves metrics."""
+
+import json
+import os
+import signal
+import threading
+import time
+import traceback
+from collections.abc import Mapping
+from contextlib import closing
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from .comparer import Comparer
+from .report import FILE, METRICS_PORT, Report, metrics
+from .samples import Sample, Sampler
+from .sql import Login, store
+from .writes import BLOCKED_SECONDS, WriteCheck
+
+CONFIG = "/run/secrets/checks"
+_SAMPLE_SECONDS = 2.0
+_PROBE_SECONDS = 600
+
+
+class Agent:
+    """The threads share `samples` and `report`, which are replaced and never changed."""
+
+    def __init__(self, login: Login) -> None:
+        self._login, self._comparer = login, Comparer(login)
+        self.samples: Mapping[str, Sample] = {}
+        self.report = Report(started=time.time())
+
+    def keep_sampling(self) -> None:
+        """Writes the report after each sample."""
+        sampler, writes, reached = Sampler(self._login), WriteCheck(self._probe), time.monotonic()
+        while True:
+            self.samples = sampler.sample()
+            reached = time.monotonic() if self.samples else reached
+            report = Report(
+                time=time.time(),
+                started=self.report.started,
+                size=max((one.cluster_size for one in self.samples.values()), default=0),
+                blind=sampler.failure if time.monotonic() - reached > BLOCKED_SECONDS else "",
+                blockage=writes.judge(self.samples),
+                schemas=self._comparer.schemas,
+                rows=self._comparer.rows,
+                failure=self._comparer.failure,
+            )
+            for line in sorted(_news(report) - _news(self.report)):
+                print(line, flush=True)
+            self.report = report
+            Path(f"{FILE}.new").write_text(report.as_json())
+            os.replace(f"{FILE}.new", FILE)
+            time.sleep(_SAMPLE_SECONDS if self.samples else 0.5)
+
+    def keep_comparing(self) -> None:
+        """Stands back while writes are blocked. An unexpected error is reported, and ends nothing else."""
+        while True:
+            try:
+                rest = self._comparer.turn({} if self.report.blockage else self.samples)
+            except Exception as exc:  # noqa: BLE001
+                traceback.print_exc()
+                self._comparer.failure, rest = f"internal error: {type(exc).__name__}", 120
+            time.sleep(rest)
+
+    def _probe(self, member: Sample) -> None:
+        with closing(self._login.connect(member.address, _PROBE_SECONDS)) as session:
+            store(session, f"probe {member.name}", str(time.time()))
+
+
+def _news(report: Report) -> set[str]:
+    """What is worth a line in the log when it first appears."""
+    differences = {**report.schemas.differences, **report.rows.differences}
+    lines = {f"The members differ: {name!r} on {', '.join(odd)}" for name, odd in differences.items()}
+    if blocked := report.blockage:
+        lines.add(f"Writes do not commit. {blocked.member}: {blocked.cause} {blocked.statement!r}")
+    problems = {"Cannot check writes": report.blind, "Cannot compare the members": report.failure}
+    return lines | {f"{what}: {why!r}" for what, why in problems.items() if why}
+
+
+def main() -> None:
+    """Runs until SIGTERM. The members roll back what its sessions leave."""
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    agent = Agent(Login(**json.loads(Path(CONFIG).read_text())))
+
+    class Metrics(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_response(200)
+            self.send_header("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+            self.end_headers()
+            self.wfile.write("".join(f"{line}\n" for line in metrics(agent.report)).encode())
+
+        def log_message(self, *_: object) -> None:
+            """Scrapes are not logged."""
+
+    for work in (ThreadingHTTPServer(("", METRICS_PORT), Metrics).serve_forever, agent.keep_comparing):
+        threading.Thread(target=work, daemon=True).start()
+    agent.keep_sampling()
+
+
+if __name__ == "__main__":
+    main()

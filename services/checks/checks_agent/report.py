@@ -1,0 +1,104 @@
+"""What the agent knows: a JSON file for `galera-swarm status`, and metrics for Prometheus.
+
+`status` reads the reports of other releases, so keys may be added but none may change.
+"""
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict, dataclass, field, fields
+from typing import Any, TypeVar
+
+FILE = "/dev/shm/galera-swarm-checks.json"  # noqa: S108 - inside its own container
+METRICS_PORT = 9200
+#: A comparison is overdue after this many seconds.
+_LIMITS = {"schemas": 6 * 3600, "rows": 7 * 86400}
+_NAMED = 10
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Blockage:
+    """Writes do not commit on `members`. member, statement: what holds them up, where that can be seen."""
+
+    members: list[str]
+    seconds: int
+    cause: str
+    member: str = ""
+    statement: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Compared:
+    """The last complete comparison, and the differences known now: the minority for each object.
+
+    time: when it began; 0 if there has been none. skipped: the reason for each table that it could not read.
+    """
+
+    time: float = 0
+    members: list[str] = field(default_factory=list)
+    differences: dict[str, list[str]] = field(default_factory=dict)
+    skipped: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Report:
+    """time: of the last sample. blind: why it reached no member. failure: why the last comparison failed.
+
+    started: the agent's start. size: the members in the cluster.
+    """
+
+    time: float = 0
+    started: float = 0
+    size: int = 0
+    blind: str = ""
+    blockage: Blockage | None = None
+    schemas: Compared = field(default_factory=Compared)
+    rows: Compared = field(default_factory=Compared)
+    failure: str = ""
+
+    @property
+    def overdue(self) -> list[str]:
+        """The comparisons that have not completed for too long."""
+        last = {"schemas": self.schemas.time, "rows": self.rows.time}
+        late = [what for what in last if self.time - (last[what] or self.started) > _LIMITS[what]]
+        return late if self.size > 1 else []
+
+    def as_json(self) -> str:
+        """The content of FILE."""
+        return json.dumps(asdict(self))
+
+
+def known(kind: type[T], values: Mapping[str, Any]) -> T:
+    """The dataclass from JSON, without the keys of later releases."""
+    names = {one.name for one in fields(kind)}  # type: ignore[arg-type]
+    return kind(**{name: value for name, value in values.items() if name in names})
+
+
+def parse_report(text: str) -> Report:
+    """The inverse of `as_json`."""
+    found = json.loads(text)
+    parts = {what: known(Compared, found[what]) for what in _LIMITS}
+    blockage = found["blockage"] and known(Blockage, found["blockage"])
+    return known(Report, {**found, **parts, "blockage": blockage})
+
+
+def metrics(report: Report) -> Iterator[str]:
+    """Lines in Prometheus' text format."""
+    if blocked := report.blockage:
+        labels = {"member": blocked.member or blocked.members[0], "cause": blocked.cause}
+        yield _metric("writes_blocked_seconds", blocked.seconds, **labels, statement=blocked.statement)
+    for prefix, one in (("schema", report.schemas), ("rows", report.rows)):
+        if one.time:
+            yield _metric(f"{prefix}_compared_seconds", int(one.time))
+        for name, members in list(one.differences.items())[:_NAMED]:
+            yield _metric("schema_differs", 1, object=name, members=",".join(members))
+    for what in _LIMITS:
+        yield _metric("check_overdue", int(what in report.overdue), what=what)
+    yield _metric("check_overdue", int(bool(report.blind)), what="writes")
+
+
+def _metric(name: str, value: int, /, **labels: str) -> str:
+    # For printable text, JSON's escapes are Prometheus'.
+    printable = {key: "".join(filter(str.isprintable, text)) for key, text in labels.items()}
+    pairs = ",".join(f"{key}={json.dumps(text, ensure_ascii=False)}" for key, text in printable.items())
+    return f"galera_swarm_{name}{{{pairs}}} {value}"

@@ -1,0 +1,175 @@
+"""Compares the members' rows a little at a time: ranges of a primary key, each in a short snapshot.
+
+A pass covers every table. Tables that DDL has touched, or that differ, are read besides.
+"""
+
+import json
+import time
+from collections import deque
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import asdict, dataclass, field, replace
+
+from pymysql import MySQLError
+
+from . import checksums
+from .checksums import Item, Reading, Table
+from .report import Compared, known
+from .schemas import minority
+from .sql import Connection, identifier, on_each, rows
+from .verdict import Observation, Verdict
+
+#: The next pass begins after this many times the reading time of the last, within these limits in seconds.
+_SPACING, _SOONEST, _LATEST = 1000, 3600, 3 * 86400
+_RANGE_SECONDS = 0.5
+_ATTEMPTS = 10
+#: Types whose order is that of their literals. A table with another key, or none, is read in one piece.
+_ORDERED = ("int", "decimal", "char", "binary", "date", "datetime", "timestamp", "uuid")
+
+
+@dataclass
+class Job:
+    """The rest of a table: the rows whose first key column is above the literal `after`."""
+
+    name: str
+    after: str = ""
+    range_rows: int = 1000
+    failures: int = 0
+    verdict: Verdict = field(default_factory=Verdict)
+
+
+@dataclass
+class Progress:
+    """Stored in the cluster, so that an agent on another server continues.
+
+    begun: the start of the pass under way, or 0. table, after: how far it has come. due: the next pass.
+    members, skipped, seconds: whom it has compared throughout, what it could not read, and its reading time.
+    differences: the minority for each table, and the start of the range that differs.
+    """
+
+    begun: float = 0
+    due: float = 0
+    table: str = ""
+    after: str = ""
+    seconds: float = 0
+    members: list[str] = field(default_factory=list)
+    skipped: dict[str, str] = field(default_factory=dict)
+    differences: dict[str, tuple[list[str], str]] = field(default_factory=dict)
+    last: Compared = field(default_factory=Compared)
+
+
+class RowCheck:
+    """stored: what `as_json` returned earlier."""
+
+    def __init__(self, stored: str | None) -> None:
+        found = json.loads(stored or "{}")
+        self._progress = known(Progress, {**found, "last": known(Compared, found.get("last", {}))})
+        self._pass: deque[Job] | None = None
+        self._extra: deque[Job] = deque()
+
+    def as_json(self) -> str:
+        """The progress."""
+        return json.dumps(asdict(self._progress))
+
+    @property
+    def result(self) -> Compared:
+        """The last pass that found no difference, and the differences known now."""
+        found = {f"rows of table {name}": one[0] for name, one in sorted(self._progress.differences.items())}
+        return replace(self._progress.last, differences=found)
+
+    def plan(self, tables: Collection[str], members: Collection[str], touched: Iterable[str]) -> bool:
+        """Brings the work in line with the tables that exist. Returns whether there is any."""
+        progress, again = self._progress, set(touched)
+        if not progress.begun and time.time() >= progress.due:
+            progress = self._progress = Progress(
+                begun=time.time(), members=list(members), differences=progress.differences, last=progress.last
+            )
+        if progress.begun and self._pass is None:
+            rest = sorted(name for name in tables if name >= progress.table)
+            self._pass = deque(Job(name, progress.after * (name == progress.table)) for name in rest)
+        for name in set(progress.differences) - set(tables):
+            del progress.differences[name]
+        if self._pass:
+            self._pass = deque(one for one in self._pass if one.name in tables)
+        self._extra = deque(one for one in self._extra if one.name in tables and one.name not in again)
+        self._extra.extend(map(Job, sorted(again)))
+        self._record()
+        return bool(self._pass or self._extra)
+
+    def recheck_differences(self) -> None:
+        """So that a repair is noticed."""
+        queued = {one.name for one in self._extra}
+        differences = self._progress.differences
+        self._extra.extend(Job(name, after) for name, (_, after) in differences.items() if name not in queued)
+
+    def read(self, readers: Mapping[str, Connection], tables: Mapping[str, Table], seconds: float) -> None:
+        """Works for about that long. The readers have snapshots at one position."""
+        progress, begun = self._progress, time.monotonic()
+        progress.members = [name for name in progress.members if name in readers]
+        needs_snapshot = False
+        while not needs_snapshot and time.monotonic() - begun < seconds and (self._pass or self._extra):
+            for queue in filter(None, (self._extra, self._pass)):
+                needs_snapshot = needs_snapshot or not self._step(queue, readers, tables[queue[0].name])
+        progress.seconds += time.monotonic() - begun
+        self._record()
+
+    def _step(self, queue: deque[Job], readers: Mapping[str, Connection], table: Table) -> bool:
+        """Compares the next range of the first job. False if that has to be repeated in a new snapshot."""
+        job, item, begun = queue[0], Item("rows", table.name), time.monotonic()
+        try:
+            condition, last = _next_range(next(iter(readers.values())), table, job)
+            part = replace(table, query=f"{table.query} WHERE {condition}")
+            readings = on_each(readers, lambda _, reader: _read(reader, part))
+        except MySQLError as exc:
+            last, readings = "", dict.fromkeys(readers, Reading(failure=str(exc.args[-1])))
+        seen = Observation(readings=readings, may_change=table.has_snapshot)
+        job.verdict.add(item, seen)
+        if item in job.verdict.undecided:
+            job.failures += 1
+            if job.failures >= _ATTEMPTS:
+                self._progress.skipped[queue.popleft().name] = job.verdict.undecided[item]
+            return False
+        queue.popleft()
+        if item in job.verdict.different:
+            self._progress.differences[job.name] = (minority(seen), job.after)
+        elif last:
+            is_quick = time.monotonic() - begun < _RANGE_SECONDS
+            queue.appendleft(Job(job.name, last, job.range_rows * 2 if is_quick else job.range_rows // 2 + 1))
+        elif queue is self._extra:
+            self._progress.differences.pop(job.name, None)
+        return True
+
+    def _record(self) -> None:
+        progress = self._progress
+        if self._pass:
+            progress.table, progress.after = self._pass[0].name, self._pass[0].after
+        elif self._pass is not None:
+            rest = _SOONEST
+            if not progress.differences and len(progress.members) > 1:
+                progress.last = Compared(
+                    time=progress.begun, members=progress.members, skipped=dict(progress.skipped)
+                )
+                rest = int(min(max(_SPACING * progress.seconds, _SOONEST), _LATEST))
+            progress.due, progress.begun, self._pass = progress.begun + rest, 0, None
+
+
+def _read(reader: Connection, table: Table) -> Reading:
+    return next(checksums.read_rows(reader, [table]), Reading(failure="DDL aborted the snapshot"))
+
+
+def _next_range(reader: Connection, table: Table, job: Job) -> tuple[str, str]:
+    """A condition for the job's next rows, and the literal that ends them; empty at the end of the table."""
+    rows(reader, "SAVEPOINT ranged")
+    keys = rows(reader, f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY' AND Seq_in_index = 1")
+    names = [key[4] for key in keys if key[7] is None]  # not a prefix of the column
+    found = [one.name for one in table.columns if one.name in names and one.type.endswith(_ORDERED)]
+    condition, last = "TRUE", ""
+    if found and table.has_snapshot:
+        column = identifier(found[0])
+        condition = f"{column} > {job.after}" if job.after else condition
+        ordered = f"SELECT {column} FROM {table.name} WHERE {condition} ORDER BY {column}"
+        for (value,) in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"):
+            last = f"x'{value.hex()}'" if isinstance(value, bytes) else str(reader.escape(value))
+        last = "" if last == job.after else last
+        condition += f" AND {column} <= {last}" * bool(last)
+    rows(reader, "ROLLBACK TO SAVEPOINT ranged")  # releases the table for DDL; fails if the snapshot is lost
+    return condition, last

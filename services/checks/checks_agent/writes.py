@@ -1,0 +1,149 @@
+"""Judges whether writes commit, by their outcome.
+
+A member whose position moves is committing. When it stands still although something waits or fails, the
+agent commits a row of its own there. An idle cluster gets no such write, so its binary log does not grow.
+"""
+
+import re
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from threading import Thread
+
+from pymysql import MySQLError
+
+from .report import Blockage
+from .samples import FEW_COMMITS, Sample, Session
+
+#: Writes are blocked when none has committed for this many seconds.
+BLOCKED_SECONDS = 15
+_COMMENTS = re.compile(r"(?s)(\s|/\*(?!M?!).*?\*/|(--\s|#)[^\n]*|/\*M?!\d*|\()*")
+_READS = re.compile(r"(?i)(SELECT|SHOW|WITH|DO|CHECKSUM|BACKUP|FLUSH|LOCK)\b")
+_DDL = re.compile(r"(?i)(ALTER|CREATE|DROP|RENAME|TRUNCATE|OPTIMIZE|REPAIR)\b")
+_VALUES = re.compile(r"""(?i)['"]|/\*|--\s|#|\b(VALUES?|0x\w+|\d{6,})\b""")
+
+
+@dataclass
+class Probe:
+    """A write of the agent's. since: the first of the attempts that have not committed."""
+
+    since: float
+    thread: Thread | None = None
+    error: str = ""
+    has_committed: bool = False
+
+
+class WriteCheck:
+    """write: commits a row on the member, however long that takes, or raises MySQLError."""
+
+    def __init__(self, write: Callable[[Sample], None]) -> None:
+        self._write = write
+        self._history: dict[str, deque[Sample]] = {}
+        self._probes: dict[str, Probe] = {}
+        self._last: Blockage | None = None
+
+    def judge(self, samples: Mapping[str, Sample]) -> Blockage | None:
+        """Takes the next samples."""
+        self._history = {name: self._history.get(name, deque()) for name in samples}
+        self._probes = {name: one for name, one in self._probes.items() if name in samples}
+        newest = max((one.position for one in samples.values()), default=0)
+        for name, now in samples.items():
+            history = self._history[name]
+            self._probe(now, bool(history) and is_suspect(history[-1], now, newest))
+            history.append(now)
+            while len(history) > 1 and now.at - history[1].at >= BLOCKED_SECONDS:
+                history.popleft()
+        waited = {name: self._waited(one, samples) for name, one in samples.items()}
+        blocked = [name for name in waited if waited[name] >= BLOCKED_SECONDS]
+        if not blocked:
+            self._last = None
+            return None
+        found = Blockage(members=blocked, seconds=int(max(waited.values())), cause="the cause is not visible")
+        errors = {name: self._probes[name].error for name in blocked if name in self._probes}
+        for member, cause, statement in causes(samples, errors):
+            found = replace(found, member=member, cause=cause, statement=statement)
+            break
+        if self._last and self._last.statement:  # an alert with other labels would be a new alert
+            found = replace(self._last, members=found.members, seconds=found.seconds)
+        self._last = found
+        return found
+
+    def _probe(self, now: Sample, is_due: bool) -> None:
+        probe = self._probes.get(now.name)
+        has_rested = probe and probe.has_committed and now.at - probe.since >= BLOCKED_SECONDS / 3
+        if has_rested or not now.is_synced:  # a backup or an SST may pause a member that is desynced
+            self._probes.pop(now.name, None)
+            probe = None
+        if probe is None and is_due and now.is_synced:
+            probe = self._probes[now.name] = Probe(since=now.at)
+        if probe and not probe.has_committed and not (probe.thread and probe.thread.is_alive()):
+            probe.thread = Thread(target=self._attempt, args=(probe, now), daemon=True)
+            probe.thread.start()
+
+    def _attempt(self, probe: Probe, member: Sample) -> None:
+        try:
+            self._write(member)
+        except MySQLError as exc:
+            probe.error = str(exc.args[-1])
+        else:
+            probe.has_committed = True
+
+    def _waited(self, now: Sample, samples: Mapping[str, Sample]) -> float:
+        """For how long writes have been seen not to commit on this member."""
+        probe, history = self._probes.get(now.name), self._history[now.name]
+        waits = [now.at - probe.since] if probe and not probe.has_committed else [0.0]
+        # The probe would pass in these cases: it uses its own table, and root ignores read_only.
+        if now.position - history[0].position <= FEW_COMMITS:
+            waits += [one.seconds for one in _writers(now) if one.waits_for_lock]
+        if all(one.refuses for one in (*samples.values(), *history)):
+            waits.append(now.at - history[0].at)
+        return max(waits)
+
+
+def is_suspect(before: Sample, now: Sample, newest: int) -> bool:
+    """Whether the member stands still although there is something to commit. newest: the highest position."""
+    is_failing = now.writes > before.writes and now.rollbacks > before.rollbacks
+    is_behind = now.queued > 0 or now.is_paused or newest > now.position
+    return now.position == before.position and (is_failing or is_behind or bool(_writers(now)))
+
+
+def causes(samples: Mapping[str, Sample], errors: Mapping[str, str]) -> Iterator[tuple[str, str, str]]:
+    """Member, cause and statement; the most telling first. errors: of the probes, by member."""
+    slowest_first = sorted(samples.values(), key=lambda one: (not one.pauses_others, one.position))
+    running = [(member.name, one) for member in slowest_first for one in member.sessions]
+    for name, one in running:
+        if not one.waits_for_lock and _DDL.match(_bare(one)) and "isolation" not in one.state:
+            yield name, "it runs a schema change", _shown(one)
+    for name, one in running:
+        if one.is_applier and "find_row" in one.state:
+            cause = "it searches the table for every changed row, as it must without a primary key"
+            yield name, cause, _shown(one)
+        elif one.is_applier and not one.waits_for_lock:
+            yield name, "it is still applying a transaction", _shown(one)
+    for name, one in sorted(running, key=lambda pair: not _DDL.match(_bare(pair[1]))):
+        if one.waits_for_lock and not _READS.match(_bare(one)):
+            yield name, "a statement waits for a lock that another session holds", _shown(one)
+    for member in slowest_first:
+        if member.pauses_others:
+            yield member.name, "it is behind, and pauses the others by flow control", ""
+        if member.refuses:
+            yield member.name, f"{member.refuses} is set", ""
+        if errors.get(member.name):
+            yield member.name, f"a test write fails: {errors[member.name]}", ""
+
+
+def _writers(member: Sample) -> list[Session]:
+    return [one for one in member.sessions if not one.is_applier and not _READS.match(_bare(one))]
+
+
+def _bare(session: Session) -> str:
+    comments = _COMMENTS.match(session.statement)
+    return session.statement[comments.end() if comments else 0 :]
+
+
+def _shown(session: Session) -> str:
+    """The statement up to its first value, which could be a password: it ends up in alerts."""
+    text = _bare(session)
+    if value := _VALUES.search(text):
+        text = f"{text[: value.start()]} ..."
+    return " ".join(text.split())[:200] + (f" (in database {session.database})" if session.database else "")

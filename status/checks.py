@@ -1,0 +1,93 @@
+"""What the service `cluster-checks` reports: whether writes commit, and when rows were last equal."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, replace
+from typing import Any
+
+from rich.text import Text
+
+from client.consistency import Difference, Findings, printable
+from providers.containers import require_container
+from providers.ssh import Session
+from services.checks.checks_agent.report import FILE, Report, parse_report
+from status.consistency import iso_time, utc_time
+
+#: A report is written every few seconds. An older one says nothing about now.
+_FRESH_SECONDS = 20
+_SHOWN = 5
+NOT_RUNNING = Report(blind="the service cluster-checks does not run")
+
+
+def ask_checks(session: Session, service: str) -> Report | None:
+    """None unless the agent runs on this server. Its age is judged by that server's clock."""
+    command = f'{require_container(service)}; date +%s; timeout 10 docker exec "$c" cat {FILE}'
+    done = session.run(command, timeout_seconds=20)
+    if not done.ok:
+        return None
+    now, _, text = done.stdout.partition("\n")
+    report = parse_report(text)
+    if int(now) - report.time > _FRESH_SECONDS:
+        return replace(report, blockage=None, blind="the service cluster-checks has stopped reporting")
+    return report
+
+
+def newest(reports: Sequence[Report | None]) -> Report:
+    """A server that has lost the swarm may still run an agent that was replaced."""
+    return min(filter(None, reports), key=lambda one: (bool(one.blind), -one.time), default=NOT_RUNNING)
+
+
+def findings(report: Report) -> Findings:
+    """Its comparisons, in the form in which members report theirs."""
+    differences = {**report.schemas.differences, **report.rows.differences}
+    return Findings(
+        compared_at=int(report.schemas.time) or None,
+        compared=tuple(report.schemas.members),
+        differences=tuple(Difference(object=name, members=tuple(odd)) for name, odd in differences.items()),
+        failure=report.failure,
+    )
+
+
+def problem(report: Report | None) -> str:
+    """For the first line of the screen. Stacks of earlier releases, and Percona's, have no report."""
+    if report and report.blockage:
+        return "writes do not commit"
+    return "writes cannot be checked" if report and report.blind else ""
+
+
+def paragraphs(report: Report) -> Iterator[Text]:
+    """The last comparison of rows, then what needs the operator."""
+    rows = report.rows
+    if rows.time and not rows.differences:
+        yield Text(f"Rows of {', '.join(rows.members)} were equal at {utc_time(rows.time)}.")
+    elif report.size > 1 and not rows.differences:
+        yield Text("The first comparison of all rows has not finished.")
+    for name, why in list(rows.skipped.items())[:_SHOWN]:
+        yield Text(printable(f"  Not compared ({len(rows.skipped)} in all): {name}, {why}"), style="yellow")
+    runbook = "docs/runbooks/cluster.md#the-cluster-is-not-checked"
+    for what in report.overdue:
+        yield Text(f"\nThe comparison of {what} is overdue: see {runbook}", style="yellow")
+    if report.blind:
+        yield Text(f"\nWrites cannot be checked: {printable(report.blind)}. See {runbook}", style="red")
+    if blocked := report.blockage:
+        lines = [
+            f"Writes have not committed for {blocked.seconds} s on {', '.join(blocked.members)}.",
+            f"  On {blocked.member}, {blocked.cause}"
+            if blocked.member
+            else f"  {blocked.cause.capitalize()}",
+            *([f"  statement: {blocked.statement}"] if blocked.statement else []),
+            "  See docs/runbooks/cluster.md#writes-are-blocked",
+        ]
+        yield Text("\n".join(["", *map(printable, lines)]), style="red")
+
+
+def checks_json(report: Report | None) -> dict[str, Any] | None:
+    """The key `checks` of `status --json`."""
+    if report is None:
+        return None
+    return {
+        "problem": report.blind or None,
+        "writesBlocked": report.blockage and asdict(report.blockage),
+        "rowsEqual": iso_time(report.rows.time),
+        "rowsNotCompared": report.rows.skipped,
+        "overdue": report.overdue,
+    }

@@ -1,0 +1,103 @@
+"""When writes count as blocked, and what is named as the cause."""
+
+import threading
+from dataclasses import replace
+
+import pytest
+from pymysql import OperationalError
+
+from services.checks.checks_agent.report import Blockage, Compared, Report, metrics, parse_report
+from services.checks.checks_agent.samples import Sample, Session
+from services.checks.checks_agent.writes import WriteCheck, causes
+
+COMMIT = Session(seconds=30, state="Commit", statement="INSERT INTO t VALUES ('secret')")
+LOCKED = replace(COMMIT, waits_for_lock=True)
+READER = Session(seconds=30, statement="/* report */ (SELECT SLEEP(99))", waits_for_lock=True)
+
+
+def judged(member, probe="commits", others=None):
+    """Thirty seconds of samples. member: its fields at a time. Returns the verdict and the probes."""
+    probes, never = [], threading.Event()
+
+    def write(sample):
+        probes.append(sample.name)
+        if probe == "hangs":
+            never.wait()
+        if probe == "fails":
+            raise OperationalError(1114, "The table is full")
+
+    check = WriteCheck(write)
+    for at in range(0, 32, 2):
+        samples = [Sample(name="a", at=at, **member(at)), Sample(name="b", at=at, **(others or member)(at))]
+        found = check.judge({one.name: one for one in samples})
+        for thread in threading.enumerate():
+            if probe != "hangs" and "_attempt" in thread.name:
+                thread.join(0.05)
+    never.set()
+    return found, probes
+
+
+@pytest.mark.parametrize(
+    "member",
+    [
+        lambda at: {},
+        lambda at: {"sessions": (READER,)},
+        lambda at: {"writes": at},
+        lambda at: {"position": 100 * at, "queued": 50, "is_paused": True, "sessions": (LOCKED,)},
+        lambda at: {"is_synced": False, "queued": 50},
+    ],
+    ids=[
+        "idle",
+        "a long read",
+        "writes that change nothing",
+        "a heavy load that moves",
+        "paused by a backup",
+    ],
+)
+def test_a_healthy_cluster_is_not_written_to(member):
+    assert judged(member, probe="hangs") == (None, [])
+
+
+@pytest.mark.parametrize(
+    ("member", "probe", "cause"),
+    [
+        (lambda at: {"sessions": (COMMIT,)}, "commits", None),
+        (lambda at: {"sessions": (COMMIT,)}, "hangs", "the cause is not visible"),
+        (lambda at: {"is_paused": True, "pauses_others": True}, "hangs", "it is behind"),
+        (lambda at: {"writes": at, "rollbacks": at}, "fails", "a test write fails: The table is full"),
+        (lambda at: {"sessions": (LOCKED,), "is_synced": False}, "commits", "a statement waits for a lock"),
+        (lambda at: {"refuses": "read_only"}, "commits", "read_only is set"),
+    ],
+)
+def test_the_outcome_decides(member, probe, cause):
+    found, _ = judged(member, probe)
+    assert (found and found.cause[: len(cause or "")]) == cause
+
+
+def test_one_member_that_is_read_only_by_hand_blocks_nothing():
+    assert judged(lambda at: {"refuses": "read_only"}, others=lambda at: {})[0] is None
+
+
+@pytest.mark.parametrize(
+    ("statement", "shown"),
+    [
+        ("/* a 'b' */ ALTER USER x IDENTIFIED BY 'hush'", "ALTER USER x IDENTIFIED BY ..."),
+        ("/*!40000 ALTER TABLE t\n DISABLE KEYS", "ALTER TABLE t DISABLE KEYS"),
+        ("UPDATE t SET card = 4111111111111111", "UPDATE t SET card = ..."),
+        ("UPDATE t SET k = 0xCAFE", "UPDATE t SET k = ..."),
+    ],
+)
+def test_no_value_is_shown(statement, shown):
+    applier = Session(is_applier=True, seconds=20, statement=statement)
+    assert next(causes({"a": Sample(name="a", sessions=(applier,))}, {}))[2] == shown
+
+
+def test_a_report_of_a_later_release_is_read_and_labels_stay_text():
+    blockage = Blockage(members=["a"], seconds=30, cause="c", statement='DROP `a"\\\n\x1b`')
+    report = Report(time=9e9, size=3, blockage=blockage, rows=Compared(time=1, differences={"t": ["a"]}))
+    assert parse_report(report.as_json().replace('"time"', '"later": 1, "time"')) == report
+    lines = list(metrics(report))
+    assert (
+        lines[0] == r'galera_swarm_writes_blocked_seconds{member="a",cause="c",statement="DROP `a\"\\`"} 30'
+    )
+    assert 'galera_swarm_check_overdue{what="rows"} 1' in lines
