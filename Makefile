@@ -14,6 +14,8 @@ IN_MEMORY := -o tmp_path_retention_policy=failed
 
 # Scripts by their first line or by shellcheck's own directive, so that files without an ending are found too.
 SHELL_FILES = git grep -lIE -e '^\#!/(usr/)?bin/(env )?(ba|da)?sh' -e '^\# shellcheck shell=' -- ':!*.py' ':!*.md' ':!Makefile'
+# The packages that also run on macOS.
+WORKSTATION := settings components providers client operations status commands tools galera_swarm
 DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
 
 # Modules are compiled once, not at each run: of a start of the tests that is more than half.
@@ -38,8 +40,8 @@ typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call give
 .PHONY: test-alert top-queries report
 .PHONY: check doctor patch refresh watch rotate-authority discard consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup
 
-up: python ## create or update the stack, and wait until every member is Synced (VERBOSE=1)
-	@$(CLI) $(call typed,VERBOSE)
+up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
+	@$(CLI) $(call typed,YES VERBOSE)
 
 preview: python ## show what `make up` would change, restart and cost (RAW=1: Pulumi's full output)
 	@$(CLI) $(call given,RAW)
@@ -74,11 +76,11 @@ patch: python ## install OS updates on one server at a time, and reboot where ne
 watch: python ## refresh the status until Ctrl-C
 	@$(CLI)
 
-rotate-key: python ## replace the SSH key of the servers; nothing restarts
-	@$(CLI)
+rotate-key: python ## replace the SSH key of the servers; nothing restarts (YES=1)
+	@$(CLI) $(call typed,YES)
 
-rotate-authority: python ## replace the stack's CA in three steps, one for each call (ALL=1: all remaining steps)
-	@$(CLI) $(call given,ALL)
+rotate-authority: python ## replace the stack's CA in three steps, one for each call (ALL=1: all remaining steps; YES=1)
+	@$(CLI) $(call given,ALL) $(call typed,YES)
 
 promote: python ## after a loss of quorum, make the most advanced member Primary (MEMBER=name, FORCE=name, YES=1)
 	@$(CLI) $(call given,MEMBER) $(call typed,FORCE YES)
@@ -225,6 +227,7 @@ lint: venv ## check style, types, import layers, shell scripts and Dockerfiles
 	@$(VENV)/ruff check .
 	@$(VENV)/ruff format --check .
 	@$(VENV)/mypy
+	@$(VENV)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(WORKSTATION:%=-p %)
 	@$(VENV)/lint-imports
 	@$(SHELL_FILES) | xargs -r $(VENV)/shellcheck
 	@$(DOCKERFILES) | xargs -r $(VENV)/hadolint

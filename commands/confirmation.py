@@ -6,9 +6,14 @@ from argparse import Namespace
 from tools.errors import ToolError
 
 
+def would_ask(options: Namespace) -> bool:
+    """Whether `confirm_outside_sandbox` asks."""
+    return not options.yes and sys.stdin is not None and sys.stdin.isatty() and not _in_sandbox(options)
+
+
 def confirm_outside_sandbox(options: Namespace, consequence: str) -> None:
     """For commands that scripts run without `--yes`. Raises ToolError unless the operator agrees."""
-    if not options.yes and sys.stdin.isatty() and not _in_sandbox(options):
+    if would_ask(options):
         print(consequence, file=sys.stderr)
         if not _typed(options.stack, "continue"):
             message = "nothing was changed"

@@ -2,16 +2,27 @@
 
 import os
 from argparse import REMAINDER, Namespace
+from functools import partial
 from typing import NoReturn
 
 from commands.command import VERBOSE, YES, Command, option, switch
-from commands.confirmation import confirm_outside_sandbox
+from commands.confirmation import confirm_outside_sandbox, would_ask
 
 
 def _up(options: Namespace) -> None:
     from tools.driver.up import bring_up
 
-    bring_up(options.stack, verbose=options.verbose)
+    confirm = partial(confirm_outside_sandbox, options) if would_ask(options) else None
+    bring_up(options.stack, verbose=options.verbose, confirm=confirm)
+
+
+def _review(options: Namespace) -> None:
+    """A rotation deploys the stack file, with whatever else has changed in it."""
+    from tools.driver.engine_run import EngineStack
+    from tools.driver.up import review
+
+    if would_ask(options) and (stack := EngineStack.open(options.stack)).exists():
+        review(stack, partial(confirm_outside_sandbox, options))
 
 
 def _preview(options: Namespace) -> None:
@@ -52,6 +63,7 @@ def _rotate_key(options: Namespace) -> None:
     from client.stack import DeployedStack
     from operations.rotation.ssh_key import rotate_key
 
+    _review(options)
     rotate_key(DeployedStack(options.stack))
 
 
@@ -59,6 +71,7 @@ def _rotate_authority(options: Namespace) -> None:
     from client.stack import DeployedStack
     from operations.rotation.authority import advance
 
+    _review(options)
     advance(DeployedStack(options.stack), to_the_end=options.all)
 
 
@@ -84,8 +97,10 @@ COMMANDS = (
     Command(
         name="up",
         summary="Create or update the stack, and wait until every member is Synced",
-        details="Installs what is missing first. An interrupted run continues where it stopped.",
-        options=(VERBOSE,),
+        details="Installs what is missing first. An interrupted run continues where it stopped.\n"
+        "On a terminal, outside the sandbox, it previews first, and asks for the stack's name before it\n"
+        "cancels or cleans up a server, or drops a database.",
+        options=(YES, VERBOSE),
         in_project=False,
         run=_up,
     ),
@@ -119,12 +134,15 @@ COMMANDS = (
         run=_down,
     ),
     Command(
-        name="rotate-key", summary="Replace the SSH key of the servers; nothing restarts", run=_rotate_key
+        name="rotate-key",
+        summary="Replace the SSH key of the servers; nothing restarts",
+        options=(YES,),
+        run=_rotate_key,
     ),
     Command(
         name="rotate-authority",
         summary="Replace the stack's CA in three steps, one for each call",
-        options=(switch("--all", "run all remaining steps", "ALL"),),
+        options=(switch("--all", "run all remaining steps", "ALL"), YES),
         run=_rotate_authority,
     ),
     Command(

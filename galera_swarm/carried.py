@@ -26,6 +26,7 @@ CARRIED = frozenset(
         "Makefile",
         "Pulumi.dev-full.yaml",
         "Pulumi.dev.yaml",
+        "Pulumi.existing.yaml.example",
         "Pulumi.prod.yaml.example",
         "Pulumi.yaml",
         "README.md",

@@ -17,6 +17,10 @@ from galera_swarm.renewal import BESIDE, Fate, Renewal, renewal, renewal_to
 
 _NOT_IN_A_NAME = re.compile(r"[^A-Za-z0-9_.-]+")
 _LONGEST_NAME = 100
+_ON_EXISTING = """\
+  cp Pulumi.existing.yaml.example Pulumi.prod.yaml    # then list your servers in it
+  galera-swarm doctor --stack prod
+  galera-swarm up --stack prod"""
 
 
 def find(start: Path) -> Path:
@@ -59,7 +63,12 @@ def new(directory: Path, name: str | None, version: str, *, copy: bool = False) 
     print(f"{directory} is a project of galera-swarm {version}. Deploy its database:\n")
     if place != Path.cwd():
         print(f"  cd {shlex.quote(str(directory))}")
-    print("  galera-swarm up")
+    if sys.platform == "linux" and os.geteuid() == 0:
+        print(
+            f"  galera-swarm up\n\nThat is a sandbox on this machine. On your own servers:\n\n{_ON_EXISTING}"
+        )
+    else:
+        print(f"{_ON_EXISTING}\n\nWithout servers, `galera-swarm up` uses a sandbox. It needs root on Linux.")
 
 
 def update(project: Path, version: str, *, dry_run: bool, back: bool) -> None:

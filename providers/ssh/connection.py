@@ -141,7 +141,8 @@ def _attempt(
 
 def _socket(target: Target, seconds: float) -> socket.socket:
     sock = socket.create_connection((target.host, target.port), timeout=seconds)
-    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _SILENT_PEER_SECONDS * 1000)
+    if hasattr(socket, "TCP_USER_TIMEOUT"):  # only Linux has it
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _SILENT_PEER_SECONDS * 1000)
     return sock
 
 

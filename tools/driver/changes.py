@@ -84,6 +84,22 @@ def screen(preview: Mapping[str, Any]) -> list[str]:
     return ["`galera-swarm up` would change:", "", *(f"  {line}" for line in lines), "", *sums, *behind]
 
 
+def losses(preview: Mapping[str, Any]) -> list[str]:
+    """The servers and databases that the previewed run would destroy, a sentence for each."""
+    found = []
+    for step in _by_resource(preview.get("steps") or ()):
+        title, old = _kind(step).title, {**step, "newState": None}
+        if step["op"] not in ("delete", "replace"):
+            continue
+        if title == "server":
+            found.append(f"server {_name(old)} is cancelled, with all data on it")
+        elif title == "existing server":
+            found.append(f"the machine of server {_name(old)} leaves the cluster and is cleaned up")
+        elif title == "database" and _inputs(old).get("allow_drop"):
+            found.append(f"database {_name(old)} is dropped, with all its tables")
+    return found
+
+
 def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
     """One step for each resource of a provider that is changed; a replacement comes as several."""
     found: dict[str, dict[str, Any]] = {}

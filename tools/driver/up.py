@@ -1,10 +1,10 @@
 """`up`, `preview` and `refresh`: setup and the sandbox where they are needed, then Pulumi."""
 
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from tools.driver import copied_state, sandbox, swarm_runs
-from tools.driver.changes import screen
+from tools.driver.changes import losses, screen
 from tools.driver.engine_run import EngineStack
 from tools.driver.silence import Silence
 from tools.driver.status_check import StatusCheck
@@ -13,6 +13,9 @@ from tools.install.beside import Beside
 from tools.install.steps import perform
 from tools.progress import duration, say
 from tools.setup import chosen
+
+#: Is told what would be destroyed, and raises ToolError to cancel.
+Confirm = Callable[[str], None]
 
 
 class NotSyncedError(ToolError):
@@ -24,7 +27,7 @@ class NotSyncedError(ToolError):
         self.changes = changes
 
 
-def bring_up(name: str, *, verbose: bool = False) -> Mapping[str, int]:
+def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None) -> Mapping[str, int]:
     """Deploy a stack and show its status; returns the changes by operation. Raises ToolError.
 
     Only the members decide the outcome: an overdue backup must not make a key rotation fail.
@@ -32,6 +35,8 @@ def bring_up(name: str, *, verbose: bool = False) -> Mapping[str, int]:
     begun = time.monotonic()
     stack = _prepared(name)
     stack.take_back()
+    if confirm:
+        review(stack, confirm)
     say(f"Deploying stack {name}")
     with Silence(name, stack.environment) as silence, StatusCheck(name, stack.environment) as status:
         changes = stack.change("up", verbose=verbose, on_change=silence.begin)
@@ -44,6 +49,12 @@ def bring_up(name: str, *, verbose: bool = False) -> Mapping[str, int]:
     say(f"\ndone in {duration(time.monotonic() - begun)}")
     say(f"changes: {summary}" if changes else "no changes")
     return changes
+
+
+def review(stack: EngineStack, confirm: Confirm) -> None:
+    """Preview the next `up`, and call `confirm` if it would destroy a server or a database."""
+    if stack.resources() and (lost := losses(stack.plan())):
+        confirm("\n  ".join([f"This run destroys parts of stack {stack.name}:", *lost]))
 
 
 def preview(name: str, *, raw: bool) -> None:

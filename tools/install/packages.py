@@ -2,6 +2,7 @@
 with the one command that provides them."""
 
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -47,6 +48,8 @@ def missing(programs: Iterable[str]) -> list[str]:
 
 def install_command(programs: Iterable[str]) -> str:
     """The one command line that provides the programs on this machine."""
+    if platform.system() == "Darwin":
+        return f"brew install {' '.join(sorted(programs))}"
     sudo = "" if os.geteuid() == 0 else "sudo "
     if shutil.which("apt-get"):
         packages = sorted({DEBIAN_PACKAGES.get(program, program) for program in programs})

@@ -232,3 +232,21 @@ def test_a_failed_installation_is_reported(installed: Path, project: Path) -> No
     with pytest.raises(CommandError, match="galera-swarm setup"):
         update(project, "2.0.0")
     thin.install(project, "plugins")
+
+
+@pytest.mark.parametrize(
+    ("system", "user", "first"),
+    [
+        ("linux", 0, "galera-swarm up\n"),
+        ("linux", 1000, "cp Pulumi.existing"),
+        ("darwin", 0, "cp Pulumi.existing"),
+    ],
+)
+def test_new_offers_the_sandbox_first_only_to_a_user_who_can_run_it(
+    tmp_path, monkeypatch, capsys, system, user, first
+):
+    monkeypatch.setattr("sys.platform", system)
+    monkeypatch.setattr("os.geteuid", lambda: user)
+    projects.new(tmp_path / "db", None, "1.0.0")
+    assert f"/db\n  {first}" in capsys.readouterr().out
+    assert (tmp_path / "db" / "Pulumi.existing.yaml.example").is_file()

@@ -292,6 +292,8 @@ def test_the_shipped_stacks_are_sound() -> None:
     prod = stack_file.read(root / "Pulumi.prod.yaml.example")
     credentials = {"SL_USERNAME": "u", "SL_API_KEY": "k"}
     assert sound(prod, root, environ=credentials, secret_keys=set()).warnings == ()
+    existing = stack_file.read(root / "Pulumi.existing.yaml.example")
+    assert sound(existing, root, secret_keys=set()).warnings == ()
     assert SOUND["cloud"]["endpoint"] == prod["cloud"]["endpoint"]
 
 

@@ -31,6 +31,7 @@ class FakeStack:
         self.failing = facts.get("failing")
         self.errors = list(facts.get("errors", ()))
         self.kept = facts.get("protected", [])
+        self.steps = facts.get("steps", [])
         self.given = facts.get("outputs", {})
 
     def exists(self) -> bool:
@@ -72,7 +73,7 @@ class FakeStack:
 
     def plan(self) -> dict[str, Any]:
         self.log.append("plan")
-        return {"steps": []}
+        return {"steps": self.steps}
 
     def ask(self, *words: str) -> str:
         if words[:2] == ("stack", "export"):

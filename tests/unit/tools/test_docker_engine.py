@@ -18,7 +18,7 @@ def test_a_user_without_rights_is_told_the_one_command_that_does_it_all(
     monkeypatch.setattr(docker_engine.os, "geteuid", lambda: 1000)
     with pytest.raises(ToolError, match=words) as raised:
         docker_engine._require_leave()
-    assert raised.value.remedy == "sudo make up"
+    assert raised.value.remedy.startswith("sudo make up; or deploy to your own servers")
 
 
 @pytest.mark.parametrize("host", ["", "unix:///var/run/docker.sock"])

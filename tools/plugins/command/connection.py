@@ -157,11 +157,17 @@ def _socket(
         )
     sock = socket.create_connection((endpoint.host, endpoint.port), timeout=timeout)
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, _SILENT_PEER_SECONDS // 4)
-    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, _SILENT_PEER_SECONDS // 4)
-    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 3)
-    # Keepalive says nothing while something sent is not acknowledged; this limit is for then.
-    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _SILENT_PEER_SECONDS * 1000)
+    options = {
+        "TCP_KEEPIDLE": _SILENT_PEER_SECONDS // 4,
+        "TCP_KEEPALIVE": _SILENT_PEER_SECONDS // 4,  # the same on macOS
+        "TCP_KEEPINTVL": _SILENT_PEER_SECONDS // 4,
+        "TCP_KEEPCNT": 3,
+        # Keepalive says nothing while something sent is not acknowledged; this limit is for then.
+        "TCP_USER_TIMEOUT": _SILENT_PEER_SECONDS * 1000,
+    }
+    for name, value in options.items():
+        if hasattr(socket, name):
+            sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
     return sock
 
 
