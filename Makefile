@@ -37,7 +37,7 @@ help: ## list the targets
 CLI = $(PYTHON) $(HERE)tools/cli $@ --stack $(STACK)
 given = $(foreach name,$(1),$(name)="$$$(name)")
 typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call given,$(name))))
-.PHONY: test-alert top-queries report
+.PHONY: recover-state test-alert top-queries report
 .PHONY: check doctor patch refresh watch rotate-authority discard consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup
 
 up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
@@ -75,6 +75,9 @@ patch: python ## install OS updates on one server at a time, and reboot where ne
 
 watch: python ## refresh the status until Ctrl-C
 	@$(CLI)
+
+recover-state: python ## rebuild the local state from its copy on the servers (SERVER=user@host, FILE=state.json, YES=1)
+	@$(CLI) $(call typed,SERVER FILE YES)
 
 rotate-key: python ## replace the SSH key of the servers; nothing restarts (YES=1)
 	@$(CLI) $(call typed,YES)
@@ -174,7 +177,7 @@ test-story: setup ## one stack from up to down: TLS, a killed member, a rolling 
 	@$(call pytest-lines,story,tests/e2e/test_story.py)
 
 test-galera: setup ## changes, failures and interrupted runs of database stacks
-	@$(call pytest-lines,galera,tests/e2e/galera_stack)
+	@$(call pytest-lines,galera,tests/e2e/galera_stack tests/e2e/test_team.py tests/e2e/test_recover_state.py)
 
 test-services: setup ## stacks with etcd, Consul, Aerospike, backups and monitoring
 	@$(call pytest-lines,services,tests/e2e/services)

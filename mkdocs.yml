@@ -48,6 +48,7 @@ nav:
       - how-to/patch.md
       - how-to/softlayer.md
       - how-to/project.md
+      - how-to/team.md
       - how-to/homogeneous.md
       - how-to/percona.md
       - how-to/etcd.md

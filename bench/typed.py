@@ -10,6 +10,7 @@ from bench.stage import Stage, timed
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import ROOT, EngineFailedError, Stack, dev_config
 from tools.driver.engine_run import EngineStack
+from tools.driver.exclusive import changing
 from tools.driver.stack_config import effective_config
 
 NAME = "bench-typed"
@@ -50,6 +51,14 @@ def _compare(stage: Stage, what: str) -> None:
         target=1.5,
         note=f"{ups:.1f} s and {previews:.1f} s",
     )
+    added = statistics.median(timed(_around_a_run) for _ in range(PAIRS))
+    figure = f"the lock and the state's copy, for one unchanged up, {what}"
+    stage.note("typed", figure, added / (ups - added), unit="times", target=0.1, note=f"{added:.2f} s")
+
+
+def _around_a_run() -> None:
+    with changing(EngineStack.open(NAME), "up"):
+        pass
 
 
 def _run(command: Sequence[str], environment: Mapping[str, str] | None = None) -> None:

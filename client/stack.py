@@ -38,7 +38,12 @@ class DeployedStack:
 
     def not_deployed(self) -> ToolError:
         """The error for a command that needs a running stack."""
-        return ToolError(f"stack {self.name}: nothing is deployed", f"galera-swarm up --stack {self.name}")
+        elsewhere = (
+            f"if it was deployed from another workstation: galera-swarm recover-state --stack {self.name}"
+        )
+        return ToolError(
+            f"stack {self.name}: nothing is deployed", f"galera-swarm up --stack {self.name}; {elsewhere}"
+        )
 
     def config(self, options: Sequence[str] = ()) -> dict[str, Any]:
         """The sections of the configuration by name, decrypted. `options` are passed to `pulumi config`."""

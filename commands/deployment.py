@@ -3,10 +3,11 @@
 import os
 from argparse import REMAINDER, Namespace
 from functools import partial
+from pathlib import Path
 from typing import NoReturn
 
 from commands.command import VERBOSE, YES, Command, option, switch
-from commands.confirmation import confirm_outside_sandbox, would_ask
+from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
 
 
 def _up(options: Namespace) -> None:
@@ -57,6 +58,16 @@ def _down(options: Namespace) -> None:
         verbose=options.verbose,
         delete_data=options.delete_data,
     )
+
+
+def _recover_state(options: Namespace) -> None:
+    from operations.state_copy.recover import recover_state
+    from tools.install.steps import perform
+    from tools.setup import chosen
+
+    perform([*chosen("ssh", options.stack), *chosen("engine", options.stack)])
+    confirm = partial(agrees, options, options.stack)
+    recover_state(options.stack, server=options.server, file=options.file, confirm=confirm)
 
 
 def _rotate_key(options: Namespace) -> None:
@@ -132,6 +143,25 @@ COMMANDS = (
         ),
         in_project=False,
         run=_down,
+    ),
+    Command(
+        name="recover-state",
+        summary="Rebuild the local state, stack file and keys from their copy on the servers",
+        details="For a new workstation, or a state that a colleague's run has outdated. It changes nothing\n"
+        "on the servers, and never overwrites a newer state. Without --server it tries the servers of the\n"
+        "stack file, or those in the SoftLayer account.",
+        options=(
+            option(
+                "--server",
+                default="",
+                metavar="USER@HOST",
+                variable="SERVER",
+                help="a server of the stack, with :PORT if needed",
+            ),
+            option("--file", type=Path, variable="FILE", help="a copy from the backup repository instead"),
+            YES,
+        ),
+        run=_recover_state,
     ),
     Command(
         name="rotate-key",

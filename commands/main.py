@@ -4,7 +4,7 @@ import os
 import sys
 from argparse import Namespace
 from collections.abc import Sequence
-from contextlib import redirect_stdout
+from contextlib import AbstractContextManager, nullcontext, redirect_stdout
 
 from commands.command import Command
 from commands.tree import COMMANDS, overview, parse
@@ -15,6 +15,11 @@ FAILED, INTERRUPTED = 1, 130
 COMPLETE = "complete-words"
 #: The first word after this process has replaced itself with the project's Python.
 _ENTERED = "--in-project"
+#: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
+LOCKING = frozenset(
+    {"restore", "cutover", "recopy", "rotate-key", "rotate-authority", "etcd-restore", "etcd-defrag"}
+    | {"promote", "discard", "consent", "resync", "acknowledge"}
+)
 
 
 def main(words: Sequence[str], *, enter: bool = True) -> int:
@@ -37,7 +42,7 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
             return _run(command, options)
         from tools.driver.ssh_agent import unlocked_keys
 
-        with unlocked_keys(options.stack):
+        with unlocked_keys(options.stack), _lock(command, options):
             return _run(command, options)
     except (ToolError, PermissionError) as exc:
         print(f"{who}: {of_another_user(exc) if isinstance(exc, OSError) else exc}", file=sys.stderr)
@@ -64,6 +69,15 @@ def _enter(stack: str, words: Sequence[str]) -> None:
             perform([python_packages.step()])
     sys.stdout.flush()
     os.execve(command[0], command, {**os.environ, **EngineStack.open(stack).environment})  # noqa: S606
+
+
+def _lock(command: Command, options: Namespace) -> AbstractContextManager[object]:
+    if command.name not in LOCKING:
+        return nullcontext()
+    from tools.driver.engine_run import EngineStack
+    from tools.driver.exclusive import locked
+
+    return locked(EngineStack.open(options.stack), command.name)
 
 
 def _run(command: Command, options: Namespace) -> int:

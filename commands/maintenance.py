@@ -1,6 +1,7 @@
 """Commands for the routine care of servers."""
 
 from argparse import Namespace
+from dataclasses import replace
 
 from commands.command import Command, option, switch
 from tools.errors import ToolError
@@ -15,6 +16,8 @@ def _patch(options: Namespace) -> None:
     from operations.patch.swarm import Swarm
     from operations.planned_work import planned_work
     from status.readiness import Watch
+    from tools.driver.engine_run import EngineStack
+    from tools.driver.exclusive import locked
 
     outputs = DeployedStack(options.stack).outputs()
     known = hosts(outputs)
@@ -34,8 +37,9 @@ def _patch(options: Namespace) -> None:
     )
     if options.dry_run:
         patching.preview()
-    else:
-        patching.run()
+        return
+    with locked(EngineStack.open(options.stack), "patch") as held:
+        replace(patching, unlocked=held.lock.sparing).run()
 
 
 COMMANDS = (

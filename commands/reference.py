@@ -28,7 +28,8 @@ failure into 2, so scripts should call `galera-swarm`.
 ## Confirmation
 
 On a terminal, a command that destroys data outside the sandbox asks for the stack's name. `--yes` skips the
-question. Without a terminal, `down` and `etcd-restore` go ahead; all other commands that ask need `--yes`.
+question. Without a terminal, `up`, the rotations, `down` and `etcd-restore` go ahead; all other commands that
+ask need `--yes`.
 
 ## Make targets
 

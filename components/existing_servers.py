@@ -2,6 +2,7 @@
 
 import asyncio
 import functools
+import hashlib
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
@@ -12,7 +13,8 @@ from components.host.component import DIAL_ERROR_LIMIT, PER_DIAL_TIMEOUT
 from components.machine import Fleet, Machine, Source
 from components.preflight import Survey, Surveyed, report, survey_existing
 from providers.existing import ExistingServer, ExistingServerArgs
-from providers.ssh import SshInputs, Target
+from providers.ssh import Login, SshInputs
+from providers.ssh.key_server import serve_keys
 from providers.topology import ServerIdentity, TopologyGuard
 from settings import Settings
 from settings.model import buffer_pool_mb
@@ -45,6 +47,7 @@ class _Listed:
         self._settings = settings
         self._entries = {server.name: server.existing for server in settings.servers if server.existing}
         self._pending = {name: pulumi.Output.all(**keys) for name, keys in settings.pending.items()}
+        self._agents: set[str] = set()
         self.names = list(self._entries)
         self.survey: pulumi.Output[Survey] = pulumi.Output.from_input(self._surveyed())
 
@@ -76,9 +79,6 @@ class _Listed:
             pulumi.log.warn(str(warning))
         return found
 
-    def _target(self, name: str, read: Callable[[Target], pulumi.Input[T]]) -> pulumi.Output[T]:
-        return self.of(name, lambda one: read(one.login.target(self._settings.root)))
-
     def _ssh(self, name: str) -> SshInputs:
         entry = self._entries[name]
         ssh: SshInputs = {
@@ -86,15 +86,39 @@ class _Listed:
             "port": entry.port,
             "user": entry.user,
             "hostKey": self.of(name, lambda one: one.login.host_key or ""),
-            "privateKey": pulumi.Output.secret(self._target(name, lambda target: target.private_key)),
-            "agentKey": self._target(name, lambda target: target.agent_key or ""),
+            "privateKey": "",
+            "keyFile": self.of(name, lambda one: one.login.key_file or ""),
         }
         if entry.jump:
-            ssh["jump"] = pulumi.Output.secret(self._target(name, _jump_inputs))
+            ssh["jump"] = self.of(name, lambda one: one.login.as_inputs()["jump"])
         return ssh
 
+    def _connection(self, login: Login) -> remote.ConnectionArgs:
+        def hop(of: Login) -> dict[str, Any]:
+            return {
+                "host": of.address,
+                "port": of.port,
+                "user": of.user,
+                "host_key": of.host_key,
+                "agent_socket_path": self._agent(of),
+                "dial_error_limit": DIAL_ERROR_LIMIT,
+                "per_dial_timeout": PER_DIAL_TIMEOUT,
+            }
+
+        proxy = remote.ProxyConnectionArgs(**hop(login.jump)) if login.jump else None
+        return remote.ConnectionArgs(**hop(login), proxy=proxy)
+
+    def _agent(self, login: Login) -> str:
+        """The socket with the login's keys. It is relative to the project, where Pulumi starts plugins."""
+        digest = hashlib.sha256(f"{self._settings.stack} {login.key_file}".encode()).hexdigest()
+        socket = f".pulumi-home/agents/{digest[:12]}"
+        if socket not in self._agents and not pulumi.runtime.is_dry_run():
+            serve_keys(login.target(self._settings.root), self._settings.root / socket)
+            self._agents.add(socket)
+        return socket
+
     def _claim(self, name: str, ssh: Mapping[str, SshInputs], opts: pulumi.ResourceOptions) -> Machine:
-        settings, root = self._settings, self._settings.root
+        settings = self._settings
         peers = [self.of(other, lambda one: (one.server_id, one.private_ip)) for other in self.names]
         claimed = ExistingServer(
             name,
@@ -116,32 +140,8 @@ class _Listed:
             public_ip=self.of(name, lambda one: one.public_ip),
             private_ip=self.of(name, lambda one: one.private_ip),
             ssh=ssh[name],
-            connection=self._target(name, _connection),
+            connection=self.of(name, lambda one: self._connection(one.login)),
             access=self.of(name, lambda one: one.login.as_output()),
             docker_host=self.of(name, lambda one: one.login.url),
-            docker_options=lambda _alone: self.of(name, lambda one: one.login.openssh_options(root)),
+            docker_options=lambda _alone: self.of(name, lambda one: one.login.openssh_options(None)),
         )
-
-
-def _jump_inputs(target: Target) -> Mapping[str, Any]:
-    jump = target.jump or target
-    login = {"host": jump.host, "port": jump.port, "user": jump.user, "hostKey": jump.host_key}
-    return {**login, "privateKey": jump.private_key, "agentKey": jump.agent_key}
-
-
-def _connection(target: Target) -> remote.ConnectionArgs:
-    """Without a private key the plugin uses the SSH agent."""
-
-    def hop(of: Target) -> dict[str, Any]:
-        return {
-            "host": of.host,
-            "port": of.port,
-            "user": of.user,
-            "host_key": of.host_key,
-            "private_key": pulumi.Output.secret(of.private_key) if of.private_key else None,
-            "dial_error_limit": DIAL_ERROR_LIMIT,
-            "per_dial_timeout": PER_DIAL_TIMEOUT,
-        }
-
-    proxy = remote.ProxyConnectionArgs(**hop(target.jump)) if target.jump else None
-    return remote.ConnectionArgs(**hop(target), proxy=proxy)

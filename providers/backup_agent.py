@@ -12,11 +12,13 @@ _COMMAND = """
 c=$(docker ps --format '{{{{.ID}}}} {{{{.Label "com.docker.swarm.service.name"}}}}' |
     awk '$2 ~ /^{service}$/ {{ print $1; exit }}')
 [ -n "$c" ] || {{ echo '{service} does not run (see galera-swarm status)' >&2; exit {no_agent}; }}
-exec docker exec "$c" /opt/galera-swarm-backup/do {words}
+exec docker exec {input}"$c" /opt/galera-swarm-backup/do {words}
 """
 
 
-def ask_agent(server: Session, *words: str, service: str = "backup-[0-9]+") -> Completed:
+def ask_agent(server: Session, *words: str, service: str = "backup-[0-9]+", stdin: str = "") -> Completed:
     """What it says. service: its name, a pattern; without one, the first agent on the server is asked."""
-    command = _COMMAND.format(service=service, no_agent=NO_AGENT, words=shlex.join(words))
-    return server.run(command, timeout_seconds=_SECONDS)
+    command = _COMMAND.format(
+        service=service, no_agent=NO_AGENT, words=shlex.join(words), input="-i " * bool(stdin)
+    )
+    return server.run(command, stdin=stdin, timeout_seconds=_SECONDS)

@@ -56,6 +56,22 @@ def read(path: Path) -> dict[str, Any]:
     return _sections(path, config)
 
 
+def plain_sections(path: Path) -> dict[str, dict[str, Any]]:
+    """What can be read without the stack's secrets provider. Raises `StackFileError`."""
+    return {name: _plain(section) for name, section in read(path).items()}
+
+
+def _plain(section: Any) -> dict[str, Any]:
+    """A section, which may be JSON text to the engine, without what is encrypted."""
+    try:
+        given = json.loads(section) if isinstance(section, str) else section
+    except json.JSONDecodeError:
+        given = None
+    if not isinstance(given, dict):
+        return {}
+    return {key: value for key, value in given.items() if not (isinstance(value, dict) and "secure" in value)}
+
+
 def _fault(path: Path, error: Exception) -> str:
     """Why a file is no YAML, with what its bytes tell of the editor that wrote it."""
     text = path.read_bytes()

@@ -87,5 +87,5 @@ def import_path() -> dict[str, str]:
 
 
 def stack_config(stack: str) -> Path:
-    """The config file of a stack."""
-    return ROOT / f"Pulumi.{stack}.yaml"
+    """The config file of a stack, whose name may begin with an organization."""
+    return ROOT / f"Pulumi.{stack.rpartition('/')[2]}.yaml"

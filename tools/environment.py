@@ -55,6 +55,7 @@ def engine_environment() -> dict[str, str]:
     return {
         **import_path(),
         "PATH": path,
+        "HOME": str(Path.home()),  # the Docker provider's SSH options refer to it
         "VIRTUAL_ENV": str(VENV),
         "PULUMI_HOME": str(PULUMI_HOME),
         "PULUMI_SKIP_UPDATE_CHECK": "true",
@@ -77,15 +78,38 @@ def stack_environment(stack: str, config_file: Path | None = None) -> dict[str, 
     # Compiled once, not at each run of the program and of its providers.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     backend = backend_url(stack, config_file)
-    if backend is None:
-        return environment
-    environment["PULUMI_BACKEND_URL"] = backend
+    if backend is not None:
+        environment["PULUMI_BACKEND_URL"] = backend
     if backend == checkout_backend():
         STATE.mkdir(mode=0o700, exist_ok=True)
-        for name in _PASSPHRASES:
-            environment.pop(name, None)
-        environment["PULUMI_CONFIG_PASSPHRASE_FILE"] = str(passphrase_file())
+        _use_passphrase(environment, passphrase_file())
+    own = stack_passphrase_file(stack)
+    if own.exists() and (backend == checkout_backend() or not any(map(environment.get, _PASSPHRASES))):
+        _use_passphrase(environment, own)
     return environment
+
+
+def _use_passphrase(environment: dict[str, str], file: Path) -> None:
+    environment.pop("PULUMI_CONFIG_PASSPHRASE", None)
+    environment["PULUMI_CONFIG_PASSPHRASE_FILE"] = str(file)
+
+
+def stack_passphrase_file(stack: str) -> Path:
+    """Where `recover-state` puts the passphrase of one stack. The project's other stacks keep theirs."""
+    return PASSPHRASE_FILE.parent / stack.rpartition("/")[2] / "passphrase"
+
+
+def passphrase_of(environment: Mapping[str, str]) -> str:
+    """The passphrase that Pulumi would use; empty without one."""
+    file = environment.get("PULUMI_CONFIG_PASSPHRASE_FILE")
+    return environment.get("PULUMI_CONFIG_PASSPHRASE") or (
+        Path(file).read_text("utf-8").strip() if file else ""
+    )
+
+
+def backend_in_use(environment: Mapping[str, str]) -> str:
+    """The URL of the backend in an environment of `stack_environment`."""
+    return environment.get("PULUMI_BACKEND_URL") or _login() or "https://api.pulumi.com"
 
 
 def for_the_engine(environment: Mapping[str, str]) -> dict[str, str]:
@@ -170,7 +194,7 @@ def is_local(stack: str, config_file: Path | None = None) -> bool:
     file = config_file or stack_config(stack)
     if not file.exists():
         return stack == DEV_STACK
-    if lists_servers(file):
+    if "/" in stack or lists_servers(file):  # only a login knows organizations
         return False
     try:
         host = urlsplit(endpoint_of(file) or "").hostname or ""
@@ -210,10 +234,12 @@ def _user_home() -> Path:
 
 
 def _logged_in() -> bool:
-    if os.environ.get("PULUMI_BACKEND_URL") or os.environ.get("PULUMI_ACCESS_TOKEN"):
-        return True
+    return bool(os.environ.get("PULUMI_BACKEND_URL") or os.environ.get("PULUMI_ACCESS_TOKEN") or _login())
+
+
+def _login() -> str:
     credentials = _user_home() / "credentials.json"
     try:
-        return bool(json.loads(credentials.read_text()).get("current"))
+        return str(json.loads(credentials.read_text()).get("current") or "")
     except (OSError, json.JSONDecodeError):
-        return False
+        return ""

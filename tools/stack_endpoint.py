@@ -36,6 +36,13 @@ def key_files_of(file: Path) -> list[str]:
     return [document.scalar(listed[found.end() :]) for found in keys]
 
 
+def ssh_key_file_of(file: Path) -> str:
+    """The value of `cloud.sshKeyFile`; empty without one."""
+    document = _Document(_text_of(file) if file.is_file() else "")
+    cloud = document.child(document.child(document.text, "config"), _CLOUD)
+    return document.scalar(document.child(cloud, "sshKeyFile"))
+
+
 def _existing(file: Path) -> "tuple[_Document, str]":
     document = _Document(_text_of(file) if file.is_file() else "")
     servers = document.child(document.child(document.text, "config"), _SERVERS)

@@ -1,5 +1,6 @@
 """The first step of the preflight: log in to a server, find out whether sudo works, and read its facts."""
 
+import os
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
@@ -19,11 +20,10 @@ from providers.ssh import (
     connect,
     presented_host_key,
 )
-from providers.ssh.agent import agent_keys, is_known_host
+from providers.ssh.agent import DEFAULT_KEYS, is_known_host, needs_agent
+from providers.ssh.connection import offered_keys
 from settings.model.existing import ExistingServer
 
-#: The files that OpenSSH tries where none is named.
-DEFAULT_KEYS = ("~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa")
 SUPPORTED_SYSTEMS = "use a server with Debian, Ubuntu, Rocky Linux, CentOS Stream or RHEL"
 _FACTS_SECONDS = 120.0
 
@@ -74,14 +74,12 @@ class Dialer:
         login = Login(address=entry.host, port=entry.port, user=entry.user)
         if entry.jump:
             jump = Login(address=entry.jump.host, port=entry.jump.port, user=entry.jump.user)
-            keys = [*([entry.key_file] if entry.key_file else []), *self._default_keys()]
+            keys = list(dict.fromkeys([entry.key_file, None]))
             login = replace(login, jump=self._enter_jump(jump, keys, recorded.jump if recorded else None))
         before = recorded if recorded and is_same_address(recorded, login) else None
         login = replace(login, host_key=entry.pinned_host_key or (before.host_key if before else None))
         try:
-            return self.with_any_key(
-                login, [entry.key_file] if entry.key_file else self._default_keys(), before
-            )
+            return self.with_any_key(login, [entry.key_file], before)
         except HostKeyChangedError as exc:
             source = "its hostKey" if entry.host_key else "the one recorded at first contact"
             problem = f"{login} presents another host key than {source}"
@@ -138,21 +136,15 @@ class Dialer:
         session.close()
         return login
 
-    def _default_keys(self) -> list[str | None]:
-        return [None, *(file for file in DEFAULT_KEYS if Path(file).expanduser().is_file())]
-
     def _denied(self, login: Login, key_files: Sequence[str | None]) -> Finding:
-        offered, locked = [], []
+        offered, locked = list[str](), list[str]()
         for key_file in key_files:
             try:
-                target = replace(login, key_file=key_file).target(self.root)
+                with offered_keys(replace(login, key_file=key_file).target(self.root)) as keys:
+                    offered += [key_file or "the keys of the SSH agent and of ~/.ssh"] * bool(keys)
             except AccessDeniedError as exc:
                 return Finding(self.name, "login", str(exc).partition(";")[0], "make that file readable")
-            with agent_keys(target.agent_key) as held:
-                if target.private_key or held:
-                    offered.append(key_file or "the keys of the SSH agent")
-                elif key_file:
-                    locked.append(key_file)
+            locked += [key_file] if key_file else filter(_has_passphrase, DEFAULT_KEYS)
         if locked and not offered:
             problem = f"the key {locked[0]} has a passphrase and is in no SSH agent"
             return Finding(self.name, "login", problem, f"run `ssh-add {locked[0]}`")
@@ -162,6 +154,11 @@ class Dialer:
             )
         fix = f"correct user or keyFile, or add the public key to ~{login.user}/.ssh/authorized_keys there"
         return Finding(self.name, "login", f"{login} does not accept {' or '.join(offered)}", fix)
+
+
+def _has_passphrase(file: str) -> bool:
+    path = Path(file).expanduser()
+    return os.access(path, os.R_OK) and needs_agent(path.read_text(errors="replace"))
 
 
 def is_same_address(one: Login, other: Login) -> bool:

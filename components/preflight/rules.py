@@ -121,7 +121,9 @@ def ownership(server: Contact, stack: str) -> Iterator[Finding]:
         yield Finding(server.name, "swarm", problem, f"remove it from that stack first; {release}")
     elif _swarm_state(server) != "inactive" and claim:
         problem = f"it runs a stack {stack} that this Pulumi state does not know"
-        yield Finding(server.name, "swarm", problem, f"log in to the backend that has its state; {release}")
+        yield Finding(
+            server.name, "swarm", problem, f"run `galera-swarm recover-state --stack {stack}`; {release}"
+        )
     elif _swarm_state(server) != "inactive":
         fix = "use another server, or run `docker swarm leave --force` there if that swarm is not needed"
         yield Finding(server.name, "swarm", "it is a node of another swarm", fix)
@@ -193,6 +195,8 @@ def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterato
     if consul.enabled and not consul.recursors and facts.all("nameserver") == ["127.0.0.53"]:
         problem = "it uses systemd-resolved, so its Consul agent will answer only for Consul's own names"
         yield Finding(name, "DNS", problem, "set consul.recursors to your DNS servers", is_warning=True)
+    if _swarm_state(server) != "inactive":
+        return  # its data is in use, and `ownership` refuses it
     volume = f"{settings.database.cluster_name}-data"
     has_passwords = settings.database.root_password and settings.database.monitor_password
     if volume in facts.all("galera-volume") and not settings.records and not has_passwords:

@@ -4,7 +4,6 @@ The state learns of a guest only when it is ready: a run that was killed before 
 billed, or an order that still brings one, and that `pulumi destroy` does not know.
 """
 
-import json
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -17,7 +16,7 @@ from providers.softlayer.errors import CloudError
 from providers.softlayer.mark import mark_of
 from providers.softlayer.traces import Names, Traces, fqdn_of, traces_of
 from settings.model.servers import Servers
-from settings.stack_file import StackFileError, read
+from settings.stack_file import StackFileError, plain_sections
 
 GUEST_TYPE = "pulumi-python:dynamic/softlayer:VirtualGuest"
 #: The prefix of host names where the config says none.
@@ -43,21 +42,10 @@ def before_a_state(stack: str, config: Path) -> list[str]:
     credentials are neither in plain text nor in the environment.
     """
     try:
-        sections = {name: _plain(section) for name, section in read(config).items()}
+        sections = plain_sections(config)
     except StackFileError as exc:
         raise OperationError(str(exc)) from exc
     return _found(stack, sections, ())
-
-
-def _plain(section: Any) -> dict[str, Any]:
-    """A section, which may be JSON text to the engine, without what is encrypted."""
-    try:
-        given = json.loads(section) if isinstance(section, str) else section
-    except json.JSONDecodeError:
-        given = None
-    if not isinstance(given, dict):
-        return {}
-    return {key: value for key, value in given.items() if not (isinstance(value, dict) and "secure" in value)}
 
 
 def _found(stack: str, sections: Mapping[str, Mapping[str, Any]], known: Collection[str]) -> list[str]:

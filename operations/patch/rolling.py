@@ -4,9 +4,9 @@ A run keeps no state on the workstation. The swarm knows which server is drained
 it has pending, so a run that was killed is continued by the next.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 
 from client.readiness import Readiness
@@ -30,6 +30,7 @@ class Patching:
     readiness: asks the stack how it is, leaving out the named server, which is drained.
     fragile: for each server, the services that would stop working without it.
     silenced: keeps the alerts about the named server quiet.
+    unlocked: ends the lock's session on the named server, which would count as a user of replaced files.
     """
 
     servers: Mapping[str, Server]
@@ -38,6 +39,7 @@ class Patching:
     readiness: Callable[[str | None], Readiness]
     fragile: Mapping[str, Sequence[str]]
     silenced: Callable[[str], AbstractContextManager[object]]
+    unlocked: Callable[[str], AbstractContextManager[object]] = nullcontext
     reboot: bool = False
     allow_downtime: bool = False
 
@@ -53,24 +55,19 @@ class Patching:
         for name in drained:
             with step(f"{name}: an earlier run left it drained; waiting for it to answer"):
                 self.servers[name].await_boot()
-        with self._locked():
-            plan = self._survey(list(dict.fromkeys([*drained, *self.chosen])), self._prepare)
+        plan = self._survey(list(dict.fromkeys([*drained, *self.chosen])), self._prepare)
         for name, updates in plan.items():
             say(f"{name}: {_described(updates)}")
         due = [name for name in plan if name in drained or plan[name] != Updates()]
         self._refuse_downtime(name for name in due if name not in drained)
         patched, rebooted = len(due), 0
         while due:
-            with self._locked() as locks:
-                out = next((name for name in due if name in drained), None)
-                with step("Checking every quorum"):
-                    ready = self._await_ready(out, SETTLE_SECONDS)
-                name = out or min(due, key=ready.rank)
-                if len(locks) > 1:
-                    # The processes that hold its lock would count as users of replaced files.
-                    locks[name].close()
-                with self.silenced(name):
-                    rebooted += self._patch(self.servers[name])
+            out = next((name for name in due if name in drained), None)
+            with step("Checking every quorum"):
+                ready = self._await_ready(out, SETTLE_SECONDS)
+            name = out or min(due, key=ready.rank)
+            with self.unlocked(name), self.silenced(name):
+                rebooted += self._patch(self.servers[name])
             due.remove(name)
         for name in self.chosen:
             self.servers[name].forget_reboot()
@@ -137,15 +134,6 @@ class Patching:
             raise OperationError(said)
 
         return patience.until(look, who="waiting", gives_up=give_up)
-
-    @contextmanager
-    def _locked(self) -> Iterator[Mapping[str, ExitStack]]:
-        """On every server, since the one that reboots loses its lock."""
-        with ExitStack() as all_locks:
-            locks = {name: all_locks.enter_context(ExitStack()) for name in self.servers}
-            for name, lock in locks.items():
-                lock.enter_context(self.servers[name].locked())
-            yield locks
 
 
 def _described(updates: Updates) -> str:

@@ -1,7 +1,7 @@
 """One server as `patch` treats it. Each method opens its own session, since the server reboots in between."""
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 
 from client.hosts import Host
@@ -16,7 +16,7 @@ CONNECT_SECONDS, STOP_SECONDS, BOOT_SECONDS, PACKAGE_SECONDS = 30.0, 600.0, 1800
 
 #: Holds the boot that `--reboot` is to end, until the whole run is over. After a day it is forgotten.
 _WANTED = f"{STATE_DIR}/reboot-wanted"
-_REBOOTING, _TOKEN, _LOCK = (f"/run/galera-swarm-{name}" for name in ("rebooting", "boot", "patch.lock"))
+_REBOOTING, _TOKEN = (f"/run/galera-swarm-{name}" for name in ("rebooting", "boot"))
 #: Servers that are containers share the kernel's boot id, but every boot empties /run.
 _BOOT = (
     f"[ -s {_TOKEN} ] || cat /proc/sys/kernel/random/uuid >{_TOKEN};"
@@ -43,21 +43,6 @@ class Server:
         """A new SSH session."""
         with connect(self._host.target(), deadline_seconds=seconds) as session:
             yield session
-
-    @contextmanager
-    def locked(self) -> Iterator[None]:
-        """Keeps another `patch` out. The lock ends with the session, so a killed run leaves none."""
-        command = f"flock -w 5 {_LOCK} sh -c 'echo locked; exec cat >/dev/null'"
-        with self.session() as session, ExitStack() as held:
-            try:
-                held.enter_context(session.holding(command, ready="locked", timeout_seconds=60.0))
-            except SshError as exc:
-                said = (
-                    f"another `galera-swarm patch` holds {_LOCK} on {self.name}; wait for it, or delete that"
-                    " file on every server if its workstation is gone"
-                )
-                raise OperationError(said) from exc
-            yield
 
     def updates(self, *steps: Step) -> Updates:
         """Run the steps; what is pending afterwards."""

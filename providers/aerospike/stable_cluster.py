@@ -64,7 +64,7 @@ class StableClusterProvider(StatelessProvider):
         exchanged = {olds["managers"][0]["privateKey"]: news["managers"][0]["privateKey"]}
 
         def with_current_key(ssh: Mapping[str, Any]) -> dict[str, Any]:
-            return {**ssh, "privateKey": exchanged.get(ssh["privateKey"], ssh["privateKey"])}
+            return {**ssh, "privateKey": exchanged.get(ssh["privateKey"]) or ssh["privateKey"]}
 
         before = {str(node["node"]): {**node, "ssh": with_current_key(node["ssh"])} for node in olds["nodes"]}
         after = {str(node["node"]): node for node in news["nodes"]}

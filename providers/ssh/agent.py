@@ -7,9 +7,13 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from providers.ssh.errors import AccessDeniedError
+
 if TYPE_CHECKING:
     import paramiko
 
+#: The files that OpenSSH tries where none is named.
+DEFAULT_KEYS = ("~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa")
 _OPENSSH_MAGIC = b"openssh-key-v1\0"
 
 
@@ -23,6 +27,19 @@ def agent_keys(only: str | None = None) -> Iterator[Sequence["paramiko.PKey"]]:
 
     with closing(paramiko.Agent()) as agent:
         yield [key for key in agent.get_keys() if only is None or key.get_base64() == only.split()[1]]
+
+
+def read_key(path: Path) -> tuple[str, str | None]:
+    """A key file as `Target.private_key` and `Target.agent_key`. Raises AccessDeniedError."""
+    try:
+        text = path.read_text(errors="replace")
+        return ("", public_key(path)) if needs_agent(text) else (text, None)
+    except OSError as exc:
+        said = (
+            f"the SSH key {path} cannot be read ({exc.strerror}); put your key there, or, if the stack has"
+            " generated it, run `galera-swarm recover-state`"
+        )
+        raise AccessDeniedError(said) from exc
 
 
 def needs_agent(text: str) -> bool:

@@ -6,10 +6,12 @@ import random
 import socket
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
-from providers.ssh.agent import agent_keys
+from providers.ssh.agent import DEFAULT_KEYS, agent_keys, read_key
 from providers.ssh.errors import AccessDeniedError, HostKeyChangedError, SshError, UnreachableError
 from providers.ssh.session import Session
 from providers.ssh.target import Target
@@ -46,7 +48,10 @@ def connect(
         if target.jump:
             through = connect(target.jump, deadline_seconds=deadline_seconds, denied_seconds=denied_seconds)
             jump = stack.enter_context(through)
-        with _keys(target) as keys:
+        with offered_keys(target) as keys:
+            if not keys:
+                said = f"no SSH agent holds the key for {target.user}@{target}: add it with `ssh-add`"
+                raise AccessDeniedError(said)
             transport = _dial(target, keys, jump, deadline_seconds, denied)
         session = Session(transport, str(target), sudo=target.user != "root")
         stack.callback(session.close)
@@ -63,16 +68,18 @@ def _written(key: "paramiko.PKey") -> str:
 
 
 @contextmanager
-def _keys(target: Target) -> Iterator[Sequence["paramiko.PKey"]]:
-    """The keys to offer, in order."""
+def offered_keys(target: Target) -> Iterator[Sequence["paramiko.PKey"]]:
+    """The keys to log in with, in order. Raises AccessDeniedError for a private key that cannot be read."""
     if target.private_key:
         yield [_load_key(target)]
         return
     with agent_keys(target.agent_key) as keys:
-        if not keys:
-            said = f"no SSH agent holds the key for {target.user}@{target}: add it with `ssh-add`"
-            raise AccessDeniedError(said)
-        yield keys
+        found = list(keys)
+        for file in () if target.agent_key else DEFAULT_KEYS:
+            with suppress(AccessDeniedError):
+                key = _load_key(replace(target, private_key=read_key(Path(file).expanduser())[0]))
+                found += [key] * (key.asbytes() not in {one.asbytes() for one in found})
+        yield found
 
 
 def _dial(

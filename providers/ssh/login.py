@@ -1,13 +1,13 @@
 """How a user logs in to a server. It holds no secret, so that stack outputs can carry it."""
 
+import re
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from providers.ssh.agent import needs_agent, public_key
-from providers.ssh.errors import AccessDeniedError
+from providers.ssh.agent import DEFAULT_KEYS, read_key
 from providers.ssh.target import Target
 
 _CONNECT_SECONDS = 20
@@ -17,7 +17,8 @@ _CONNECT_SECONDS = 20
 class Login:
     """One hop, and the jump host in front of it.
 
-    key_file: as the user wrote it, relative to the project or beginning with `~`; None for the SSH agent.
+    key_file: as the user wrote it, relative to the project or beginning with `~`; None for the SSH agent
+        and the default files.
     host_key: "<type> <base64>"; None only before the first contact.
     """
 
@@ -51,22 +52,20 @@ class Login:
             **({"jumpHost": self.jump.as_output()} if self.jump else {}),
         }
 
+    def as_inputs(self) -> dict[str, Any]:
+        """The `ssh` input of a resource. It names no key that the stack file does not name."""
+        login = {"host": self.address, "port": self.port, "user": self.user, "hostKey": self.host_key}
+        key = {"privateKey": "", "keyFile": self.key_file or ""}
+        return {**login, **key, **({"jump": self.jump.as_inputs()} if self.jump else {})}
+
     def key_path(self, root: Path) -> Path | None:
         """The key file on this workstation; `root` is the project."""
         return root / Path(self.key_file).expanduser() if self.key_file else None
 
     def target(self, root: Path) -> Target:
         """For `connect`. Raises AccessDeniedError when the key file cannot be read."""
-        path, text, agent_key = self.key_path(root), "", None
-        try:
-            if path and needs_agent(text := path.read_text(errors="replace")):
-                text, agent_key = "", public_key(path)
-        except OSError as exc:
-            said = (
-                f"the SSH key {path} cannot be read ({exc.strerror}); copy it from the workstation that"
-                " deployed the stack"
-            )
-            raise AccessDeniedError(said) from exc
+        path = self.key_path(root)
+        text, agent_key = read_key(path) if path else ("", None)
         return Target(
             host=self.address,
             port=self.port,
@@ -77,14 +76,14 @@ class Login:
             jump=self.jump.target(root) if self.jump else None,
         )
 
-    def openssh_options(self, root: Path) -> list[str]:
+    def openssh_options(self, root: Path | None) -> list[str]:
         """Options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH config says.
 
-        User, address and port are not among them.
+        User, address and port are not among them. Without `root` they hold no path of this workstation, and
+        work in the project's directory.
         """
-        path = self.key_path(root)
         options = {
-            **({"IdentitiesOnly": "yes"} if path else {}),
+            **({"IdentitiesOnly": "yes"} if self.key_file else {}),
             "BatchMode": "yes",
             "ConnectTimeout": str(_CONNECT_SECONDS),
             "LogLevel": "ERROR",
@@ -100,7 +99,13 @@ class Login:
             through = [*jump[:-1], "-W", f"[{self.address}]:{self.port}", jump[-1]]
             options["ProxyCommand"] = shlex.join(through).replace("%", "%%")
         words = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
-        return ["-F", "/dev/null", *(["-i", str(path)] if path else []), *words]
+        files = [self.key_file] if self.key_file else DEFAULT_KEYS
+        return [
+            "-F",
+            "/dev/null",
+            *(word for file in files for word in ("-o", _identity(file, root))),
+            *words,
+        ]
 
     @property
     def destination(self) -> list[str]:
@@ -116,3 +121,9 @@ class Login:
     def __str__(self) -> str:
         port = "" if self.port == 22 else f":{self.port}"
         return f"{self.user}@{self.address}{port}"
+
+
+def _identity(file: str, root: Path | None) -> str:
+    """OpenSSH takes `~` from the user database, and Python from HOME."""
+    path = str(root / Path(file).expanduser()) if root else re.sub("^~/", "${HOME}/", file)
+    return 'IdentityFile="{}"'.format(path.replace("%", "%%"))

@@ -2,9 +2,12 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any, TypedDict
 
 import pulumi
+
+from providers.ssh.agent import read_key
 
 
 class _SshInputsRequired(TypedDict):
@@ -15,13 +18,16 @@ class _SshInputsRequired(TypedDict):
 class SshInputs(_SshInputsRequired, total=False):
     """The `ssh` input of every resource that works on a server. Only `privateKey` is a secret.
 
+    It is empty for the user's own key, which is read when it is needed: `keyFile`, or else the agent's keys
+    and the default files.
+
     Wrapping the whole object as a secret would hide changes of the address in previews.
     """
 
     port: pulumi.Input[int]
     user: pulumi.Input[str]
     hostKey: pulumi.Input[str]
-    agentKey: pulumi.Input[str]
+    keyFile: pulumi.Input[str]
     jump: pulumi.Input[Mapping[str, Any]]
 
 
@@ -29,7 +35,7 @@ class SshInputs(_SshInputsRequired, total=False):
 class Target:
     """A server's SSH door.
 
-    private_key: empty to log in through the SSH agent.
+    private_key: empty to log in through the SSH agent, or else with the default key files.
     agent_key: the one key of the agent to offer, as "<type> <base64>"; None offers all of them.
     host_key: "<type> <base64>" as recorded at first contact; None only for that contact.
     user: any other than root runs its commands through sudo.
@@ -46,14 +52,20 @@ class Target:
 
     @classmethod
     def from_inputs(cls, m: Mapping[str, Any]) -> "Target":
-        """From the `ssh` input as it arrives in a provider (numbers are floats, absent keys are missing)."""
+        """From the `ssh` input as it arrives in a provider (numbers are floats, absent keys are missing).
+
+        Raises AccessDeniedError when its key file cannot be read. Providers run in the project's directory.
+        """
+        private_key, agent_key = str(m["privateKey"]), m.get("agentKey") or None
+        if m.get("keyFile"):
+            private_key, agent_key = read_key(Path(m["keyFile"]).expanduser())
         return cls(
             host=str(m["host"]),
-            private_key=str(m["privateKey"]),
+            private_key=private_key,
             host_key=m.get("hostKey") or None,
             user=str(m.get("user") or "root"),
             port=int(m.get("port") or 22),
-            agent_key=m.get("agentKey") or None,
+            agent_key=agent_key,
             jump=cls.from_inputs(m["jump"]) if m.get("jump") else None,
         )
 

@@ -98,6 +98,9 @@ _EXISTING = (
     "components/existing components/preflight/ providers/existing/ operations/doctor/ sandbox/nodes/plain"
     " sandbox/images/node-systemd/ components/host/shell/stop_containers.sh components/host/images.py"
 )
+_STATE_COPY = "operations/state_copy/ " + " ".join(
+    f"tools/driver/{name}" for name in ("exclusive", "lineage", "lock.sh", "server")
+)
 _SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
 _CONSISTENCY = _members("consistency", "flavor", "voted_out", "write-set")
 _RECOVERY = _members(
@@ -173,6 +176,8 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
+    Module("team", 9, 18, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
+    Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.
     Module("services/aerospike", 10, 10, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),

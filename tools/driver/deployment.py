@@ -3,6 +3,8 @@
 A deployment is the form of `pulumi stack export`.
 """
 
+import json
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeAlias
 
@@ -10,6 +12,7 @@ from tools.driver.docker_objects import IMMUTABLE
 
 #: A resource of the state, or what its provider was given.
 Properties: TypeAlias = Mapping[str, Any]
+_KEY_FILE = re.compile(r'"keyFile": "[^"]*"')
 
 
 def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
@@ -106,6 +109,31 @@ def restore(deployment: Mapping[str, Any], wanted: Mapping[str, Any]) -> list[st
         resources[at] = {key: value for key, value in old.items() if key != "delete"}
         restored.append(urn)
     return restored
+
+
+def renew_logins(deployment: Mapping[str, Any]) -> bool:
+    """Give dynamic resources the logins of their inputs where their outputs have other keys; whether any had.
+
+    Pulumi keeps the outputs of an unchanged resource, and deletes it with them. After a change of `keyFile`
+    they name the old file, and those of earlier releases hold the user's private key. Changes `deployment`.
+    """
+    stale = [
+        (one["outputs"], name, value)
+        for one in deployment.get("resources") or ()
+        if one["type"].startswith("pulumi-python:dynamic/") and not one.get("delete")
+        for name, value in (one.get("inputs") or {}).items()
+        if name in (one.get("outputs") or {})
+        and _is_stale(json.dumps(one["outputs"][name]), json.dumps(value))
+    ]
+    for outputs, name, value in stale:
+        outputs[name] = value
+    return bool(stale)
+
+
+def _is_stale(output: str, given: str) -> bool:
+    if '"privateKey": ""' not in given or '"ciphertext"' in given:
+        return False
+    return '"ciphertext"' in output or not set(_KEY_FILE.findall(output)) <= set(_KEY_FILE.findall(given))
 
 
 def _put_in(resources: list[Any], made: dict[str, Any]) -> None:

@@ -7,6 +7,7 @@ from typing import Any
 from tools.checkout import ROOT, VENV
 from tools.driver import kept_data, swarm_runs
 from tools.driver.engine_run import EngineStack
+from tools.driver.exclusive import changing
 from tools.driver.recovery import stacks_with_resources, state_directory
 from tools.driver.sandbox import sandbox
 from tools.driver.stack_config import DIRECTORY
@@ -41,25 +42,28 @@ def take_down(
             raise ToolError(message, f"galera-swarm setup --stack {name}, then run down again")
         say("nothing is up: this project was never set up")
         return
-    if _is_known(stack):
+    if not _is_known(stack):
+        say(f"stack {name} was not up")
+    elif stack.local and force:
         stack.recover()
-        resources = stack.resources()
         if not kept:
-            _refuse_to_forget(name, resources)
-        if stack.local and force:
-            _remove(stack, "--force")
-            say(f"stack {name} is abandoned")
-        else:
+            _refuse_to_forget(name, stack.resources())
+        _remove(stack, "--force")
+        say(f"stack {name} is abandoned")
+    else:
+        with changing(stack, "down") as announce:
+            resources = stack.resources()
+            if not kept:
+                _refuse_to_forget(name, resources)
             volumes = kept_data.volumes_of(resources)
             stack.environment[kept_data.DELETE_VOLUMES] = " ".join(volumes if delete_data else ())
-            _destroy(stack, resources, confirm, keeps_data=bool(volumes) and not delete_data, verbose=verbose)
+            keeps_data = bool(volumes) and not delete_data
+            _destroy(stack, resources, confirm, announce, keeps_data=keeps_data, verbose=verbose)
             say(f"stack {name} is destroyed")
             if volumes and not delete_data:
                 say(f"its data stays on the servers, in the Docker volumes {', '.join(volumes)}")
             elif delete_data and not volumes and stack.has_existing_servers:
                 say("no data was deleted: the state names no volumes any more; use `docker volume rm` there")
-    else:
-        say(f"stack {name} was not up")
     if stack.local and (ROOT / ".sandbox").exists():
         if others := _others_in_the_sandbox(name):
             left = ", and still holds the abandoned servers" if force else ""
@@ -78,7 +82,10 @@ def _is_known(stack: EngineStack) -> bool:
             f"{backend} knows no stack {stack.name}; if it was created with another login or in another"
             f" project, its servers are up{'' if stack.has_existing_servers else ' and billed'}"
         )
-        raise ToolError(message, "pulumi login to where it was created, then run down again")
+        raise ToolError(
+            message,
+            f"pulumi login to where it was created, or galera-swarm recover-state --stack {stack.name}",
+        )
     return is_known
 
 
@@ -104,7 +111,13 @@ def _others_in_the_sandbox(name: str) -> list[str]:
 
 
 def _destroy(
-    stack: EngineStack, resources: Resources, confirm: Callable[[], None], *, keeps_data: bool, verbose: bool
+    stack: EngineStack,
+    resources: Resources,
+    confirm: Callable[[], None],
+    announce: Callable[[], None],
+    *,
+    keeps_data: bool,
+    verbose: bool,
 ) -> None:
     if protected := sorted({one["urn"].split("::")[-1] for one in resources if one.get("protect")}):
         message = f"servers.protect keeps {', '.join(protected)} from being deleted; nothing was changed"
@@ -112,6 +125,7 @@ def _destroy(
         raise ToolError(message, remedy)
     if resources:
         confirm()
+        announce()
         if keeps_data:
             kept_data.keep_passwords(stack)
         if stack.local:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from tools.checkout import ROOT, stack_config
+from tools.driver.deployment import latest
 from tools.driver.display import failure, run_verbosely, run_with_progress
 from tools.driver.events import RunEvents
 from tools.driver.processes import python, supervise
@@ -96,6 +97,10 @@ class EngineStack:
             effective_config(self.name)
         if not self.local and not self.has_existing_servers and os.environ.get(NEW_STATE) != self.name:
             self._refuse_a_second_state()
+        self.create()
+
+    def create(self) -> None:
+        """Make the stack, without any check."""
         where = ("--cwd", str(project_directory())) if self.in_checkout else ()
         self.ask("stack", "init", self.name, "--no-select", *where)
 
@@ -128,19 +133,19 @@ class EngineStack:
 
     def take_back(self) -> None:
         """Let the next `up` take back a change that did not come to its end."""
-        take_back(self.name, self.environment, self._config())
+        take_back(self.name, self.environment, self.config_options(), self.deployment())
 
     def refuse_leftovers(self) -> None:
         """Ask the account for servers that carry the stack's mark and that its state does not know.
 
         Raises ToolError when there are some, after they were named, and when nobody can tell.
         """
-        if supervise([*self._guests("left"), *self._config()], self.environment) != 0:
+        if supervise([*self._guests("left"), *self.config_options()], self.environment) != 0:
             message = f"the state of stack {self.name} is empty, but some of its servers may still exist"
             raise ToolError(message)
 
     def _refuse_a_second_state(self) -> None:
-        status = supervise([*self._guests("begin"), *self._config()], self.environment)
+        status = supervise([*self._guests("begin"), *self.config_options()], self.environment)
         if status == 0:
             return
         backend = self.environment.get("PULUMI_BACKEND_URL") or "the backend you are logged in to"
@@ -150,7 +155,10 @@ class EngineStack:
                 f"{backend} knows no stack {self.name}, but its servers exist, so its state is in another"
                 " backend"
             )
-            remedy = f"pulumi login to that backend, or export PULUMI_BACKEND_URL; if it is lost: {anew}"
+            remedy = (
+                "pulumi login to that backend, or export PULUMI_BACKEND_URL; if it is lost: galera-swarm"
+                f" recover-state --stack {self.name}, or without any copy of it: {anew}"
+            )
         else:
             message = (
                 f"{backend} knows no stack {self.name}, and the account cannot be checked for its servers"
@@ -168,7 +176,7 @@ class EngineStack:
         Raises ToolError with the causes when it fails. After Ctrl-C Pulumi finishes its running steps and
         saves the state; a second Ctrl-C ends it at once. `on_change` is called when Pulumi begins a change.
         """
-        command = ["pulumi", verb, "--stack", self.name, *self._config()]
+        command = ["pulumi", verb, "--stack", self.name, *self.config_options()]
         command += ["--yes", "--skip-preview", "--suppress-outputs"] * (verb != "preview")
         if verb in ("refresh", "destroy") or self.has_existing_servers:
             command += _PARALLEL
@@ -186,7 +194,15 @@ class EngineStack:
 
     def plan(self) -> dict[str, Any]:
         """What the next `up` would do, in the form of `pulumi preview --json`. Raises ToolError."""
-        command = ["pulumi", "preview", "--json", "--stack", self.name, "--non-interactive", *self._config()]
+        command = [
+            "pulumi",
+            "preview",
+            "--json",
+            "--stack",
+            self.name,
+            "--non-interactive",
+            *self.config_options(),
+        ]
         lines: list[str] = []
         with step("Previewing", 10):
             status = supervise(command, self.environment, lines.append)
@@ -214,10 +230,24 @@ class EngineStack:
             return file.read_text("utf-8")
         return self.ask("stack", "export", "--stack", self.name) if self.exists() else "{}"
 
+    def deployment(self) -> dict[str, Any]:
+        """The state's resources, pending operations and manifest; empty for a stack without a state."""
+        directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
+        if directory is not None:
+            file = checkpoint_file(directory, self.name)
+            return latest(json.loads(file.read_bytes())) if file else {}
+        try:
+            return json.loads(self.ask("stack", "export", "--stack", self.name)).get("deployment") or {}
+        except ToolError as exc:
+            if "no stack named" in exc.problem:
+                return {}
+            raise
+
     def _guests(self, operation: str) -> list[str]:
         return python("operations.guests", operation, "--stack", self.name)
 
-    def _config(self) -> list[str]:
+    def config_options(self) -> list[str]:
+        """The options that tell Pulumi where the stack's config is."""
         return ["--config-file", str(effective_config(self.name))] if self.in_checkout else []
 
 

@@ -1,5 +1,5 @@
 """Makes a stack usable again after an engine run was killed: its lock, its orphaned helpers, its pending
-operations. Only for state in a local directory; a shared backend answers for itself.
+operations. In a shared backend that is safe only under the lock on the servers.
 
 What works with the engine of this checkout, measured: a lock file stays behind and blocks until it is
 removed; dynamic providers run on for ever and would meet the next run's; `stack export` and then `import`
@@ -16,7 +16,9 @@ import sys
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from tools.checkout import PROJECT, PULUMI_HOME
 from tools.driver.deployment import (
@@ -54,16 +56,26 @@ def recover(stack: str, environment: Mapping[str, str]) -> None:
             settle(stack, environment)
 
 
-def take_back(stack: str, environment: Mapping[str, str], config: Sequence[str]) -> None:
+def recover_shared(stack: str, environment: Mapping[str, str], *, release: bool) -> None:
+    """The same in a shared backend. release: Pulumi's own lock is known to be that of a dead run."""
+    with step("cleaning up after an interrupted run", 5):
+        if release:
+            with suppress(ToolError):  # Pulumi Cloud fails if no update is running
+                pulumi(environment, "cancel", "--yes", "--stack", stack)
+        end_orphans()
+        settle(stack, environment)
+
+
+def take_back(
+    stack: str, environment: Mapping[str, str], config: Sequence[str], deployment: Mapping[str, Any]
+) -> None:
     """Take configs and secrets in use again that the last run was to delete and the next one wants.
 
     A change that did not come to its end keeps the old ones, which not every service has let go of. Taken
     back, it would make them once more, and Docker refuses a second one of that name. What the next run wants
     is asked of a preview; one that fails changes nothing here, since the run itself says why.
     """
-    directory = state_directory(environment.get("PULUMI_BACKEND_URL"))
-    checkpoint = checkpoint_file(directory, stack) if directory else None
-    if checkpoint is None or not superseded(latest(json.loads(checkpoint.read_text()))):
+    if not superseded(deployment):
         return
     with step("checking whether an unfinished change was reverted", 10):
         try:

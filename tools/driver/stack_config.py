@@ -31,7 +31,7 @@ def effective_config(stack: str) -> Path:
         message = f"the stack {stack} has no config: there is no {shared.name}"
         examples = "Pulumi.existing.yaml.example (your own servers) or Pulumi.prod.yaml.example (SoftLayer)"
         raise ToolError(message, f"copy {examples} to {shared.name}, then fill it in")
-    text = _text_of(shared)
+    text = text_of(shared)
     # The state of another stack may lie behind a login that is missing now, and that salt belongs to it.
     if stack == DEV_STACK and _salt_of_others(text) and checkpoint_file(STATE / ".pulumi", stack) is None:
         text = _SALT.sub("", text)
@@ -45,7 +45,7 @@ def effective_config(stack: str) -> Path:
 
 def without_unused_encryption(edited: str, stack: str) -> str:
     """An edited copy for the shared file, which gets a salt only once a value is encrypted with it."""
-    is_needed = "secure:" in edited or _ENCRYPTION.search(_text_of(stack_config(stack)))
+    is_needed = "secure:" in edited or _ENCRYPTION.search(text_of(stack_config(stack)))
     return edited if is_needed else _ENCRYPTION.sub("", edited)
 
 
@@ -75,10 +75,14 @@ def with_encryption_of(before: str, shared: str) -> str:
     """The shared config with the encryption lines of the copy before; with its own where it has some."""
     if _ENCRYPTION.search(shared):
         return shared
-    lines = [found.group(0).rstrip("\n") + "\n" for found in _ENCRYPTION.finditer(before)]
     start = _BEFORE_CONTENT.match(shared)
     head = start.end() if start else 0
-    return shared[:head] + "".join(lines) + shared[head:]
+    return shared[:head] + encryption_of(before) + shared[head:]
+
+
+def encryption_of(text: str) -> str:
+    """The lines of a config that describe its secrets provider."""
+    return "".join(found.group(0).rstrip("\n") + "\n" for found in _ENCRYPTION.finditer(text))
 
 
 def _salt_of_others(text: str) -> bool:
@@ -90,7 +94,7 @@ def _salt_of_others(text: str) -> bool:
     return bool(_SALT.search(text)) and "secure:" not in text
 
 
-def _text_of(shared: Path) -> str:
+def text_of(shared: Path) -> str:
     """The text of a config as people's editors save it: the mark at its start says in which encoding."""
     raw = shared.read_bytes()
     encoding = "utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from tools.driver import copied_state, sandbox, swarm_runs
 from tools.driver.changes import losses, screen
 from tools.driver.engine_run import EngineStack
+from tools.driver.exclusive import changing
 from tools.driver.silence import Silence
 from tools.driver.status_check import StatusCheck
 from tools.errors import ToolError
@@ -34,12 +35,19 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
     """
     begun = time.monotonic()
     stack = _prepared(name)
-    stack.take_back()
-    if confirm:
-        review(stack, confirm)
-    say(f"Deploying stack {name}")
     with Silence(name, stack.environment) as silence, StatusCheck(name, stack.environment) as status:
-        changes = stack.change("up", verbose=verbose, on_change=silence.begin)
+        with changing(stack, "up") as announce:
+            stack.ensure()
+            stack.take_back()
+            if confirm:
+                review(stack, confirm)
+            say(f"Deploying stack {name}")
+
+            def begin() -> None:
+                announce()
+                silence.begin()
+
+            changes = stack.change("up", verbose=verbose, on_change=begin)
         if stack.local:
             sandbox.record_ready(name)
         say("")
@@ -60,6 +68,8 @@ def review(stack: EngineStack, confirm: Confirm) -> None:
 def preview(name: str, *, raw: bool) -> None:
     """Show what `up` would change and order. Raises ToolError."""
     stack = _prepared(name)
+    stack.recover()
+    stack.ensure()
     if raw:
         stack.change("preview", verbose=True)
     else:
@@ -69,14 +79,15 @@ def preview(name: str, *, raw: bool) -> None:
 def refresh(name: str, *, verbose: bool) -> None:
     """Read the real state of all resources into Pulumi's state. Raises ToolError."""
     stack = _prepared(name, must_exist=True)
-    say(f"Refreshing stack {name}")
-    drifted = sum(swarm_runs.refresh(stack, verbose=verbose).values())
+    with changing(stack, "refresh"):
+        say(f"Refreshing stack {name}")
+        drifted = sum(swarm_runs.refresh(stack, verbose=verbose).values())
     after = f"to see what `up` would repair: galera-swarm preview --stack {name}"
     say(f"{drifted} resources differed from the state; {after}" if drifted else "the state is up to date")
 
 
 def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:
-    """The stack, with everything installed, its sandbox running, and a killed run cleaned up."""
+    """The stack, with everything installed and its sandbox running."""
     copied_state.refuse()
     with Beside(chosen(None, name)) as compiling:
         perform(compiling.others())
@@ -92,6 +103,4 @@ def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:
             say("Starting the sandbox")
             sandbox.sandbox("up", *needs)
         compiling.finish()
-    stack.recover()
-    stack.ensure()
     return stack

@@ -25,6 +25,7 @@ from .extract import extract
 from .plan import PlanError, described, parse_target, plan, walk
 from .restore_test import run_test
 from .search import search
+from .state_copy import keep_state
 from .system import note, now, say, text_of, wait_for
 from .take import take_when_free
 
@@ -117,6 +118,7 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     "backups": _backups,
     "plan": _plan,
     "archive": _archive,
+    "keep-state": keep_state,
     "unreplicated": lambda agent: [json.dumps(tables.unreplicated(agent.cluster.own))],
     "state": lambda agent: [f"{name}={value}" for name, value in restore.state(agent.config).items()],
     "swap": lambda agent, role, uuid: restore.swap(agent.config, role, uuid),

@@ -1,7 +1,6 @@
 """The order of `patch`, what it refuses, and that a run killed at any step is finished by the next."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from typing import Any, cast
 
@@ -69,10 +68,6 @@ class FakeStack:
 class FakeServer:
     name: str
     stack: FakeStack
-
-    @contextmanager
-    def locked(self) -> Iterator[None]:
-        yield
 
     def updates(self, *steps: str) -> Updates:
         stack, own = self.stack, {self.name}

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tools import environment
-from tools.driver import down, kept_data, up
+from tools.driver import down, exclusive, kept_data, up
 from tools.errors import ToolError
 
 
@@ -45,6 +45,9 @@ class FakeStack:
 
     def take_back(self) -> None:
         self.log.append("take back")
+
+    def deployment(self) -> dict[str, Any]:
+        return {"resources": self.resources()}
 
     def needs(self) -> list[str]:
         return ["--image=mariadb:10.11", "--os=DEBIAN_12_64"]
@@ -97,6 +100,7 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.setattr(up.sandbox, "is_ready", lambda _name: facts.get("ready", False))
     monkeypatch.setattr(up.sandbox, "record_ready", lambda _name: None)
     monkeypatch.setattr(up, "StatusCheck", lambda *_: nullcontext(SimpleNamespace(show=show)))
+    monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
     monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
     monkeypatch.delenv("STACK", raising=False)
     monkeypatch.setattr(up, "chosen", lambda *_: [])

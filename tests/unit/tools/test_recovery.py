@@ -135,12 +135,9 @@ def test_a_clean_stack_costs_nothing(tmp_path: Path) -> None:
 class FakeEngine:
     """Answers engine commands for one stack, in whose place a config waits for its deletion."""
 
-    def __init__(self, directory: Path, wanted: str | None) -> None:
+    def __init__(self, wanted: str | None) -> None:
         self.wanted, self.asked, self.imported = wanted, [], ""
         self.exported = {"deployment": {"resources": [config("new"), config("old", delete=True)]}}
-        file = directory / ".pulumi" / "stacks" / "galera-swarm" / "dev.json"
-        file.parent.mkdir(parents=True)
-        file.write_text(json.dumps({"checkpoint": {"latest": self.exported["deployment"]}}))
 
     def __call__(self, _environment: Mapping[str, str], *words: str, stdin: str | None = None) -> str:
         self.asked.append(words)
@@ -162,11 +159,13 @@ def config(name: str, **more: Any) -> dict[str, Any]:
 
 @pytest.mark.parametrize(("wanted", "is_changed"), [("old", True), ("new", False), (None, False)])
 def test_a_change_that_is_taken_back_takes_its_config_in_use_again(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: str | None, is_changed: bool
+    monkeypatch: pytest.MonkeyPatch, wanted: str | None, is_changed: bool
 ) -> None:
-    engine = FakeEngine(tmp_path, wanted)
+    engine = FakeEngine(wanted)
     monkeypatch.setattr(recovery, "pulumi", engine)
-    recovery.take_back("dev", {"PULUMI_BACKEND_URL": f"file://{tmp_path}"}, ["--config-file", "f"])
+    recovery.take_back(
+        "dev", {}, ["--config-file", "f"], {"resources": [config("new"), config("old", delete=True)]}
+    )
     assert engine.asked[0] == ("preview", "--json", "--stack", "dev", "--config-file", "f")
     assert bool(engine.imported) is is_changed
     if is_changed:
@@ -174,16 +173,10 @@ def test_a_change_that_is_taken_back_takes_its_config_in_use_again(
         assert resources == [config("old"), config("new", delete=True)]
 
 
-def test_without_an_unfinished_change_no_preview_is_made(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    file = tmp_path / ".pulumi" / "stacks" / "galera-swarm" / "dev.json"
-    file.parent.mkdir(parents=True)
-    file.write_text(json.dumps({"checkpoint": {"latest": {"resources": [config("new")]}}}))
+def test_without_an_unfinished_change_no_preview_is_made(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(recovery, "pulumi", lambda *_words: pytest.fail("the engine was asked"))
-    recovery.take_back("dev", {"PULUMI_BACKEND_URL": f"file://{tmp_path}"}, [])
-    recovery.take_back("prod", {"PULUMI_BACKEND_URL": f"file://{tmp_path}"}, [])
-    recovery.take_back("dev", {"PULUMI_BACKEND_URL": "s3://bucket"}, [])
+    recovery.take_back("dev", {}, [], {"resources": [config("new")]})
+    recovery.take_back("dev", {}, [], {})
 
 
 def test_what_a_killed_run_made_and_deleted_is_refreshed(monkeypatch: pytest.MonkeyPatch) -> None:

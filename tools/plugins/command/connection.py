@@ -127,6 +127,8 @@ def _connect_once(
 ) -> None:
     timeout = endpoint.per_dial_timeout_seconds or None
     client.set_missing_host_key_policy(_ExpectedHostKey(endpoint))
+    if endpoint.agent_socket_path:
+        client._agent = _AgentAt(endpoint.agent_socket_path)  # type: ignore[attr-defined]
     client.connect(
         hostname=endpoint.host,
         port=endpoint.port,
@@ -189,6 +191,16 @@ def _private_key(endpoint: Endpoint) -> paramiko.PKey | None:
         "it must be the text of an Ed25519, ECDSA or RSA key (and its password must fit)"
     )
     raise CommandError(message)
+
+
+class _AgentAt(paramiko.Agent):
+    """Paramiko's own class knows only SSH_AUTH_SOCK."""
+
+    def __init__(self, path: str) -> None:
+        paramiko.agent.AgentSSH.__init__(self)
+        connection = socket.socket(socket.AF_UNIX)
+        connection.connect(path)
+        self._connect(connection)  # type: ignore[attr-defined]
 
 
 class _ExpectedHostKey(paramiko.MissingHostKeyPolicy):

@@ -10,11 +10,14 @@ from typing import Any
 import pytest
 
 from components.preflight.contact import ContactError, Dialer, examine
-from providers.ssh import Login
+from providers.ssh import Login, Target, connect
+from providers.ssh.key_server import serve_keys
 from settings.model.existing import ExistingServer
 from tests.e2e.stack import await_condition
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, ed25519_text, key_of, running, written
 from tools.driver import ssh_agent
+from tools.plugins.command import connection
+from tools.plugins.command.cancellation import Cancellation
 
 OTHER_KEY = written(key_of(ed25519_text()))
 
@@ -64,10 +67,59 @@ def test_without_key_file_the_agent_and_then_the_usual_files(sshd: FakeSshd, hom
     add_to_agent(ed25519_text())
     write_key(home / ".ssh/id_rsa", sshd.client_key)
     from_file = enter(sshd, home)
-    assert (from_file.key_file, from_file.host_key) == ("~/.ssh/id_rsa", written(sshd.host_keys[0]))
+    assert (from_file.key_file, from_file.host_key) == (None, written(sshd.host_keys[0]))
+    (home / ".ssh/id_rsa").unlink()
     add_to_agent(sshd.client_key)
-    assert enter(sshd, home).key_file is None
-    assert enter(sshd, home, from_file) == from_file
+    assert enter(sshd, home) == from_file
+
+
+def test_a_default_key_with_a_passphrase_is_named(sshd: FakeSshd, home: Path) -> None:
+    write_key(home / ".ssh/id_ed25519", sshd.client_key, "open sesame")
+    with pytest.raises(ContactError, match=r"ssh-add ~/.ssh/id_ed25519"):
+        enter(sshd, home)
+
+
+@pytest.mark.parametrize("kind", ["ed25519", "ecdsa", "rsa"])
+@pytest.mark.parametrize("in_agent", [False, True])
+def test_the_programs_agent_signs_with_the_users_key(
+    home: Path, agent: None, kind: str, in_agent: bool
+) -> None:
+    key = home / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", kind, "-N", "", "-f", key], check=True)
+    if in_agent:
+        add_to_agent(key.read_text())
+    serve_keys(Login(address="db", key_file=None if in_agent else "key").target(home), home / "agents/a")
+    key.unlink()
+    through = {**os.environ, "SSH_AUTH_SOCK": str(home / "agents/a")}
+    sign = ["ssh-keygen", "-Y", "sign", "-n", "test", "-f", f"{key}.pub"]
+    (home / "signature").write_bytes(subprocess.check_output(sign, input=b"text", env=through))
+    verify = ["ssh-keygen", "-Y", "check-novalidate", "-n", "test", "-s", home / "signature"]
+    assert subprocess.run(verify, input=b"text", capture_output=True, check=False).returncode == 0
+
+
+@pytest.mark.parametrize("key_file", [None, "~/.ssh/id_ed25519", "100% my key"])
+def test_all_three_clients_log_in_with_what_the_state_holds(
+    home: Path, monkeypatch: pytest.MonkeyPatch, key_file: str | None
+) -> None:
+    monkeypatch.chdir(home)
+    with running(FakeSshd()) as sshd:
+        write_key(Path(key_file or "~/.ssh/id_ed25519").expanduser(), sshd.client_key)
+        login = Login(
+            address="127.0.0.1", port=sshd.port, key_file=key_file, host_key=written(sshd.host_keys[0])
+        )
+        with connect(Target.from_inputs(login.as_inputs()), deadline_seconds=20) as session:
+            assert session.must("echo ours", doing="it") == "ours\n"
+        ssh = ["ssh", *login.openssh_options(None), *login.destination, "echo docker"]
+        assert subprocess.run(ssh, capture_output=True, input=b"", check=False).stdout == b"docker\n"
+        serve_keys(login.target(home), home / "agents/a")
+        given = {
+            **login.as_inputs(),
+            "agentSocketPath": "agents/a",
+            "dialErrorLimit": 0,
+            "perDialTimeout": 20,
+        }
+        with connection.connect(given, Cancellation()) as client:
+            assert client.exec_command("echo command")[1].read() == b"command\n"
 
 
 def test_a_key_with_a_passphrase_is_used_through_the_agent(sshd: FakeSshd, home: Path, agent: None) -> None:
@@ -134,7 +186,7 @@ def test_a_jump_host_with_a_key_of_its_own_is_pinned_too(sshd: FakeSshd, home: P
         keys = {"keyFile": "key", "jumpHost": f"ops@127.0.0.1:{jump.port}"}
         login = enter(sshd, home, **keys)
         assert login.jump
-        assert (login.jump.key_file, login.jump.host_key) == ("~/.ssh/id_ed25519", written(jump.host_keys[0]))
+        assert (login.jump.key_file, login.jump.host_key) == (None, written(jump.host_keys[0]))
         assert Login.from_output(login.as_output()) == login
         jump.host_keys[:] = [key_of(ed25519_text())]
         with pytest.raises(ContactError, match=r"the jump host .* presents another host key"):

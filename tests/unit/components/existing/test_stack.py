@@ -56,7 +56,7 @@ def test_nothing_is_ordered_and_what_was_measured_reaches_the_cluster(project: P
     project.servers["192.0.2.2"].facts = {"memory": 3900}
     engine = project.up(listed(1, 2, 3))
     assert not [one for one in engine.registered.values() if "softlayer" in one.type]
-    assert not list(project.root.iterdir())
+    assert not [one for one in project.root.rglob("*") if one.is_file()]
     assert engine[NETWORK, "network"].plain["options"] == {"com.docker.network.driver.mtu": "1450"}
     assert (
         engine[SERVICE, "galera-1"].plain["taskSpec"]["containerSpec"]["env"]["GALERA_BUFFER_POOL_MB"]
@@ -73,7 +73,9 @@ def test_every_service_can_be_declared(project: Project) -> None:
     assert ["9090/tcp" in own for own in ports] == [False, False, True]
 
 
-def test_the_login_reaches_all_three_ssh_clients_and_the_key_stays_secret(project: Project) -> None:
+def test_the_login_reaches_all_three_ssh_clients_and_the_state_holds_no_key_or_local_path(
+    project: Project,
+) -> None:
     key = ed25519_text()
     (project.root / "key").write_text(key)
     entry = listed(1)[0] | {
@@ -84,17 +86,20 @@ def test_the_login_reaches_all_three_ssh_clients_and_the_key_stays_secret(projec
     }
     engine = project.up([entry])
     ssh = engine[NODE, "swarm-db-1"].inputs["ssh"]
-    assert (ssh["user"], ssh["port"], ssh["privateKey"]) == ("deploy", 2222, Secret(key))
+    assert (ssh["user"], ssh["port"], ssh["privateKey"], ssh["keyFile"]) == ("deploy", 2222, "", "key")
     assert engine[NODE, "swarm-db-1"].plain["ssh"]["jump"]["host"] == "bastion.example.com"
     connection = engine[COMMAND, "db-1-preparation"].plain["connection"]
     assert isinstance(engine[COMMAND, "db-1-preparation"].inputs["connection"], Secret)
-    assert connection["privateKey"] == key
+    assert (project.root / connection["agentSocketPath"]).is_socket()
     assert (connection["proxy"]["user"], connection["proxy"]["hostKey"]) == ("ops", "ssh-ed25519 JUMP")
     assert "privateKey" not in connection["proxy"]
     docker = engine["pulumi:providers:docker", "docker"].plain
     assert docker["host"] == "ssh://deploy@192.0.2.1:2222"
     assert "-l ops -W '[192.0.2.1]:2222' bastion.example.com" in docker["sshOpts"]
-    assert "PRIVATE KEY" not in json.dumps(engine.outputs["access"]) + json.dumps(docker)
+    state = json.dumps(
+        [engine.outputs["access"], docker, connection, *(one.plain for one in engine.of_type(EXISTING))]
+    )
+    assert [text for text in ("PRIVATE KEY", str(project.root), str(Path.home())) if text in state] == []
 
 
 @pytest.mark.parametrize("preview", [True, False])

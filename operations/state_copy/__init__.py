@@ -1,0 +1,1 @@
+"""The copy of a stack's state on its servers and in its backup repository."""

@@ -1,0 +1,100 @@
+"""What a copy holds, and how it is kept on a server (CONTRIBUTING.md has the format)."""
+
+import gzip
+import json
+import re
+from dataclasses import asdict, dataclass, field, fields
+from typing import Any
+
+from cryptography.fernet import Fernet, InvalidToken
+
+from operations.errors import OperationError
+from providers.ssh import Session
+from tools.driver.lineage import Version, parse_version
+from tools.driver.server_lock import COPY_DIRECTORY
+
+#: `cloud.apiKey` in a stack file. It opens the whole account, so it stays off the servers.
+API_KEY = re.compile(r"""(?<=apiKey:)\s*(?:\{[^}]*\}|secure:\s*\S+)|(?<=apiKey":)\s*\{[^}]*\}""")
+NO_API_KEY = ' ""'
+
+
+@dataclass(frozen=True, kw_only=True)
+class Bundle:
+    """Everything that a new workstation needs.
+
+    state: the output of `pulumi stack export`. encryption: the stack file's lines about its secrets provider.
+    passphrase: empty with another secrets provider. ssh_key: the stack's own; empty on existing servers.
+    """
+
+    project: str
+    stack: str
+    version: Version
+    state: dict[str, Any] = field(repr=False)
+    stack_file: str = field(repr=False)
+    encryption: str
+    passphrase: str = field(repr=False)
+    ssh_key: str = field(repr=False)
+
+    @property
+    def text(self) -> str:
+        """Not encrypted: restic does that in the backup repository."""
+        return json.dumps({**asdict(self), "version": self.version.text})
+
+
+def parse_bundle(text: str | bytes) -> Bundle:
+    """Raises OperationError."""
+    try:
+        found = json.loads(text)
+        if version := parse_version(found["version"]):
+            return Bundle(**{one.name: found[one.name] for one in fields(Bundle)} | {"version": version})
+    except (ValueError, KeyError, TypeError):
+        pass
+    message = "it is not a complete copy of a state"
+    raise OperationError(message)
+
+
+def read_version(server: Session) -> Version | None:
+    """That of the server's copy. Raises SshError."""
+    return parse_version(_read(server, "version"))
+
+
+def read_bundle(server: Session) -> Bundle:
+    """Raises SshError, and OperationError if the server has no copy or a damaged one."""
+    key, sealed = _read(server, "key"), _read(server, "copy")
+    if not sealed:
+        message = "it has no copy of a state; `galera-swarm up` of this release or a later one stores it"
+        raise OperationError(message)
+    try:
+        return parse_bundle(gzip.decompress(Fernet(key).decrypt(sealed)))
+    except (InvalidToken, ValueError) as exc:
+        message = "its copy of the state is damaged"
+        raise OperationError(message) from exc
+
+
+def write_bundle(server: Session, bundle: Bundle) -> None:
+    """Replace the server's copy. Raises SshError."""
+    key = _read(server, "key")
+    if not re.fullmatch(r"[\w-]{43}=", key):
+        _write(server, "key", key := Fernet.generate_key().decode())
+    _write(server, "copy", Fernet(key).encrypt(gzip.compress(bundle.text.encode(), 6)).decode())
+    write_version(server, bundle.version)
+
+
+def write_version(server: Session, version: Version) -> None:
+    """Raises SshError."""
+    _write(server, "version", version.text)
+
+
+def _read(server: Session, name: str) -> str:
+    file = f"{COPY_DIRECTORY}/{name}"
+    return server.must(f"[ ! -e {file} ] || cat {file}", doing="reading the state's copy").strip()
+
+
+def _write(server: Session, name: str, text: str) -> None:
+    """Without the parent directory the server is not prepared yet, or has been given back."""
+    file = f"{COPY_DIRECTORY}/{name}"
+    script = (
+        f"set -e; umask 077; [ -d {COPY_DIRECTORY} ] || mkdir {COPY_DIRECTORY}; cat >{file}.new;"
+        f" [ $(wc -c <{file}.new) -eq {len(text.encode())} ]; sync {file}.new; mv {file}.new {file}"
+    )
+    server.must(script, doing="writing the state's copy", stdin=text)

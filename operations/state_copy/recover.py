@@ -1,0 +1,134 @@
+"""`recover-state`: finds the newest copy, and rebuilds the local state from it."""
+
+import base64
+import hashlib
+import sys
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+
+from operations.errors import OperationError
+from operations.state_copy.bundle import Bundle, parse_bundle, read_bundle, read_version
+from operations.state_copy.first_contact import candidates
+from operations.state_copy.reach import enter, enter_all
+from operations.state_copy.rebuild import rebuild, restore_secrets
+from providers.ssh import SshError, presented_host_key
+from tools.checkout import PROJECT
+from tools.driver.engine_run import EngineStack
+from tools.driver.exclusive import local_state, other_keys
+from tools.driver.lineage import LocalState, Version, newest
+from tools.driver.server_lock import ServerLock
+from tools.driver.servers import servers_of
+from tools.errors import ToolError
+
+
+@dataclass(frozen=True)
+class Found:
+    """A copy, and where it is from. latest: the newest version, which may announce a run after it."""
+
+    bundle: Bundle
+    latest: Version
+    source: str
+
+
+def recover_state(name: str, *, server: str, file: Path | None, confirm: Callable[[str], bool]) -> None:
+    """Raises OperationError or ToolError; an existing state is unchanged then."""
+    stack = EngineStack.open(name)
+    if file:
+        _apply(stack, _from_file(name, file), confirm)
+        return
+    with ExitStack() as sessions:
+        first = _from_any_server(name, server, sessions)
+        servers = servers_of(first.bundle.state["deployment"])
+        with ServerLock(name, "recover-state", servers, other_keys(name)):
+            _apply(stack, _newest(first, sessions), confirm)
+
+
+def _from_file(name: str, file: Path) -> Found:
+    try:
+        bundle = _ours(parse_bundle(file.read_bytes()), name)
+    except (OSError, OperationError) as exc:
+        message = f"{file} cannot be used: {exc.strerror if isinstance(exc, OSError) else exc}"
+        raise OperationError(message) from exc
+    return Found(bundle, bundle.version, str(file))
+
+
+def _from_any_server(name: str, server: str, sessions: ExitStack) -> Found:
+    reasons = []
+    for login, private_key in candidates(name, server):
+        try:
+            session = enter(login, other_keys(name), sessions, private_key)
+            bundle, host_key = _ours(read_bundle(session), name), presented_host_key(session)
+            latest = newest([bundle.version, read_version(session)]) or bundle.version
+        except (SshError, OperationError) as exc:
+            reasons.append(f"\n  {login}: {exc}")
+            continue
+        digest = base64.b64encode(hashlib.sha256(base64.b64decode(host_key.split()[1])).digest()).decode()
+        return Found(bundle, latest, f"{login} (host key SHA256:{digest.rstrip('=')})")
+    message = (
+        f"no copy of the state of stack {name} was found{''.join(reasons) or ': no server of it is known'}"
+    )
+    raise ToolError(message, f"galera-swarm recover-state --stack {name} --server USER@HOST")
+
+
+def _newest(first: Found, sessions: ExitStack) -> Found:
+    """The first server may have been down during the last runs, so all that its copy knows are asked."""
+    name, best, latest = first.bundle.stack, first, first.latest
+    servers = servers_of(first.bundle.state["deployment"])
+    opened, failures = enter_all(servers, other_keys(name), sessions, first.bundle.ssh_key)
+    for server, session in opened.items():
+        try:
+            version = read_version(session)
+            latest = newest([latest, version]) or latest
+            if version and version.order > best.bundle.version.order:
+                bundle = _ours(read_bundle(session), name)
+                if bundle.version.order > best.bundle.version.order:
+                    best = Found(bundle, version, f"{server}, through {first.source}")
+        except (SshError, OperationError) as exc:
+            failures[server] = str(exc)
+    for server, reason in failures.items():
+        print(f"warning: {server} may have a newer copy: {reason}", file=sys.stderr)
+    if (best.bundle.version.born, best.bundle.version.at) < (latest.born, latest.copied):
+        message = f"the newest copy, by {latest}, cannot be read, and the others are outdated"
+        raise ToolError(message, "run `galera-swarm up` there, which stores it again")
+    return Found(best.bundle, latest, best.source)
+
+
+def _ours(bundle: Bundle, name: str) -> Bundle:
+    if (bundle.project, bundle.stack) != (PROJECT, name.rpartition("/")[2]):
+        message = (
+            f"its copy is of stack {bundle.stack} in project {bundle.project} (`name` in Pulumi.yaml),"
+            f" not of stack {name} in {PROJECT}"
+        )
+        raise OperationError(message)
+    return bundle
+
+
+def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> None:
+    bundle, local = found.bundle, local_state(stack)
+    copied = LocalState(stack.name, bundle.state["deployment"], stack.environment)
+    is_same = local.fingerprint == copied.fingerprint
+    is_current = bool(servers_of(local.deployment)) and not local.is_outdated_by(found.latest)
+    print(f"{found.source} has the state of stack {stack.name}, stored by {bundle.version}")
+    if servers_of(local.deployment) and not is_same and not is_current and local.changed > copied.changed:
+        message = f"your state was changed later than this copy, at {local.changed}, and is not overwritten"
+        raise ToolError(message, "see “Two states have diverged” in docs/runbooks/deployment.md")
+    if is_current and not is_same and not local.backend:
+        message = "your state is newer than this copy, and is not overwritten"
+        raise ToolError(message, f"galera-swarm up --stack {stack.name}, which renews the copy")
+    if found.latest.at > bundle.version.at and not is_current:
+        print(
+            f"warning: the copy lacks the changes of an unfinished run by {found.latest}",
+            file=sys.stderr,
+        )
+    if not confirm("use this copy"):
+        message = "nothing was changed"
+        raise OperationError(message)
+    restore_secrets(stack, bundle)
+    if is_same or is_current:
+        print("your state is up to date, and its passphrase and keys are in place")
+    else:
+        rebuild(stack.name, bundle)
+        print(f"the state is recovered; to check it: galera-swarm preview --stack {stack.name}")
+    local.remember(found.latest.fingerprint)

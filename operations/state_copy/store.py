@@ -1,0 +1,149 @@
+"""Stores the copy on every server that answers, and in the backup repository."""
+
+import json
+import sys
+from collections.abc import Mapping
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from pathlib import Path
+
+from client.stack import DeployedStack
+from operations.errors import OperationError
+from operations.state_copy import account
+from operations.state_copy.bundle import (
+    API_KEY,
+    NO_API_KEY,
+    Bundle,
+    read_version,
+    write_bundle,
+    write_version,
+)
+from operations.state_copy.reach import enter_all
+from providers.backup_agent import NO_AGENT, ask_agent
+from providers.softlayer.errors import CloudError
+from providers.ssh import Session, SshError
+from tools.checkout import PROJECT, ROOT, stack_config
+from tools.driver.engine_run import EngineStack
+from tools.driver.exclusive import other_keys, refuse_outdated
+from tools.driver.lineage import REMEMBERED, LocalState, Version, after, newest
+from tools.driver.server_lock import operator
+from tools.driver.servers import servers_of, stack_outputs
+from tools.driver.stack_config import effective_config, encryption_of, text_of
+from tools.environment import passphrase_of
+from tools.errors import ToolError
+
+
+def store(name: str, *, everywhere: bool) -> None:
+    """Raises OperationError or ToolError if no server has got the copy; other failures are warnings.
+
+    everywhere: also in the backup repository, and with the recovery keys.
+    """
+    stack = EngineStack.open(name)
+    exported = json.loads(stack.ask("stack", "export", "--stack", name))
+    state = LocalState(name, exported["deployment"], stack.environment)
+    with ExitStack() as sessions:
+        servers, failures = enter_all(servers_of(state.deployment), other_keys(name), sessions)
+        versions = []
+        for server, session in list(servers.items()):
+            try:
+                versions.append(read_version(session))
+            except SshError as exc:
+                failures[server] = str(exc)
+                del servers[server]
+        refuse_outdated(state, latest := newest(versions))
+        bundle = _bundle(stack, state, exported, _next_version(state, latest))
+        state.remember(state.fingerprint)
+        for server, session in list(servers.items()):
+            try:
+                write_bundle(session, bundle)
+            except SshError as exc:
+                failures[server] = str(exc)
+                del servers[server]
+        if not servers:
+            raise OperationError("; ".join(failures.values()))
+        for server, reason in failures.items():
+            _warn(f"{server} has no copy of the new state: {reason}")
+        if everywhere and all([_authorize(stack, state, servers), _back_up(state, bundle, servers)]):
+            for session in servers.values():
+                with suppress(SshError):  # the next `up` stores the copy again
+                    write_version(session, replace(bundle.version, stack_file=state.stack_file))
+    print(f"the state is copied to {', '.join(sorted(servers))}")
+
+
+def _next_version(state: LocalState, latest: Version | None) -> Version:
+    at, earlier = after(latest), [*latest.earlier] if latest and latest.born == state.born else []
+    return Version(
+        born=state.born,
+        at=at,
+        copied=at,
+        fingerprint=state.fingerprint,
+        earlier=list(dict.fromkeys([*earlier, state.fingerprint]))[-REMEMBERED:],
+        written=state.written,
+        backend=state.backend,
+        stack_file="",
+        by=operator(),
+    )
+
+
+def _bundle(stack: EngineStack, state: LocalState, exported: dict[str, object], version: Version) -> Bundle:
+    text = text_of(stack_config(stack.name))
+    has_passphrase = (state.deployment.get("secrets_providers") or {}).get("type") == "passphrase"
+    key_file = generated_key(state)
+    return Bundle(
+        project=PROJECT,
+        stack=stack.name.rpartition("/")[2],
+        version=version,
+        state=exported,
+        stack_file=API_KEY.sub(NO_API_KEY, text),
+        encryption=encryption_of(text_of(effective_config(stack.name)) if stack.in_checkout else text),
+        passphrase=passphrase_of(stack.environment) if has_passphrase else "",
+        ssh_key=key_file.read_text() if key_file and key_file.exists() else "",
+    )
+
+
+def generated_key(state: LocalState) -> Path | None:
+    """The file of the stack's own SSH key; None on existing servers, where users bring theirs."""
+    ordered = [one for one in servers_of(state.deployment) if "guestId" in one]
+    if not ordered:
+        return None
+    files: list[Path] = [ROOT / one for one in filter(None, [ordered[0]["keyFile"]])] or [
+        ROOT / one for one in other_keys(state.stack)
+    ]
+    return next(filter(Path.exists, files), files[0])
+
+
+def _authorize(stack: EngineStack, state: LocalState, servers: Mapping[str, Session]) -> bool:
+    ordered = [one for one in servers_of(state.deployment) if "guestId" in one and one["hostname"] in servers]
+    if not ordered:
+        return True
+    try:
+        api = account.account(
+            DeployedStack(stack.name, stack.environment).config(stack.config_options())["cloud"]
+        )
+        for one in ordered:
+            account.authorize(api, int(one["guestId"]), servers[one["hostname"]])
+    except (CloudError, OperationError, SshError, ToolError) as exc:
+        _warn(f"the API key alone will not be enough for `recover-state`: {exc}")
+        return False
+    return True
+
+
+def _back_up(state: LocalState, bundle: Bundle, servers: Mapping[str, Session]) -> bool:
+    agents = (stack_outputs(state.deployment).get("backup") or {}).get("agents") or ()
+    reason = "no backup agent runs" if agents else ""
+    for agent in (one for one in agents if one["server"] in servers):
+        try:
+            done = ask_agent(servers[agent["server"]], "ask", "keep-state", stdin=bundle.text)
+        except SshError as exc:
+            reason = str(exc)
+            break
+        if done.exit_status != NO_AGENT:
+            reason = "" if done.ok else done.reason()
+            break
+    if reason:
+        _warn(f"the backup repository has no copy of the new state; the next `up` tries again: {reason}")
+    return not reason
+
+
+def _warn(text: str) -> None:
+    print(f"warning: {text}", file=sys.stderr)

@@ -1,0 +1,30 @@
+"""Keeps copies of the stack's state (operations/state_copy) in the repository, with the tag `state`."""
+
+import json
+import sys
+from contextlib import suppress
+from datetime import datetime
+
+from .agent import Agent
+from .errors import BackupError
+
+_KEPT = 10
+
+
+def keep_state(agent: Agent) -> None:
+    """Saves stdin as a snapshot. Older copies go in batches, since forgetting locks the whole repository."""
+    text, repository = sys.stdin.read(), agent.repository
+    try:
+        json.loads(text)
+    except ValueError as exc:
+        message = "the copy of the state has not arrived completely"
+        raise BackupError(message) from exc
+    repository.open()
+    repository.save_text("state.json", text, ["state"])
+    with suppress(BackupError):  # the next copy tries again
+        listed = repository.read(
+            "snapshots", f"--host={agent.config.cluster}", "--tag=state", "--json", seconds=60
+        )
+        copies = sorted(json.loads(listed), key=lambda one: datetime.fromisoformat(one["time"]))
+        if len(copies) >= 2 * _KEPT:
+            repository.exclusively("forget", *(one["id"] for one in copies[:-_KEPT]), seconds=0)

@@ -1,0 +1,213 @@
+"""Which state counts as outdated, what `recover-state` may overwrite, and the copy on a server."""
+
+import json
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+import yaml
+
+from operations.errors import OperationError
+from operations.state_copy import bundle as bundles
+from operations.state_copy import first_contact, recover
+from operations.state_copy.bundle import API_KEY, NO_API_KEY, Bundle
+from operations.state_copy.store import _next_version
+from providers.ssh import Login, Session, Target, connect
+from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
+from tools.driver.deployment import renew_logins
+from tools.driver.exclusive import _holds_a_personal_key, refuse_outdated
+from tools.driver.lineage import LocalState, Version, parse_version
+from tools.driver.servers import EXISTING
+from tools.errors import ToolError
+
+S3 = "s3://bucket/state"
+SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "ciphertext": "v1:x"}
+
+
+def state(backend: str, day: int, *, born: int = 1, written: int = 0, servers: bool = True) -> LocalState:
+    """Of a stack that was last changed on that day."""
+    outputs = {"name": "db-1", "record": {"login": {"address": "db-1"}}}
+    root = {"urn": "stack", "type": "pulumi:pulumi:Stack", "created": f"2026-01-{born:02}T00:00:00Z"}
+    server = {"urn": "db-1", "type": EXISTING, "modified": f"2026-02-{day:02}T00:00:00Z", "outputs": outputs}
+    manifest = {"time": f"2026-02-{written or day:02}T01:00:00.123456789+01:00"}
+    deployment = {"manifest": manifest, "resources": [root, *[server] * servers]}
+    return LocalState("prod", deployment, {"PULUMI_BACKEND_URL": backend})
+
+
+def stored(local: LocalState, latest: Version | None = None) -> Version:
+    local.remember(local.fingerprint)
+    return _next_version(local, latest)
+
+
+def bundle_of(local: LocalState, version: Version) -> Bundle:
+    texts = dict.fromkeys(("stack_file", "encryption", "passphrase", "ssh_key"), "größer secret")
+    return Bundle(
+        project="db", stack="prod", version=version, state={"deployment": local.deployment}, **texts
+    )
+
+
+@pytest.fixture
+def alice(tmp_path: Path) -> str:
+    return f"file://{tmp_path}/alice?metadata=skip"
+
+
+@pytest.fixture
+def bob(tmp_path: Path) -> str:
+    return f"file://{tmp_path}/bob"
+
+
+def test_a_state_that_has_moved_on_from_the_copy_is_not_outdated(alice: str) -> None:
+    first = stored(state(alice, 1))
+    second = stored(state(alice, 2), first)
+    assert not any(state(alice, 3).is_outdated_by(one) for one in (None, first, second))
+
+
+def test_a_colleagues_run_outdates_a_state_whatever_its_clock_says(alice: str, bob: str) -> None:
+    theirs = stored(state(bob, 2), stored(state(alice, 1)))
+    assert [state(alice, day).is_outdated_by(theirs) for day in (1, 2, 3)] == [True, False, True]
+
+
+@pytest.mark.parametrize("shared", [False, True])
+def test_a_state_that_was_rolled_back_is_outdated(alice: str, shared: bool) -> None:
+    backend = S3 if shared else alice
+    latest = stored(state(backend, 2), stored(state(backend, 1)))
+    assert state(backend, 1).is_outdated_by(latest)
+    assert not state(backend, 3, written=1).is_outdated_by(latest)
+
+
+def test_a_shared_backend_is_up_to_date_unless_the_stack_has_moved(alice: str) -> None:
+    latest = stored(state(f"{S3}?profile=alice", 2))
+    assert not state(f"{S3}/?profile=bob", 3).is_outdated_by(latest)
+    assert state("s3://other", 3).is_outdated_by(latest)
+    with pytest.raises(ToolError, match=f"export GALERA_SWARM_BACKEND={S3},"):
+        refuse_outdated(state(alice, 1), latest)
+
+
+def test_an_organization_is_no_part_of_the_stack_files_name() -> None:
+    assert LocalState("acme/dev", {}, {}).stack_file == LocalState("dev", {}, {}).stack_file
+
+
+def test_a_recreated_stack_outdates_the_states_of_its_predecessor_only(alice: str, bob: str) -> None:
+    assert state(alice, 9).is_outdated_by(stored(state(bob, 2, born=2)))
+    assert not state(alice, 1, born=2).is_outdated_by(stored(state(bob, 9)))
+
+
+def test_an_interrupted_run_outdates_other_states(alice: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    copied = stored(state(alice, 1))
+    begun = replace(copied, at=copied.at + 1, fingerprint="mark")
+    with pytest.raises(ToolError, match="in a run that was interrupted"):
+        refuse_outdated(state(alice, 1), begun)
+    monkeypatch.setenv("GALERA_SWARM_NEW_STATE", "prod")
+    refuse_outdated(state(alice, 1), begun)
+
+
+def test_a_version_of_a_later_release_is_refused_and_a_damaged_one_ignored(alice: str) -> None:
+    version = stored(state(alice, 1))
+    assert parse_version(version.text) == version
+    assert [parse_version(text) for text in ("", version.text[:40], "[]", '{"format": 1}')] == [None] * 4
+    with pytest.raises(ToolError, match="newer release"):
+        parse_version('{"format": 2}')
+
+
+@pytest.mark.parametrize(
+    ("own", "descends", "outcome"),
+    [
+        ({"day": 1}, False, "rebuilt"),
+        ({"day": 9, "born": 5, "servers": False}, False, "rebuilt"),
+        ({"day": 2}, False, "up to date"),
+        ({"day": 3}, True, "is newer than this copy"),
+        ({"day": 3}, False, "was changed later than this copy"),
+    ],
+)
+def test_recovery_overwrites_only_an_older_state(alice, bob, monkeypatch, capsys, own, descends, outcome):
+    copied, local = state(bob, 2), state(alice, **own)
+    version = stored(copied)
+    if descends:
+        local.remember(version.fingerprint)
+    monkeypatch.setattr(recover, "local_state", lambda _stack: local)
+    monkeypatch.setattr(recover, "restore_secrets", lambda *_: None)
+    monkeypatch.setattr(recover, "rebuild", lambda *_: print("rebuilt"))
+    stack: Any = SimpleNamespace(name="prod", environment=local.environment)
+    try:
+        recover._apply(stack, recover.Found(bundle_of(copied, version), version, "db-1"), lambda _: True)
+    except ToolError as exc:
+        print(exc)
+    said = capsys.readouterr().out
+    assert (outcome in said, "rebuilt" in said) == (True, outcome == "rebuilt")
+
+
+@pytest.fixture
+def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
+    monkeypatch.setattr(bundles, "COPY_DIRECTORY", str(tmp_path / "copy"))
+    with running(FakeSshd()) as sshd:
+        target = Target(host="127.0.0.1", port=sshd.port, private_key=sshd.client_key)
+        with connect(target, deadline_seconds=30) as session:
+            yield session
+
+
+def test_a_copy_is_encrypted_and_a_missing_or_damaged_one_is_reported(server, tmp_path, alice):
+    with pytest.raises(OperationError, match="has no copy"):
+        bundles.read_bundle(server)
+    written = bundle_of(state(alice, 1), stored(state(alice, 1)))
+    bundles.write_bundle(server, written)
+    assert (bundles.read_bundle(server), bundles.read_version(server)) == (written, written.version)
+    file = tmp_path / "copy" / "copy"
+    assert "secret" not in file.read_text()
+    file.write_text(file.read_text()[:-8])
+    with pytest.raises(OperationError, match="damaged"):
+        bundles.read_bundle(server)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "cloud:\n  apiKey:\n    secure: v1:abc:d+f/==\n  username: u\n",
+        "cloud: {apiKey: {secure: 'v1:abc'}, username: u}\n",
+        '{"cloud": {"apiKey": {"secure": "v1:abc"}, "username": "u"}}',
+    ],
+)
+def test_the_api_key_is_left_out(text: str) -> None:
+    assert yaml.safe_load(API_KEY.sub(NO_API_KEY, text)) == {"cloud": {"apiKey": "", "username": "u"}}
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ("bob@192.0.2.1", ("bob", "192.0.2.1", 2222, "key")),
+        ("db-1", ("deploy", "192.0.2.1", 2222, "key")),
+        ("bob@192.0.2.1:22", ("bob", "192.0.2.1", 22, None)),
+        ("[2001:db8::1]:2200", ("root", "2001:db8::1", 2200, None)),
+    ],
+)
+def test_the_stack_file_completes_a_named_server(given: str, expected: tuple[Any, ...]) -> None:
+    login = first_contact._named(
+        given, {"db-1": Login(address="192.0.2.1", port=2222, user="deploy", key_file="key")}
+    )
+    assert (login.user, login.address, login.port, login.key_file) == expected
+
+
+@pytest.mark.parametrize(
+    ("output", "is_renewed"),
+    [
+        (SECRET, True),
+        ([{"host": "a", "privateKey": SECRET}], True),
+        ([{"host": "a", "privateKey": "", "keyFile": "old"}], True),
+        ([{"host": "b", "privateKey": "", "keyFile": "new"}], False),
+    ],
+)
+def test_outputs_lose_the_keys_that_their_inputs_no_longer_have(
+    alice: str, output: Any, is_renewed: bool
+) -> None:
+    given = [{"host": "a", "privateKey": "", "keyFile": "new"}]
+    resource = {
+        "type": EXISTING,
+        "inputs": {"managers": given},
+        "outputs": {"managers": output, "token": SECRET},
+    }
+    local = LocalState("prod", {"resources": [resource]}, {})
+    assert _holds_a_personal_key(local) == ('"privateKey": {' in json.dumps(output))
+    assert renew_logins(local.deployment) is is_renewed
+    assert resource["outputs"] == {"managers": given if is_renewed else output, "token": SECRET}
