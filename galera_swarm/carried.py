@@ -26,7 +26,6 @@ CARRIED = frozenset(
         "Makefile",
         "Pulumi.dev-full.yaml",
         "Pulumi.dev.yaml",
-        "Pulumi.existing.yaml.example",
         "Pulumi.prod.yaml.example",
         "Pulumi.yaml",
         "README.md",

@@ -18,7 +18,7 @@ from galera_swarm.renewal import BESIDE, Fate, Renewal, renewal, renewal_to
 _NOT_IN_A_NAME = re.compile(r"[^A-Za-z0-9_.-]+")
 _LONGEST_NAME = 100
 _ON_EXISTING = """\
-  cp Pulumi.existing.yaml.example Pulumi.prod.yaml    # then list your servers in it
+  cp Pulumi.prod.yaml.example Pulumi.prod.yaml    # then list your existing servers in it
   galera-swarm doctor --stack prod
   galera-swarm up --stack prod"""
 

@@ -38,7 +38,7 @@ def test_the_command_plugin_runs_a_command() -> None:
 
 
 def test_the_sandbox_is_refused_with_the_way_to_existing_servers() -> None:
-    with pytest.raises(ToolError, match=r"(?s)only on Linux.*Pulumi\.existing\.yaml\.example"):
+    with pytest.raises(ToolError, match=r"(?s)only on Linux.*Pulumi\.prod\.yaml\.example"):
         docker_engine.step().needs()
 
 

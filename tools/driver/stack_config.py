@@ -29,8 +29,7 @@ def effective_config(stack: str) -> Path:
     shared, copy = stack_config(stack), DIRECTORY / f"Pulumi.{stack}.yaml"
     if not shared.exists():
         message = f"the stack {stack} has no config: there is no {shared.name}"
-        examples = "Pulumi.existing.yaml.example (your own servers) or Pulumi.prod.yaml.example (SoftLayer)"
-        raise ToolError(message, f"copy {examples} to {shared.name}, then fill it in")
+        raise ToolError(message, f"cp Pulumi.prod.yaml.example {shared.name}, then fill it in")
     text = text_of(shared)
     # The state of another stack may lie behind a login that is missing now, and that salt belongs to it.
     if stack == DEV_STACK and _salt_of_others(text) and checkpoint_file(STATE / ".pulumi", stack) is None:

@@ -21,7 +21,7 @@ PROGRAMS = ("docker", "dockerd", "iptables", "losetup")
 #: Makes the servers' base image where no registry can be reached; elsewhere it is not needed.
 BASE_IMAGE_PROGRAMS = ("mmdebstrap",)
 #: Who may use the engine is not enough: the stand-in attaches disks and reaches its servers' networks.
-AS_ROOT = "sudo make up; or deploy to your own servers, which needs no root: Pulumi.existing.yaml.example"
+AS_ROOT = "sudo make up; or deploy to your own servers, which needs no root: Pulumi.prod.yaml.example"
 PID_FILE = TOOLS / "dockerd.pid"
 LOG_FILE = TOOLS / "dockerd.log"
 _SOCKET = Path("/var/run/docker.sock")
@@ -71,7 +71,7 @@ def answers() -> bool:
 def _require_leave() -> None:
     if platform.system() != "Linux":
         message = "the sandbox runs only on Linux"
-        raise ToolError(message, "deploy to your own servers: Pulumi.existing.yaml.example")
+        raise ToolError(message, "deploy to your own servers: Pulumi.prod.yaml.example")
     if answers():
         return
     host = os.environ.get("DOCKER_HOST", "")

@@ -19,7 +19,6 @@ FILES = {
     ".gitignore": "# local\n.secrets/\n__pycache__/\nbench/results/\n",
     "Makefile": MAKEFILE,
     "Pulumi.dev.yaml": "config: {}\n",
-    "Pulumi.existing.yaml.example": "config: {}\n",
     "Pulumi.prod.yaml.example": "config: {}\n",
     "Pulumi.yaml": "name: galera-swarm\ntemplate:\n  description: a database\n\n  quickstart: up\nmain: .\n",
     "__main__.py": "deploy()\n",

@@ -238,8 +238,8 @@ def test_a_failed_installation_is_reported(installed: Path, project: Path) -> No
     ("system", "user", "first"),
     [
         ("linux", 0, "galera-swarm up\n"),
-        ("linux", 1000, "cp Pulumi.existing"),
-        ("darwin", 0, "cp Pulumi.existing"),
+        ("linux", 1000, "cp Pulumi.prod"),
+        ("darwin", 0, "cp Pulumi.prod"),
     ],
 )
 def test_new_offers_the_sandbox_first_only_to_a_user_who_can_run_it(
@@ -249,4 +249,3 @@ def test_new_offers_the_sandbox_first_only_to_a_user_who_can_run_it(
     monkeypatch.setattr("os.geteuid", lambda: user)
     projects.new(tmp_path / "db", None, "1.0.0")
     assert f"/db\n  {first}" in capsys.readouterr().out
-    assert (tmp_path / "db" / "Pulumi.existing.yaml.example").is_file()

@@ -283,7 +283,7 @@ def test_what_may_work_is_a_warning_and_stops_nothing(changes: dict[str, Any], k
     assert words in warning.text
 
 
-def test_the_shipped_stacks_are_sound() -> None:
+def test_the_shipped_stacks_are_sound(tmp_path: Path) -> None:
     from settings import stack_file
 
     root = Path(__file__).resolve().parents[3]
@@ -292,7 +292,9 @@ def test_the_shipped_stacks_are_sound() -> None:
     prod = stack_file.read(root / "Pulumi.prod.yaml.example")
     credentials = {"SL_USERNAME": "u", "SL_API_KEY": "k"}
     assert sound(prod, root, environ=credentials, secret_keys=set()).warnings == ()
-    existing = stack_file.read(root / "Pulumi.existing.yaml.example")
+    first = (root / "Pulumi.prod.yaml.example").read_text().partition("\n#config:")[2].partition("\n\n")[0]
+    (tmp_path / "existing.yaml").write_text("config:" + first.replace("\n#", "\n"))
+    existing = stack_file.read(tmp_path / "existing.yaml")
     assert sound(existing, root, secret_keys=set()).warnings == ()
     assert SOUND["cloud"]["endpoint"] == prod["cloud"]["endpoint"]
 
