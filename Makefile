@@ -97,11 +97,11 @@ consent: python ## force a bootstrap from a parked member (MEMBER=name, FORCE=na
 check-consistency: python ## compare schemas, accounts and rows of all members while clients write (SOURCE=1: with the replication source)
 	@$(CLI) $(call typed,SOURCE)
 
-cutover: python ## make the source read-only, stop replicating, and open this cluster for writes (FORCE=1 if it is gone; YES=1)
-	@$(CLI) $(call typed,FORCE YES)
+cutover: python ## make the source read-only, stop replicating, and open this cluster for writes (FORCE=1 if it is gone; SKIP_CHECK=1; YES=1)
+	@$(CLI) $(call typed,FORCE SKIP_CHECK YES)
 
-recopy: python ## delete the replicated databases on this cluster, and copy them from the source again (YES=1)
-	@$(CLI) $(call typed,YES)
+recopy: python ## delete the replicated databases on this cluster, and copy them from the source again (TABLE=shop.orders or DIFFERING=1: only those; YES=1)
+	@$(CLI) $(call typed,TABLE DIFFERING YES)
 
 resync: python ## replace the data of a running member with a copy from the others (MEMBER=name, DONOR=name, YES=1)
 	@$(CLI) $(call given,MEMBER DONOR) $(call typed,YES)

@@ -47,6 +47,18 @@ source, member, database = json.load(sys.stdin)
 copy_databases(Login(**source).connect, Login(**member).connect, [database], lambda _: None)
 print(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1])
 """
+#: The same for a comparison with every member. Prints the seconds too.
+_COMPARE = """
+import json, re, sys, time
+from services.replication.replication_agent.compare import compare
+from services.replication.replication_agent.server import Login
+logins, database = json.load(sys.stdin)
+source, member, *others = (Login(**one).connect() for one in logins)
+begun = time.monotonic()
+found = compare(source, member, [database], lambda _: None, lambda: None, lambda _: None, others=others)
+assert found.rows and not found.differences, found
+print(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1], time.monotonic() - begun)
+"""
 #: Beside the first member. The source's password comes on the standard input.
 _DUMP = """
 read -r word
@@ -85,11 +97,18 @@ def _login(members: Members, n: int = 1) -> Login:
 
 def _copy(stage: Stage, source: Source, cluster: Members) -> None:
     size, memory = f"{stage.copy_mib} MiB", list[float]()
+    comparisons: list[tuple[float, ...]] = []
 
     def copy(database: str) -> None:
         logins = json.dumps([asdict(source.login), asdict(_login(cluster)), database])
         said = subprocess.check_output([sys.executable, "-c", _COPY], input=logins, text=True, cwd=ROOT)
         memory.append(int(said) / 1024)
+
+    def compare(database: str) -> None:
+        logins = [asdict(one) for one in (source.login, *(_login(cluster, n) for n in MEMBERS))]
+        given = json.dumps([logins, database])
+        said = subprocess.check_output([sys.executable, "-c", _COMPARE], input=given, text=True, cwd=ROOT)
+        comparisons.append(tuple(map(float, said.split())))
 
     def dump(_database: str) -> None:
         command = ("exec", "-i", cluster.name(1), "bash", "-o", "pipefail", "-ec", _DUMP, "bash")
@@ -106,6 +125,8 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
         for n in MEMBERS:
             cluster.sql(n, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1")
         spent = time.monotonic() - begun, work() - before
+        if load is copy:
+            compare(database)
         _check_and_drop(cluster, database, rows[database])
         return spent
 
@@ -122,6 +143,14 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
     stage.note(STEP, what, ours[0] / floor[0], unit="times", target=1.0, note=note)
     stage.note(STEP, f"{size}: peak memory of the copy", memory[1], unit="MiB", target=512.0)
     stage.note(STEP, "memory at ten times the data", memory[1] / memory[0], unit="times", target=1.25)
+    _note_comparisons(stage, *comparisons)
+
+
+def _note_comparisons(stage: Stage, tenth: tuple[float, ...], whole: tuple[float, ...]) -> None:
+    """Each is the peak memory in KiB, and the seconds."""
+    stage.note(STEP, "comparison of the source with three members", stage.copy_mib / whole[1], unit="MiB/s")
+    what, note = "comparison's memory at ten times the data", f"{whole[0] / 1024:.0f} MiB"
+    stage.note(STEP, what, whole[0] / tenth[0], unit="times", target=1.25, note=note)
 
 
 def _fill(source: Source, database: str, mib: int) -> int:

@@ -15,7 +15,7 @@ def _check(options: Namespace) -> int:
     outputs = stack.outputs()
     if options.source:
         agents = Agents(outputs)
-        return agents.run(agents.required(), "compare")
+        return agents.run(agents.required(), "compare", "--attended")
     password = stack.all_outputs(show_secrets=True)["databaseRootPassword"]
     return check_consistency(outputs, password, stack.name)
 
@@ -49,7 +49,7 @@ COMMANDS = (
         options=(
             switch(
                 "--source",
-                "compare one member with database.replicateFrom instead; no write pauses",
+                "compare every member with database.replicateFrom instead; no write pauses",
                 "SOURCE",
             ),
         ),

@@ -32,7 +32,7 @@ class ReplicationArgs:
     """hosts, members: the members' servers and names, in order. image: any with Python 3.11 and bash.
 
     authority: verifies the members. declared: the accounts of `database.users`, as `user@host`.
-    domain: the GTID domain that the members are configured with.
+    domain: the GTID domain that the members are configured with. absent: members that are gone for good.
     """
 
     source: ReplicationSource
@@ -47,6 +47,7 @@ class ReplicationArgs:
     network_id: pulumi.Input[str]
     search_domains: Sequence[str]
     has_metrics: bool
+    absent: Sequence[str] = ()
 
 
 class Replication(pulumi.ComponentResource):
@@ -56,8 +57,11 @@ class Replication(pulumi.ComponentResource):
         super().__init__("galera-swarm:replication:Replication", name, None, opts)
         child = pulumi.ResourceOptions(parent=self)
         salt = RandomPassword(f"{name}-file-salt", RandomPasswordArgs(), child).result
+        present = [name for name in args.members if name not in args.absent]
         login = pulumi.Output.all(args.root_password, args.authority).apply(
-            lambda member: agent_config(args.source, *member, declared=args.declared, domain=args.domain)
+            lambda member: agent_config(
+                args.source, *member, declared=args.declared, domain=args.domain, members=present
+            )
         )
         described = {
             "scripts": SwarmFileArgs(path=f"{_INSIDE}.sh", content=agent_bundle(), mode=0o555),
@@ -114,6 +118,7 @@ def agent_config(
     *,
     declared: Sequence[str],
     domain: int | None,
+    members: Sequence[str] = (),
 ) -> str:
     """The text of the agents' secret (replication_agent/config.py)."""
     config: dict[str, Any] = {
@@ -128,6 +133,7 @@ def agent_config(
         "databases": source.databases,
         "declared": declared,
         "domain": domain,
+        "members": members,
     }
     return json.dumps(config)
 
@@ -151,6 +157,7 @@ def declare_replication(ground: Ground, galera: Cluster, accounts: pulumi.Resour
         network_id=ground.network.network_id,
         search_domains=ground.search_domains,
         has_metrics=settings.monitoring.enabled,
+        absent=settings.database.absent,
     )
     agents = [
         {"member": member.name, "server": member.server.name, "service": agent_name(index)}

@@ -128,12 +128,15 @@ class ReplicationStarted(Resource, module="replication", name="ReplicationStarte
 
 
 def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
-    patience, checks = Patience(ANSWER_SECONDS), set[float]()
+    patience, checks, warned = Patience(ANSWER_SECONDS), set[float](), set[str]()
     targets = [Target.from_inputs(ssh) for ssh in props["ssh"]]
 
     def look() -> AgentReport | NotYet:
         report = holders_report([reach_agent(one, agent_name(n), seconds=8) for n, one in enumerate(targets)])
         patience.saw("progress", (report.state, report.copied))
+        for warning in [one for one in report.warnings if one not in warned]:
+            patience.report("replication", f"warning: {warning}")
+        warned.update(report.warnings)
         if report.state == "copying":
             return report if patience.elapsed > COPY_SECONDS else NotYet(f"copying: {report.progress}")
         if report.state == "refused":

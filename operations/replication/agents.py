@@ -1,5 +1,6 @@
 """Finds the replication agent in charge, and runs its commands (services/replication)."""
 
+import shlex
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -55,13 +56,18 @@ class Agents:
         message = "the stack does not replicate from another server: database.replicateFrom is not deployed"
         raise OperationError(message)
 
-    def run(self, holder: AgentReport, command: str) -> int:
-        """Its exit status. Its output goes to the terminal; it continues if this connection is lost."""
-        script = (
-            f'{require_container(self._services[holder.server])}; exec docker exec "$c" {PROGRAM} {command}'
-        )
-        with self._hosts[holder.server].openssh(script) as words:
-            status = subprocess.run(words, stdin=subprocess.DEVNULL, check=False).returncode
+    def run(self, holder: AgentReport, *arguments: str) -> int:
+        """A command's exit status. Its output goes to the terminal.
+
+        It continues if this connection is lost, except that `--attended` ends it while it only reads.
+        """
+        container = require_container(self._services[holder.server])
+        script = f'{container}; exec docker exec -i "$c" {PROGRAM} {shlex.join(arguments)}'
+        with (
+            self._hosts[holder.server].openssh(script) as words,
+            subprocess.Popen(words, stdin=subprocess.PIPE) as running,
+        ):
+            status = running.wait()
         if status in (NOT_RUNNING, _NOT_THE_HOLDER):
             message = "another member has just taken the replication over; nothing was changed, so try again"
             raise OperationError(message)

@@ -1,6 +1,6 @@
 """`galera-swarm cutover` and `recopy`: what the operator is told and asked before an agent acts."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 
 from client.members import SSH_SECONDS, failure_of, in_member, members_of, query_all
@@ -24,7 +24,7 @@ mariadb --defaults-file="$run_dir/cutover.cnf" -e "BEGIN NOT ATOMIC
 """
 
 
-def cut_over(outputs: Outputs, confirm: Confirm) -> int:
+def cut_over(outputs: Outputs, confirm: Confirm, *, compares: bool = True) -> int:
     """The exit status."""
     agents = Agents(outputs)
     holder = agents.required()
@@ -35,11 +35,11 @@ def cut_over(outputs: Outputs, confirm: Confirm) -> int:
         )
         raise OperationError(message)
     if holder.state in ("following", "lagging"):
-        print(
-            f"{holder.source} becomes read-only, its sessions are closed, and this cluster takes the writes."
-        )
-        _require(confirm("cut over"))
-    return agents.run(holder, "cutover")
+        _require(agents.run(holder, "describe") == 0 and confirm("cut over"))
+    elif holder.state != "detached":
+        message = f"the cluster does not follow its source yet ({holder.state}); see `galera-swarm status`"
+        raise OperationError(message)
+    return agents.run(holder, "cutover", "--attended", *["--skip-check"] * (not compares))
 
 
 def force(outputs: Outputs, confirm: Confirm) -> int:
@@ -86,21 +86,34 @@ def _make_writable(outputs: Outputs, confirm: Confirm) -> int:
     return 0
 
 
-def recopy(outputs: Outputs, confirm: Confirm) -> int:
-    """The exit status."""
+def recopy(outputs: Outputs, confirm: Confirm, tables: Sequence[str] = (), *, differing: bool = False) -> int:
+    """The exit status. With tables or `differing`, the other data stays."""
     agents = Agents(outputs)
     holder = agents.required()
     if holder.state == "copying":
         print(f"The source is being copied already: {holder.progress}")
-        return 0
-    print(
-        "The cluster becomes read-only. Its databases that the source also has are DELETED and copied again."
-    )
+        return int(bool(tables or differing))
+    if tables or differing:
+        what = ", ".join([*tables, *["all that differs from the source"] * differing])
+        print(
+            f"DELETED on this cluster and copied again: {what}, with the tables whose foreign keys lead"
+            " there. Replication pauses meanwhile."
+        )
+    else:
+        print(
+            "The cluster becomes read-only. Its databases that the source also has are DELETED and copied"
+            " again."
+        )
     _require(confirm("replace this cluster's data"))
-    return agents.run(holder, "recopy")
+    return agents.run(
+        holder,
+        "recopy-tables" if tables or differing else "recopy",
+        *(f"--table={one}" for one in tables),
+        *["--differing"] * differing,
+    )
 
 
-def _require(is_confirmed: bool) -> None:
-    if not is_confirmed:
+def _require(goes_on: bool) -> None:
+    if not goes_on:
         message = "nothing was changed"
         raise OperationError(message)

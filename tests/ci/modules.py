@@ -63,10 +63,12 @@ _SOURCES = "tests/e2e/galera_service/sources.py " + " ".join(
     for name in ("accounts", "checks", "grants", "mysql_position", "relay", "statements")
 )
 _STANDBY = "components/replication.py providers/replication.py operations/replication/ settings/binary_log.py"
+_PRIMARY = " ".join(f"services/replication/replication_agent/{name}" for name in ("gtids", "last_copy"))
 _COPY = " ".join(
     f"services/replication/replication_agent/{name}"
-    for name in ("catalog", "compare", "copying", "schema_changes", "snapshot", "wire")
+    for name in ("catalog", "compare", "copying", "definitions", "schema_changes", "snapshot", "wire")
 )
+_MANAGED = " ".join(f"services/replication/replication_agent/{name}" for name in ("fence", "snapshot"))
 _ALERTS = "services/monitoring/alerts.yml"
 _MONITORING = "components/monitoring/ providers/monitoring/ services/monitoring/"
 _DIAGNOSIS = (
@@ -144,8 +146,10 @@ MODULES = (
     Module("galera_service/recovery", 7, 11, _RECOVERY),
     Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('read_only')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
+    Module("galera_service/replication_exact", 4, 20, _REPLICATION),
+    Module("galera_service/replication_managed", 3, 19, _MANAGED),
     Module("galera_service/replication_source", 3, 22, _SOURCES),
-    Module("galera_service/replication_members", 3, 19, "services/replication/replication_agent/gtids.py"),
+    Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
     Module("galera_service/rules", 1, 8, _ALERTS),
     Module(

@@ -6,6 +6,7 @@ import time
 from .checks import collisions, examine
 from .config import Config
 from .errors import ReplicationError
+from .last_copy import objections
 from .position import Position
 from .report import Report
 from .server import Server, is_stack, user_databases
@@ -16,7 +17,7 @@ from .upkeep import begin_following
 
 def is_done(config: Config, member: Server, state: State) -> bool:
     """Whether the cutover from this source is over, and nothing asks for replication to begin again."""
-    is_asked = state.get("recopy") or _token(member) or _is_another_source(config, state)
+    is_asked = _token(member) or _is_another_source(config, state)
     return state.phase == "detached" and not is_asked
 
 
@@ -44,20 +45,26 @@ def _is_another_source(config: Config, state: State) -> bool:
     }
 
 
-def begin(config: Config, source: Server, member: Server, state: State) -> Report:
-    """Checks the source. If it passes, the phase becomes `copying` or `following`."""
-    replaces, token = state.get("recopy"), _token(member)
+def begin(config: Config, source: Server, member: Server, state: State, *, replaces: bool = False) -> Report:
+    """Checks the source. If it passes, the phase becomes `copying` or `following`; else nothing changes.
+
+    replaces: the operator has agreed that the cluster's databases are deleted.
+    """
+    token = _token(member)
     theirs = (read_pairs(source, STATE) if token and not replaces and is_stack(source) else None) or {}
     has_handed_over = bool(theirs) and token in theirs.get("handover", "")
     if theirs and token in theirs.get("fence", "") and theirs["phase"] in ("following", "cutover", "opening"):
         return Report(state="waiting", source=source.name)
     findings = examine(source, member, config.databases)
     clashes = [] if has_handed_over or replaces else collisions(source, member, config.databases)
-    if problems := [one.text for one in (*findings, *clashes) if not one.is_warning]:
-        hint = ["`galera-swarm recopy` deletes those databases on this cluster, and copies them."] * bool(
-            clashes
+    problems = [one.text for one in (*findings, *clashes) if not one.is_warning]
+    dangers = objections(source, member, state, config.databases) if clashes or replaces else []
+    if clashes and not dangers:
+        problems.append("`galera-swarm recopy` deletes those databases on this cluster, and copies them.")
+    if problems or dangers:
+        return Report(
+            state="refused", source=source.name, problems=[*dangers, *problems], checked=time.time()
         )
-        return Report(state="refused", source=source.name, problems=[*problems, *hint], checked=time.time())
     state.set(
         # An earlier source's accounts stay. Those that the successor had copied from here are now its.
         accounts=json.loads(theirs.get("accounts", "[]"))
@@ -73,7 +80,7 @@ def begin(config: Config, source: Server, member: Server, state: State) -> Repor
         handover = json.loads(theirs["handover"])
         begin_following(member, state, Position(gtids=handover["position"]), handover["history"])
     else:
-        state.set(phase="copying", recopy=False)
+        state.set(phase="copying", stopped=None, repair=None, asked=time.time())
     return Report(state="checking", source=source.name, checked=time.time())
 
 
@@ -83,5 +90,7 @@ def databases_to_copy(config: Config, source: Server, member: Server, state: Sta
     new = [name for name in databases if name not in state.get("databases")]
     if clashes := collisions(source, member, new) if new else []:
         raise ReplicationError(" ".join(one.text for one in clashes))
+    if dangers := objections(source, member, state, config.databases):
+        raise ReplicationError(" ".join(dangers))
     state.set(databases=databases)
     return databases

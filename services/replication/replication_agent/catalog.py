@@ -1,6 +1,6 @@
 """What a server's databases contain, and SQL for the exact values of their columns."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -125,12 +125,29 @@ def read_catalog(server: Server, databases: Sequence[str]) -> Catalog:
     for database in catalog.databases:
         _add_tables(server, database, catalog)
         for select in _PROGRAMS:
-            found = _rows_of(server, database, select)
+            found = rows_of(server, database, select)
             catalog.items.extend(Item(kind, Name(database, name)) for kind, name in found)
     return catalog
 
 
-def _rows_of(server: Server, database: str, select: str) -> Iterator[list[Any]]:
+def narrowed(server: Server, catalog: Catalog, names: Collection[Name]) -> Catalog:
+    """Only the objects with these names, and the triggers of such tables."""
+    databases = [one for one in catalog.databases if any(name.database == one for name in names)]
+    select = (
+        "SELECT trigger_schema, trigger_name, event_object_table FROM information_schema.triggers"
+        " WHERE trigger_schema = %s"
+    )
+    triggers = {
+        Item("TRIGGER", Name(database, trigger))
+        for database in databases
+        for trigger, table in rows_of(server, database, select)
+        if Name(database, table) in names
+    }
+    items = [one for one in catalog.items if one.name in names or one in triggers]
+    return Catalog(databases, items, {name: one for name, one in catalog.tables.items() if name in names})
+
+
+def rows_of(server: Server, database: str, select: str) -> Iterator[list[Any]]:
     """The first column is the database, which information_schema may compare without regard to case."""
     for row in server.rows(select, database):
         first, *rest = (one.decode(errors="replace") if isinstance(one, bytes) else one for one in row)
@@ -144,7 +161,7 @@ def _add_tables(server: Server, database: str, catalog: Catalog) -> None:
         "SELECT table_schema, table_name, column_name, data_type, extra, generation_expression, column_type"
         " FROM information_schema.columns WHERE table_schema = %s ORDER BY ordinal_position"
     )
-    for table, name, kind, extra, expression, declared in _rows_of(server, database, select):
+    for table, name, kind, extra, expression, declared in rows_of(server, database, select):
         role = next((one for one in ("VIRTUAL", "STORED") if f"{one} GENERATED" in (extra or "")), "")
         role = expression if expression in ("ROW START", "ROW END") else role
         columns.setdefault(table, []).append(Column(name, kind, role, declared))
@@ -152,7 +169,7 @@ def _add_tables(server: Server, database: str, catalog: Catalog) -> None:
         "SELECT table_schema, table_name, table_type, engine, data_length FROM information_schema.tables"
         " WHERE table_schema = %s AND table_type <> 'TEMPORARY' ORDER BY table_name"
     )
-    for name, kind, engine, size in _rows_of(server, database, select):
+    for name, kind, engine, size in rows_of(server, database, select):
         item = Item(kind if kind in ("VIEW", "SEQUENCE") else "TABLE", Name(database, name))
         catalog.items.append(item)
         if item.kind != "TABLE":

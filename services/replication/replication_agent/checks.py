@@ -6,7 +6,8 @@ from .checks_catalog import occupied, read_schema
 from .checks_facts import read_cluster, read_source
 from .checks_rules import Finding, listed, server_findings, unfit_cluster
 from .checks_schema import schema_findings
-from .server import Server, user_databases
+from .checks_settings import settings_findings
+from .server import Server, is_stack, user_databases
 
 __all__ = ["Finding", "collisions", "examine"]
 
@@ -18,7 +19,8 @@ def examine(source: Server, member: Server, wanted: Sequence[str]) -> list[Findi
         return [unfit]
     findings = [
         *server_findings(read_source(source, wanted), cluster, wanted),
-        *schema_findings(read_schema(source, member, wanted, cluster)),
+        *schema_findings(read_schema(source, member, wanted, cluster), is_stack=is_stack(source)),
+        *settings_findings(source, member),
     ]
     return sorted(findings, key=lambda finding: finding.is_warning)
 

@@ -59,7 +59,7 @@ def missing(needed: Sequence[str], held: Grants, wanted: Collection[str]) -> lis
         revoked = [grant.target.database for grant in held.revoked if grant.privilege == privilege]
         if any(not wanted or database in databases for database in revoked):
             return False
-        if wanted and privilege in _READ:
+        if wanted and privilege in (*_READ, "LOCK TABLES"):
             return all(is_held_on(database, privilege) for database in databases)
         return not everywhere.isdisjoint((ALL, privilege, *_INSTEAD.get(privilege, ())))
 

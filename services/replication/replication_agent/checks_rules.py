@@ -109,6 +109,12 @@ def _binary_log(source: Source) -> Iterator[Finding]:
                 f"The source's {name} is {variables[name]}, but replication needs {value}."
                 f" {_set(source, name, value)} Then reconnect its clients."
             )
+    if variables.get("sync_binlog", "1") != "1":
+        yield Finding(
+            "After a power cut the source can lose transactions that the cluster has, which then needs a new"
+            f" copy. {_set(source, 'sync_binlog', 1)}",
+            is_warning=True,
+        )
     if source.logged:
         unlogged = [name for name in source.databases if name not in source.logged]
     else:
@@ -210,15 +216,24 @@ def _identities(source: Source, cluster: Cluster) -> Iterator[Finding]:
 
 
 def _access(source: Source, wanted: list[str]) -> Iterator[Finding]:
+    is_read_only = source.variables.get("read_only", "OFF") != "OFF"
     for purpose, needed in (
         ("replication", privileges.to_replicate),
         ("the cutover", privileges.to_cut_over),
         ("unlocking each table once it is copied", privileges.to_release_tables),
     ):
-        if lacking := privileges.missing(needed(is_mysql=source.is_mysql), source.grants, wanted):
+        lacking = privileges.missing(needed(is_mysql=source.is_mysql), source.grants, wanted)
+        if source.is_mysql and (
+            is_read_only or not privileges.missing(["LOCK TABLES"], source.grants, wanted)
+        ):
+            lacking = [one for one in lacking if one != "RELOAD"]  # snapshot.py does without the global lock
+        if lacking and not (is_read_only and needed is privileges.to_cut_over):
+            managed = " Or make the source read-only yourself before the cutover." * (
+                needed is privileges.to_cut_over
+            )
             yield Finding(
                 f"The source account lacks privileges for {purpose}."
-                f" On the source, run: {privileges.grant_statement(lacking, source.account)};",
+                f" On the source, run: {privileges.grant_statement(lacking, source.account)};{managed}",
                 is_warning=needed is not privileges.to_replicate,
             )
     if unknown := set(wanted) - set(source.databases):

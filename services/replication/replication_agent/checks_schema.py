@@ -1,6 +1,7 @@
 """Rules about the source's tables. Pure: they judge what checks_catalog has read."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from .checks_catalog import Schema
 from .checks_rules import Finding, listed
@@ -42,12 +43,14 @@ FEATURES = {
 _OTHER_TYPES = {"json": "LONGTEXT", "geomcollection": "GEOMETRY"}
 
 
-def schema_findings(schema: Schema) -> Iterator[Finding]:
+def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Finding]:
     """One finding for each kind of problem, however many tables have it."""
     for engine, names in sorted(schema.engines.items()):
         yield _refusal(f"Tables with {engine} instead of InnoDB", names, "ALTER TABLE … ENGINE=InnoDB")
     for feature, names in sorted(schema.features.items()):
-        yield _refusal(FEATURES[feature][0], names, FEATURES[feature][1])
+        # A stack has accepted such a table, and its standby must stay able to take over.
+        is_accepted = is_stack and feature == "no primary key"
+        yield replace(_refusal(FEATURES[feature][0], names, FEATURES[feature][1]), is_warning=is_accepted)
     for kind, names in sorted(schema.types.items()):
         fix = f"ALTER TABLE … MODIFY … {_OTHER_TYPES.get(kind, 'LONGBLOB')}"
         yield _refusal(f"Columns of type {kind.upper()}, which does not replicate to the cluster", names, fix)
@@ -65,8 +68,7 @@ def schema_findings(schema: Schema) -> Iterator[Finding]:
     for database, names in sorted(schema.outside.items()):
         yield Finding(
             f"Foreign keys or views refer to the database {listed([database])}, which is not replicated:"
-            f" {listed(names)}. Add it to database.replicateFrom.databases.",
-            is_warning=True,
+            f" {listed(names)}. Add it to database.replicateFrom.databases, or drop these on the source."
         )
     for definer, names in sorted(schema.definers.items()):
         yield Finding(

@@ -2,120 +2,179 @@
 
 import os
 import sys
-from collections.abc import Callable
-from contextlib import ExitStack
+import time
+from argparse import ArgumentParser, Namespace
+from collections.abc import Sequence
+from dataclasses import dataclass
 
-from . import cutover
-from .compare import compare
+from . import cutover, repair
+from .beginning import begin
+from .briefing import briefing
+from .catalog import Name, read_catalog
 from .config import Config, read_config
+from .control import Control
 from .daemon import serve
-from .errors import ReplicationError
-from .position import Position
+from .errors import ReplicationError, recopy_command
+from .fence import plan_fence
+from .outcome import report_writable
+from .proof import Proof, way_out
 from .replica import Replica
 from .server import Server, user_databases
 from .state import READ_ONLY, State, make_writable, read_pairs
-from .system import in_control, say, wait_for
-from .upkeep import exact_position
+from .system import say
+from .upkeep import checkpoint, resume_point
 
 DIFFERENT, NOT_THE_HOLDER = 2, 4
-_CATCH_UP_SECONDS = 600
 
 
-def _cutover(config: Config, member: Server, state: State, _: Callable[[], None]) -> int:
-    if state.phase == "detached" and read_pairs(member, READ_ONLY) is None:
-        say("The cutover has been done already: the cluster accepts writes.")
-        return 0
-    _require_following(state)
-    cutover.cut_over(config, member, state)
+@dataclass(frozen=True)
+class _Call:
+    config: Config
+    member: Server
+    state: State
+    control: Control
+    options: Namespace
+
+
+def _describe(call: _Call) -> int:
+    call.control.close()
+    with call.config.source.connect(60) as source:
+        fence = plan_fence(source, call.config.source)
+        say("\n".join(briefing(call.config, source, call.member, is_managed=fence.get("is_managed", False))))
     return 0
 
 
-def _force(config: Config, member: Server, state: State, _: Callable[[], None]) -> int:
-    if state.phase in ("following", "cutover"):
-        state.set(hosts=config.source.hosts, wanted=sorted(config.databases))
-        cutover.force(config, member, state)
+def _cutover(call: _Call) -> int:
+    if call.state.phase == "detached" and read_pairs(call.member, READ_ONLY) is None:
+        say("The cutover has been done already: the cluster accepts writes.")
         return 0
-    if state.phase == "copying":
+    _require_running(call)
+    cutover.cut_over(call.config, call.member, call.control, compares=not call.options.skip_check)
+    return 0
+
+
+def _force(call: _Call) -> int:
+    config, state = call.config, call.state
+    if state.is_copying:
         message = (
             "the copy is incomplete. To give it up, remove database.replicateFrom, run `galera-swarm up`, and"
             " repeat this command"
         )
         raise ReplicationError(message)
-    make_writable(member)
-    state.set(phase="detached", recopy=False, hosts=config.source.hosts, wanted=sorted(config.databases))
-    say("The cluster accepts writes.")
+    state.set(hosts=config.source.hosts, wanted=sorted(config.databases))
+    if state.phase in ("following", "cutover"):
+        cutover.force(config, call.member, state)
+    else:
+        make_writable(call.member)
+        state.set(phase="detached")
+        report_writable(config)
     return 0
 
 
-def _recopy(_config: Config, member: Server, state: State, _: Callable[[], None]) -> int:
-    Replica(member).reset()
-    state.set(phase="", recopy=True)
-    say("The source will be checked and copied again; `galera-swarm status` shows the progress.")
+def _recopy(call: _Call) -> int:
+    """A refusal changes nothing, so that no deletion can begin unattended later."""
+    if call.options.table or call.options.differing:
+        return _recopy_tables(call)
+    state = call.control.take() if call.state.is_copying else call.state
+    with call.config.source.connect(60) as source:
+        report = begin(call.config, source, call.member, state, replaces=True)
+    if report.state == "refused":
+        raise ReplicationError("\n".join(["Nothing was changed:", *report.problems]))
+    Replica(call.member).reset()
+    say("The source will be copied again; `galera-swarm status` shows the progress.")
     return 0
 
 
-def _compare(config: Config, member: Server, state: State, release: Callable[[], None]) -> int:
-    """The daemon starts the replica again once it has the lock back."""
-    _require_following(state)
-    replica = Replica(member)
-    if not replica.is_running:
-        message = f"replication is not running ({replica.error or 'see galera-swarm status'})"
+def _recopy_tables(call: _Call) -> int:
+    if call.state.phase != "following":
+        _require_running(call)
+    state, replica = call.control.take(), Replica(call.member)
+    reason = f"{state.get('stopped')} {state.get('repair')} {replica.error}"
+    if (state.get("stopped") or "").endswith(f"`{recopy_command(())}`"):
+        message = f"single tables are not enough: {state.get('stopped')}"
+        raise ReplicationError(message)
+    with call.config.source.connect(60) as source:
+        databases = sorted({*user_databases(source, call.config.databases), *state.get("databases")})
+        known = {one.name for side in (source, call.member) for one in read_catalog(side, databases).items}
+        names = [_named(text, known, databases, reason) for text in call.options.table]
+        every = sorted(repair.with_dependents(names, source, call.member))
+        if replica.is_applying:
+            replica.pause()
+            checkpoint(call.member, state, replica)
+        resume_point(call.config, source, call.member, state)  # before a table is dropped
+    repair.request(state, names, compares=call.options.differing)
+    state.set(asked=time.time())
+    what = [*map(str, every), *["whatever differs"] * call.options.differing]
+    say(f"This will be copied again: {', '.join(what)}. `galera-swarm status` shows the progress.")
+    return 0
+
+
+def _named(text: str, known: set[Name], databases: Sequence[str], reason: str) -> Name:
+    """A table that neither side has any more may still be the one that stopped replication."""
+    database, _, name = text.partition(".")
+    found = [one for one in known if ".".join(one) == text]
+    if found or (database in databases and name and name in reason):
+        return found[0] if found else Name(database, name)
+    message = f"no replicated database has a table {text}; name it as DATABASE.TABLE. Nothing was changed"
+    raise ReplicationError(message)
+
+
+def _compare(call: _Call) -> int:
+    """The daemon starts the replica again once it has the control back."""
+    _require_running(call)
+    proof = Proof(call.config, call.member, call.control)
+    found = proof.compare()
+    say("\n".join([*found.differences, *way_out(found), proof.verdict(found)]))
+    return DIFFERENT if found.differing else int(bool(found.undecided))
+
+
+def _require_running(call: _Call) -> None:
+    state, replica = call.state, Replica(call.member)
+    if state.phase != "following" or state.is_copying:
+        why = {"detached": "the cutover has been done"}.get(state.phase, "see galera-swarm status")
+        message = f"the cluster is not replicating: {'the copy is not complete' if state.is_copying else why}"
+        raise ReplicationError(message)
+    if state.get("stopped") or replica.has_failed:
+        message = f"replication is not running ({state.get('stopped') or replica.error}); nothing was changed"
         raise ReplicationError(message)
 
-    def catch_up(target: Position) -> None:
-        if replica.has_reached(target):
-            return
-        stream = config.source.connect()
-        start = replica.applied if target.file else exact_position(config, stream, member, state)
-        replica.start(stream, start, config.databases, until=target)
-        wait_for(lambda: replica.has_reached(target) or replica.error, _CATCH_UP_SECONDS)
-        if not replica.has_reached(target):
-            message = (
-                f"the cluster did not reach the source's position {target}: {replica.error or 'it lags'}"
-            )
-            raise ReplicationError(message)
 
-    with config.source.connect() as source, config.member.connect() as reader:
-        databases = user_databases(source, config.databases)
-        replica.pause()
-        found = compare(source, reader, databases, catch_up, release, say)
-    for difference in found.differences:
-        say(difference)
-    verdict = "differs from" if found.differences else "is equal to"
-    say(f"The cluster {verdict} {source.name}: {found.tables} tables with {found.rows} rows were compared.")
-    return DIFFERENT if found.differences else 0
+_COMMANDS = {
+    "describe": _describe,
+    "cutover": _cutover,
+    "force": _force,
+    "recopy": _recopy,
+    "recopy-tables": _recopy_tables,  # which an older agent cannot take for a full copy
+    "compare": _compare,
+}
 
 
-def _require_following(state: State) -> None:
-    if state.phase != "following":
-        why = {"copying": "the copy is not complete", "detached": "the cutover has been done"}
-        message = f"the cluster is not replicating: {why.get(state.phase, 'see galera-swarm status')}"
-        raise ReplicationError(message)
-
-
-_COMMANDS = {"cutover": _cutover, "force": _force, "recopy": _recopy, "compare": _compare}
-
-
-def run(config: Config, command: str) -> int:
+def run(config: Config, options: Namespace) -> int:
     """The exit status of a command."""
-    with config.member.connect() as member, ExitStack() as control:
+    with config.member.connect() as member, Control(config, member) as control:
+        if options.attended:
+            control.end_with_operator()
         state = State(member)
-        if state.is_ours and state.phase != "copying":  # the daemon holds the lock for a whole copy
-            control.enter_context(in_control(config))
-            state = State(member)
+        if state.is_ours and not state.is_copying:  # the daemon keeps the control for a whole copy
+            state = control.take()
         if not state.is_ours:
             return NOT_THE_HOLDER
-        return _COMMANDS[command](config, member, state, control.close)
+        return _COMMANDS[options.command](_Call(config, member, state, control, options))
 
 
 def main() -> int:
-    """`main.py COMMAND`."""
-    config = read_config(os.environ)
+    """`main.py COMMAND [OPTION…]`."""
+    parser = ArgumentParser()
+    parser.add_argument("command", choices=["serve", *_COMMANDS])
+    parser.add_argument("--table", action="append", default=[])
+    for name in ("--differing", "--skip-check", "--attended"):
+        parser.add_argument(name, action="store_true")
+    options, config = parser.parse_args(), read_config(os.environ)
     config.run_dir.mkdir(exist_ok=True)
     try:
-        if sys.argv[1] == "serve":
+        if options.command == "serve":
             serve(config)
-        return run(config, sys.argv[1])
+        return run(config, options)
     except ReplicationError as exc:
         print(exc, file=sys.stderr)
         return 1

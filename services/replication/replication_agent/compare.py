@@ -1,36 +1,53 @@
-"""Compares a member with its source at one position of the binary log, while the source takes writes."""
+"""Compares members with their source at one position of the binary log, while the source takes writes."""
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from .catalog import END_OF_TIME, Catalog, Column, Item, Name, Table, quoted_bytes, read_catalog
-from .errors import SqlError
+from .definitions import Definitions, Part, read_parts
+from .errors import SqlError, excerpt
 from .position import Position
 from .schema_changes import changed_before, changes_between
 from .server import Server, identifier
-from .snapshot import Coordinates, allow_releasing, begin_reading, locate_snapshot, log_end, release_tables
+from .snapshot import allow_releasing, begin_reading, locate_snapshot, log_end, release_tables
 from .wire import interrupt
 
 _AGAIN = "run the comparison again"
+#: Stands in a difference for the members that have it.
+_WHERE = "\0"
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """tables and rows: those that were compared. differences: sentences, also about what was not compared."""
+    """tables, rows: of what was compared. differences: sentences, also about what was not compared.
+
+    differing, undecided: the objects that these are about.
+    """
 
     tables: int
     rows: int
     differences: list[str]
+    differing: set[Name]
+    undecided: set[Name]
 
 
-@dataclass(frozen=True)
+@dataclass
 class _Finding:
-    """rows: None unless they were compared."""
+    """differences: each with the members that have it. doubt: why it was not compared."""
 
-    differences: Sequence[str] = ()
+    differences: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
+    doubt: str = ""
     rows: int | None = None
+
+
+class _Side(NamedTuple):
+    server: Server
+    catalog: Catalog
+    definitions: Definitions
 
 
 def compare(
@@ -40,45 +57,72 @@ def compare(
     catch_up: Callable[[Position], None],
     resume: Callable[[], None],
     say: Callable[[str], None],
+    *,
+    others: Sequence[Server] = (),
+    only: Callable[[Name], bool] = lambda _: True,
 ) -> Comparison:
     """The replica's SQL thread has to be stopped. `catch_up` applies exactly up to a position.
 
     `resume` is called once, also after a failure. It must not use `member`, which is in a transaction then.
+    others: the other members.
     """
+    members = [member, *others]
     try:
         try:
-            allow_releasing(source)
-            allow_releasing(member)
-            position, start = locate_snapshot(source)
-            theirs, listed_at = read_catalog(source, databases), log_end(source)
-            release_tables(source)
+            for server in (source, *members):
+                allow_releasing(server)
+            position, start = locate_snapshot(source, databases)
+            theirs, listed_at = _read_side(source, databases), log_end(source)
             catch_up(position)
-            begin_reading(member)
-            ours = read_catalog(member, databases)
-            release_tables(member)
+            for server in members:
+                begin_reading(server)
+            ours = [_read_side(server, databases) for server in members]
         finally:
             resume()
-        findings = dict(_unmatched(theirs, ours))
-        read_at = {item.name: listed_at for item in findings}
-        for name, finding, moment in _compare_tables(source, member, theirs, ours, say):
-            findings[Item("TABLE", name)], read_at[name] = finding, moment
-        member.rows("ROLLBACK")
-        changed = changed_before(
-            changes_between(source, start, max(read_at.values(), default=start)), read_at
-        )
+        findings = {item: one for item, one in _compare_definitions(theirs, ours).items() if only(item.name)}
+        read_at = {item.name: listed_at for item, one in findings.items() if one.differences}
+        names = [name for name in theirs.catalog.tables if only(name)]
+        with ThreadPoolExecutor(len(members)) as pool:
+            for number, name in enumerate(names, start=1):
+                say(f"comparing {name} ({number} of {len(names)})")
+                _compare_rows(pool, name, theirs, ours, findings[Item("TABLE", name)])
+                read_at[name] = log_end(source)  # DDL reaches the members only through that log
+        for server in members:
+            server.rows("ROLLBACK")
+        changes = changes_between(source, start, max(read_at.values(), default=start))
     finally:
-        for server in (source, member):
+        for server in (source, *members):
             with suppress(SqlError):
                 server.rows("ROLLBACK")
                 server.rows("SET SESSION sql_log_bin = 1")
+    changed = changed_before(changes, read_at)
     for item in findings:
         if item.name in changed:
-            findings[item] = _Finding(
-                [f"{item} was not compared, because it was altered meanwhile; {_AGAIN}"]
-            )
-    counts = [one.rows for one in findings.values() if one.rows is not None]
+            findings[item] = _Finding(doubt=f", because it was altered meanwhile; {_AGAIN}")
+    return _summary(findings, len(members))
+
+
+def _read_side(server: Server, databases: Sequence[str]) -> _Side:
+    catalog = read_catalog(server, databases)
+    side = _Side(server, catalog, read_parts(server, catalog))
+    release_tables(server)
+    return side
+
+
+def _summary(findings: Mapping[Item, _Finding], members: int) -> Comparison:
+    texts = []
+    for item, one in findings.items():
+        texts += [f"{item} was not compared{one.doubt}"] if one.doubt else []
+        for text, names in one.differences.items():
+            where = "in the cluster" if len(names) == members else f"on {', '.join(names)}"
+            texts.append(text.replace(_WHERE, where).replace("differ in the cluster", "differ"))
+    rows = {item.name: one.rows for item, one in findings.items() if one.rows is not None}
     return Comparison(
-        len(counts), sum(counts), [text for one in findings.values() for text in one.differences]
+        tables=len(rows),
+        rows=sum(rows.values()),
+        differences=texts,
+        differing={item.name for item, one in findings.items() if one.differences},
+        undecided={item.name for item, one in findings.items() if one.doubt},
     )
 
 
@@ -105,61 +149,90 @@ def _hashed(column: Column) -> str:
     return column.as_literal(END_OF_TIME[0])
 
 
-def _one_sided(what: object, theirs: Collection[object], one: object) -> str:
-    return f"{what} is missing in the cluster" if one in theirs else f"{what} exists only in the cluster"
+def _one_sided(what: object, *, is_on_source: bool) -> str:
+    return f"{what} is missing {_WHERE}" if is_on_source else f"{what} exists only {_WHERE}"
 
 
-def _unmatched(theirs: Catalog, ours: Catalog) -> Iterator[tuple[Item, _Finding]]:
+def _items(catalog: Catalog, databases: Sequence[str]) -> set[Item]:
     """A database that only one side has stands for all its objects."""
-    both = set(theirs.databases) & set(ours.databases)
-    source_items, member_items = (
-        {Item("DATABASE", Name(one, "")) for one in side.databases}
-        | {one for one in side.items if one.name.database in both}
-        for side in (theirs, ours)
-    )
-    for item in sorted(source_items ^ member_items):
-        yield item, _Finding([_one_sided(item, source_items, item)])
+    own = {Item("DATABASE", Name(one, "")) for one in catalog.databases}
+    return own | {one for one in catalog.items if one.name.database in databases}
 
 
-def _compare_tables(
-    source: Server, member: Server, theirs: Catalog, ours: Catalog, say: Callable[[str], None]
-) -> Iterator[tuple[Name, _Finding, Coordinates]]:
-    """Each with the end of the source's log afterwards: DDL reaches the member only through that log."""
-    names = [name for name in theirs.tables if name in ours.tables]
-    with ThreadPoolExecutor(1) as pool:
-        for number, name in enumerate(names, start=1):
-            say(f"comparing {name} ({number} of {len(names)})")
-            finding = _compare_table(pool, source, member, theirs.tables[name], ours.tables[name])
-            yield name, finding, log_end(source)
+def _compare_definitions(theirs: _Side, ours: Sequence[_Side]) -> dict[Item, _Finding]:
+    """A finding for every object."""
+    every = {item for side in (theirs, *ours) for item in _items(side.catalog, side.catalog.databases)}
+    findings = {item: _Finding() for item in sorted(every, key=lambda one: (one.kind == "TABLE", one))}
+    for side in ours:
+        wanted, found = (
+            _items(theirs.catalog, side.catalog.databases),
+            _items(side.catalog, theirs.catalog.databases),
+        )
+        for item in wanted | found:
+            if item not in wanted or item not in found:
+                texts = [_one_sided(item, is_on_source=item in wanted)]
+            else:
+                expected = theirs.definitions.get(item, {})
+                if theirs.server.is_mysql:  # what it words differently has to be the same on all members
+                    first = ours[0].definitions.get(item, {})
+                    expected = expected | {part: one for part, one in first.items() if not part.is_portable}
+                texts = list(_unequal_parts(item, expected, side.definitions.get(item, {})))
+            for text in dict.fromkeys(texts):
+                findings[item].differences[text].append(side.server.name)
+    return findings
 
 
-def _compare_table(
-    pool: ThreadPoolExecutor, source: Server, member: Server, theirs: Table, ours: Table
-) -> _Finding:
-    name = theirs.name
-    if theirs.engine != "InnoDB":
-        return _Finding([f"table {name} was not compared, because only InnoDB tables have a snapshot"])
-    source_names, member_names = ([one.name for one in side.columns] for side in (theirs, ours))
-    differences = [
-        _one_sided(f"column {identifier(one)} of table {name}", source_names, one)
-        for one in sorted(set(source_names) ^ set(member_names))
+def _unequal_parts(
+    item: Item, expected: Mapping[Part, list[str]], found: Mapping[Part, list[str]]
+) -> Iterator[str]:
+    columns = {one for one in expected if one in found and one.is_portable and one.label.startswith("column")}
+    if [one for one in expected if one in columns] != [one for one in found if one in columns]:
+        yield f"the columns of {item} have another order {_WHERE}"
+    for part in sorted({*expected, *found}):
+        what = f"{part.label} of {item}" if part.label else item
+        if part.label and (part not in expected or part not in found):
+            yield _one_sided(what, is_on_source=part in expected)
+        elif expected.get(part) != found.get(part):
+            ours, theirs = (excerpt("; ".join(one.get(part, []))) for one in (found, expected))
+            yield f"{what} is defined differently {_WHERE}: ({ours}) instead of ({theirs})"
+
+
+def _compare_rows(
+    pool: ThreadPoolExecutor, name: Name, theirs: _Side, ours: Sequence[_Side], finding: _Finding
+) -> None:
+    """On all servers at once, over the columns that all have."""
+    table, sides = theirs.catalog.tables[name], [one for one in ours if name in one.catalog.tables]
+    if not sides:
+        return
+    if table.engine != "InnoDB":
+        finding.doubt = ", because only InnoDB tables have a snapshot"
+        return
+    present = [{column.name for column in one.catalog.tables[name].columns} for one in sides]
+    common = [
+        one.name
+        for one in table.columns
+        if one.role != "VIRTUAL" and all(one.name in names for names in present)
     ]
-    common = [one.name for one in theirs.columns if one.name in member_names and one.role != "VIRTUAL"]
-    on_member = pool.submit(_checksum, member, checksum_query(ours, common))
+    running = [
+        pool.submit(_checksum, one.server, checksum_query(one.catalog.tables[name], common)) for one in sides
+    ]
     try:
-        expected = _checksum(source, checksum_query(theirs, common))
+        expected = _checksum(theirs.server, checksum_query(table, common))
+        results = [one.result() for one in running]
     except BaseException:
-        interrupt(member)
+        for one in sides:
+            interrupt(one.server)
         raise
-    found = on_member.result()
-    if isinstance(expected, SqlError) or isinstance(found, SqlError):
-        reason = expected if isinstance(expected, SqlError) else found
-        return _Finding([f"table {name} was not compared ({reason}); {_AGAIN}"])
-    if expected[0] != found[0]:
-        differences.append(f"table {name} has {expected[0]} rows on the source and {found[0]} in the cluster")
-    elif expected != found:
-        differences.append(f"table {name} has {found[0]} rows on both sides, but their values differ")
-    return _Finding(differences, expected[0])
+    for side, found in zip(sides, results, strict=True):
+        if isinstance(expected, SqlError) or isinstance(found, SqlError):
+            finding.doubt = f" ({expected if isinstance(expected, SqlError) else found}); {_AGAIN}"
+        elif expected[0] != found[0]:
+            text = f"table {name} has {expected[0]} rows on the source and {found[0]} {_WHERE}"
+            finding.differences[text].append(side.server.name)
+        elif expected != found:
+            text = f"table {name} has {found[0]} rows on both sides, but their values differ {_WHERE}"
+            finding.differences[text].append(side.server.name)
+    finding.rows = None if finding.doubt or isinstance(expected, SqlError) else expected[0]
 
 
 def _checksum(server: Server, query: str) -> tuple[int, int] | SqlError:

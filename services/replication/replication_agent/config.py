@@ -12,7 +12,7 @@ from .server import Login
 class Config:
     """databases: those to replicate; empty for all. declared: the accounts of `database.users`.
 
-    domain: the `wsrep_gtid_domain_id` in the members' option file.
+    domain: the `wsrep_gtid_domain_id` in the members' option file. members: all that it should have.
     """
 
     name: str
@@ -21,6 +21,7 @@ class Config:
     databases: Sequence[str] = ()
     declared: Sequence[str] = ()
     domain: int | None = None
+    members: Sequence[str] = ()
     run_dir: Path = Path("/run/galera-swarm-replication")
     metrics_dir: Path = Path("/run/backup-figures")
 
@@ -36,4 +37,5 @@ def read_config(environ: Mapping[str, str]) -> Config:
         databases=given["databases"],
         declared=given["declared"],
         domain=given["domain"],
+        members=given["members"],
     )

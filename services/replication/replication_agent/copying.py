@@ -11,20 +11,22 @@ through files and is in none of the images that a stack uses.
 import queue
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
-from .catalog import Catalog, Name, Table, read_catalog
+from .catalog import Catalog, Name, Table, narrowed, read_catalog
 from .copying_rows import Batch, Loader, batches, check_table, needs_order, select_rows
 from .copying_schema import Builder, read_definitions
-from .errors import ReplicationError, SqlError
+from .errors import ReplicationError, SqlError, excerpt
 from .position import Position
-from .schema_changes import Statement, changed_before, changes_between
+from .schema_changes import Changes, Statement, changed_before, changes_between
 from .server import Connect, Server, identifier
 from .snapshot import Coordinates, allow_releasing, locate_snapshot, log_end, release_tables
+from .statements import decoded
 from .wire import interrupt, keep_alive, raw_rows
+from .zones import read_zones
 
 #: As many as a member has applier threads by default.
 LOADERS = 4
@@ -33,7 +35,9 @@ _AFTER_DDL = (1049, 1054, 1146, 1412, 1213)
 _WAITING = (
     "SELECT db, info FROM information_schema.processlist WHERE state = 'Waiting for table metadata lock'"
 )
-_POLL_SECONDS, _STOP_SECONDS = 0.1, 10
+_POLL_SECONDS, _STOP_SECONDS, _LOG_SECONDS = 0.1, 10, 10
+#: InnoDB's size of an empty table.
+_ONE_PAGE = 16384
 
 
 @dataclass(frozen=True)
@@ -45,13 +49,25 @@ class Progress:
     table: str
 
 
+@dataclass(frozen=True)
+class Selection:
+    """Only these objects, and the triggers of such tables.
+
+    make_room: called with the snapshot's position. Afterwards the cluster must not have the objects.
+    """
+
+    names: frozenset[Name]
+    make_room: Callable[[Position], None]
+
+
 def copy_databases(
     connect_source: Connect,
     connect_member: Connect,
     databases: Sequence[str],
     progress: Callable[[Progress], None],
+    selection: Selection | None = None,
 ) -> Position:
-    """Replaces these databases in the cluster, and returns the position to replicate from.
+    """Replaces these databases in the cluster, or a selection, and returns the position to replicate from.
 
     Events arrive disabled. `progress` is called every second in the calling thread, and stops the copy by
     raising. DDL on a table that is still to be read raises ReplicationError; later DDL is replicated.
@@ -59,7 +75,7 @@ def copy_databases(
     crew = _Crew()
     copy = _Copy(crew, partial(crew.open, connect_source), partial(crew.open, connect_member))
     try:
-        crew.start(partial(copy.run, databases))
+        crew.start(partial(copy.run, databases, selection))
         while not crew.stopped.wait(1):
             progress(copy.progress)
     finally:
@@ -127,33 +143,40 @@ class _Copy:
         self._batches = queue.Queue[Batch](LOADERS)
         self._loaded = threading.Semaphore(0)
         self._locked: list[Name] = []
+        self._unread: frozenset[Name] = frozenset()
         self.progress = Progress(0, 0, "")
         self.position: Position | None = None
 
-    def run(self, databases: Sequence[str]) -> None:
+    def run(self, databases: Sequence[str], selection: Selection | None) -> None:
         source, member = self._open_source(), self._open_member()
         can_release = allow_releasing(source)
-        position, start = locate_snapshot(source)
-        self._crew.start(self._give_way)
+        position, start = locate_snapshot(source, databases)
+        self._crew.start(partial(self._watch, start))
         catalog = read_catalog(source, databases)
         for absent in set(databases) - set(catalog.databases):
             message = (
                 f"the source has no database {identifier(absent)}; check database.replicateFrom.databases"
             )
             raise ReplicationError(message)
+        catalog = narrowed(source, catalog, selection.names) if selection else catalog
         for table in catalog.tables.values():
             check_table(table, member)
-        definitions = read_definitions(source, catalog)
-        builder = Builder(member, definitions)
-        read_at = dict.fromkeys((Name(one, "") for one in databases), log_end(source))
+        zones = read_zones(source, member)
+        definitions = read_definitions(source, catalog, zones)
+        builder = Builder(member, [one for one in definitions if not selection or one.item.name.name])
+        empty = _empty_tables(source, catalog) if can_release else []
+        defined = selection.names if selection else (Name(one, "") for one in databases)
+        read_at = dict.fromkeys([*defined, *empty], log_end(source))
         release_tables(source)
+        self._unread = frozenset(catalog.tables) - {*empty}
         self._locked = [] if can_release else [one.item.name for one in definitions if one.afterwards]
         self.progress = Progress(0, sum(one.size for one in catalog.tables.values()), "")
+        if selection:
+            self._crew.check()
+            selection.make_room(position)
         builder.before_rows()
         read_at |= self._copy_rows(source, member, catalog, can_release=can_release)
-        changes = changes_between(source, start, max(read_at.values(), default=start))
-        for name in changed_before(changes, read_at):
-            raise _changed(name)
+        _require_unchanged(changes_between(source, start, max(read_at.values(), default=start)), read_at)
         builder.after_rows(catalog)
         self.position = position
 
@@ -165,11 +188,14 @@ class _Copy:
         for _ in range(LOADERS):
             self._crew.start(self._load)
         read_at, queued = {}, 0
-        for table in sorted(catalog.tables.values(), key=lambda one: one.size):
+        for table in sorted(
+            map(catalog.tables.__getitem__, self._unread), key=lambda one: (one.size, one.name)
+        ):
             self._locked = [table.name] if can_release else [*self._locked, table.name]
             try:
                 queued += self._read(source, select_rows(table, member), table, own)
                 read_at[table.name] = log_end(source)
+                self._unread -= {table.name}
                 release_tables(source)
             except SqlError as exc:
                 if exc.code in _AFTER_DDL and str(exc).startswith(source.name):
@@ -214,24 +240,46 @@ class _Copy:
                 loader.load(self._batches.get(timeout=_POLL_SECONDS))
                 self._loaded.release()
 
-    def _give_way(self) -> None:
-        """DDL that waits for the copy's lock on a table makes the source's writes queue behind it."""
-        source, suspects = self._open_source(), set[Name]()
+    def _watch(self, start: Coordinates) -> None:
+        """Ends the copy when DDL has spoiled it, or waits for it: the source's writes queue behind that."""
+        source, suspects, due = self._open_source(), set[Name](), time.monotonic() + _LOG_SECONDS
         while not self._crew.stopped.wait(1):
             waiting = [Statement(db or "", _as_bytes(text)) for db, text in source.rows(_WAITING)]
-            wanted = {name for one in waiting if one.is_ddl for name in self._locked if one.may_change(*name)}
-            if wanted & suspects:
-                raise _changed(min(wanted & suspects))
-            suspects = wanted
+            wanted = {
+                name: one for one in waiting if one.is_ddl for name in self._locked if one.may_change(*name)
+            }
+            for name in sorted(suspects.intersection(wanted)):
+                raise _changed(name, wanted[name])
+            suspects = set(wanted)
+            # Through a load balancer, this session may have reached another node, with another log.
+            if time.monotonic() > due and source.variables.get("wsrep_on") != "ON":
+                end = log_end(source)
+                _require_unchanged(changes_between(source, start, end), dict.fromkeys(self._unread, end))
+                start, due = end, time.monotonic() + _LOG_SECONDS
+
+
+def _empty_tables(source: Server, catalog: Catalog) -> list[Name]:
+    """Read at once, since jobs drop and create their scratch tables all the time."""
+    found = []
+    for table in catalog.tables.values():
+        if table.size <= _ONE_PAGE and not source.rows(f"SELECT 1 FROM {table.every_row} LIMIT 1"):
+            found.append(table.name)
+    return found
 
 
 def _as_bytes(text: str | bytes | None) -> bytes:
     return text.encode() if isinstance(text, str) else text or b""
 
 
-def _changed(name: Name) -> ReplicationError:
+def _require_unchanged(changes: Changes, read_at: Mapping[Name, Coordinates]) -> None:
+    for name, statement in changed_before(changes, read_at).items():
+        raise _changed(name, statement)
+
+
+def _changed(name: Name, statement: Statement | None = None) -> ReplicationError:
     what = f"table {name}" if name.name else f"database {identifier(name.database)}"
+    quoted = f" ({excerpt(decoded(statement.text))})" if statement else ""
     return ReplicationError(
-        f"{what} was changed by DDL on the source during the copy; pause schema changes and TRUNCATE there"
-        " until the copy is complete"
+        f"{what} was changed by DDL on the source during the copy{quoted}; pause schema changes and TRUNCATE"
+        " there until the copy is complete"
     )

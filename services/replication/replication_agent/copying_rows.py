@@ -54,10 +54,25 @@ def copied_columns(table: Table) -> tuple[list[Column], list[Column]]:
 def select_rows(table: Table, member: Server) -> str:
     """The query for `batches`."""
     short, long = copied_columns(table)
-    literals = ", ',', ".join(one.as_literal(END_OF_TIME[member.version >= (11, 5)]) for one in short)
+    end, is_local = END_OF_TIME[member.version >= (11, 5)], computes_local_times(table)
+    literals = ", ',', ".join(
+        _instant(one) if is_local and one.kind == "timestamp" else one.as_literal(end) for one in short
+    )
     values = [f"CONCAT({literals})" if short else "''", *(identifier(one.name) for one in long)]
     order = f" ORDER BY {_DOCUMENT_ID}" if needs_order(table) else ""
     return f"SELECT {', '.join(values)} FROM {table.every_row}{order}"
+
+
+def computes_local_times(table: Table) -> bool:
+    """Whether a generated column may depend on the time zone. Such rows are loaded in the cluster's zone."""
+    has_instants = any(one.kind == "timestamp" for one in table.columns)
+    return has_instants and not table.is_versioned and any(one.role == "STORED" for one in table.columns)
+
+
+def _instant(column: Column) -> str:
+    """As `as_literal`, but with the same meaning in every time zone."""
+    seconds = f"UNIX_TIMESTAMP({identifier(column.name)})"
+    return f"IF({seconds} > 0, CONCAT('FROM_UNIXTIME(', {seconds}, ')'), {column.as_literal('')})"
 
 
 def needs_order(table: Table) -> bool:
@@ -124,6 +139,9 @@ class Loader:
     def __init__(self, member: Server) -> None:
         self._member = member
         self.packet = int(member.variables["max_allowed_packet"])
+        self._in_local_time = (
+            f"SET STATEMENT time_zone = {member.literal(member.variables['time_zone'])} FOR "
+        )
         member.rows(_LOADING + (f", {_HISTORY} = 1" if _takes_history(member) else ""))
 
     def load(self, batch: Batch) -> None:
@@ -132,7 +150,9 @@ class Loader:
         names = ",".join(identifier(one.name) for one in (*short, *long))
         try:
             values = self._send_in_pieces(batch) if batch.large else batch.values
-            self._insert(b"%b(%b)" % (f"INSERT INTO {batch.table.name} ({names}) VALUES ".encode(), values))
+            prefix = self._in_local_time if computes_local_times(batch.table) else ""
+            head = f"{prefix}INSERT INTO {batch.table.name} ({names}) VALUES "
+            self._insert(b"%b(%b)" % (head.encode(), values))
             if warning_count(self._member):
                 _check_warnings(batch.table, [text for _, _, text in self._member.rows("SHOW WARNINGS")])
             if batch.large:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from .catalog import Catalog, Item, Name, read_catalog
 from .errors import ReplicationError, SqlError
 from .server import Server, identifier
+from .zones import Zones
 
 _NO_SUCH_TABLE, _UNKNOWN_COLLATION, _EVENT_IN_THE_PAST = 1146, 1273, 1588
 #: For the literals of a program, if the member lacks the collation of MySQL 8's clients (utf8mb4_0900_ai_ci).
@@ -26,6 +27,8 @@ _CREATING = {
     "explicit_defaults_for_timestamp": "1",
     "character_set_collations": "''",
 }
+#: The other members would read the default of a TIMESTAMP column in a time zone of their own.
+_IN_UTC = b"SET STATEMENT time_zone = '+00:00' FOR "
 _DOUBTFUL_DEFAULTS = (
     "SELECT column_name FROM information_schema.columns WHERE table_schema = %s AND table_name = %s"
     " AND data_type IN ('char', 'varchar') AND column_default LIKE '''%%?%%'''"
@@ -48,12 +51,15 @@ class Definition:
     afterwards: Sequence[str] = ()
 
 
-def read_definitions(source: Server, catalog: Catalog) -> list[Definition]:
+def read_definitions(source: Server, catalog: Catalog, zones: Zones | None = None) -> list[Definition]:
     """In the catalog's order, after those of the databases. The session's results stay unconverted."""
     source.rows("SET SESSION sql_quote_show_create = 1")
     databases = [Item("DATABASE", Name(one, "")) for one in catalog.databases]
     definitions = [_read(source, item) for item in (*databases, *catalog.items)]
     source.rows("SET SESSION character_set_results = binary, sql_mode = ''")
+    for one in definitions:
+        if zones and (zone := one.settings.get("time_zone")):
+            one.settings["time_zone"] = zones.on_cluster(zone) or zone
     return definitions
 
 
@@ -215,7 +221,8 @@ class Builder:
     def _execute(self, one: Definition) -> list[int]:
         try:
             self._set(_PLAIN | one.settings)
-            self._member.rows(one.text)
+            has_times = one.item.kind == "TABLE" and b"timestamp" in one.text
+            self._member.rows(_IN_UTC * has_times + one.text)
             return [code for _, code, _ in self._member.rows("SHOW WARNINGS")]
         finally:
             if self._member.connection.open:

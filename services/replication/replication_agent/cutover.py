@@ -5,18 +5,25 @@ The phase `opening` is the commit point. If the command dies, the agent in charg
 """
 
 import time
-from contextlib import suppress
+from concurrent.futures import Future
+from dataclasses import replace
+from functools import partial
+from threading import Thread
 
+from .briefing import privileged_accounts
 from .checks import examine
 from .config import Config
+from .control import Control
 from .errors import ReplicationError, SqlError
 from .events import restore_events
-from .fence import Fence, lower_fence, plan_fence, privileged_accounts, raise_fence
+from .fence import Fence, accepts_writes, lower_fence, plan_fence, raise_fence, require_fenced
+from .outcome import report_handover, report_source, report_writable
 from .position import Position
+from .proof import Proof, way_out
 from .replica import Replica
-from .server import Server, is_stack
+from .server import Login, Server, is_stack
 from .snapshot import current_position
-from .state import State, make_writable
+from .state import State, is_writable, make_writable
 from .system import say, wait_for
 from .upkeep import history_of, mirror_source
 
@@ -26,73 +33,132 @@ CATCH_UP_SECONDS = 120
 PAUSE_SECONDS = 7.0
 #: For which the source's position must stand still.
 _STILL_SECONDS = 0.4
-_SECONDS = 5
+_SECONDS, _OPEN_SECONDS = 5, 30
 
 
-def cut_over(config: Config, member: Server, state: State) -> None:
+def cut_over(config: Config, member: Server, control: Control, *, compares: bool) -> None:
     """Raises ReplicationError, after making the source writable again."""
-    replica = Replica(member)
-    if not replica.is_running:
-        message = (
-            f"replication is not running ({replica.error or 'see galera-swarm status'}); nothing was changed"
-        )
-        raise ReplicationError(message)
-    with config.source.connect(60) as source:
-        if unfit := [one.text for one in examine(source, member, config.databases) if not one.is_warning]:
-            raise ReplicationError("\n".join(["Nothing was changed, because of the source:", *unfit]))
-        fence = plan_fence(source, config.source, lambda text: say(f"Warning: {text}"))
-        say("Waiting for the cluster to catch up")
-        _approach(source, replica)
-        mirror_source(config, source, member, state)
-        restore_events(member, state.get("events"), state.get("databases"))
-        _approach(source, replica)
-        privileged, was_stack = privileged_accounts(source), is_stack(source)
+    try:
+        proof = _prove(config, member, control, compares=compares)
+        state, replica = control.take_running(), Replica(member)
+        with config.source.connect(60) as source:
+            fence = plan_fence(source, config.source)
+            say("Waiting for the cluster to catch up")
+            _align(config, source, member, state)
+            _approach(source, replica)
+    except ReplicationError as exc:
+        message = f"{str(exc).removesuffix('.')}.\nThere was no cutover, and the source was not changed."
+        raise ReplicationError(message) from exc
+    control.go_on_alone()
     state.set(phase="cutover", fence=fence, hosts=config.source.hosts)
     say("Making the source read-only")
     began = time.monotonic()
     try:
         raise_fence(fence, config.source, PAUSE_SECONDS - 1)
-        last = _drain(config, replica, began + PAUSE_SECONDS)
+        last = _drain(config, replica, fence, began + PAUSE_SECONDS)
+        if proof:
+            _confirm(proof, None if fence["token"] else last, began + PAUSE_SECONDS)
         _decide(member, state, last, fence["token"])
     except ReplicationError as exc:
         message = f"the cutover failed: {exc}. {_recovered(config)}"
         raise ReplicationError(message) from exc
     finish(member, state)
-    say(f"The cluster accepts writes. Writes were unavailable for {time.monotonic() - began:.1f} s.")
-    _report(state)
-    if not was_stack:
-        say(
-            "The source is read-only until it restarts: shut it down, or add read_only=ON to its option file."
-        )
-    if privileged:
-        say(f"These accounts can still write to the source: {', '.join(privileged)}")
+    report_writable(config, f" Writes were unavailable for {time.monotonic() - began:.1f} s.")
+    report_handover(state)
+    report_source(config, fence, last)
+
+
+def _prove(config: Config, member: Server, control: Control, *, compares: bool) -> Proof | None:
+    """All that takes long, while the source serves."""
+    state = control.take_running()
+    with config.source.connect(60) as source:
+        if unfit := [one.text for one in examine(source, member, config.databases) if not one.is_warning]:
+            raise ReplicationError("\n".join(["The source cannot be replicated as it is:", *unfit]))
+        plan_fence(source, config.source)
+        _align(config, source, member, state)
+    if not compares:
+        say("Skipping the comparison (--skip-check): nothing proves that the members equal the source.")
+        return None
+    say("Comparing every member with the source, which keeps serving")
+    proof = Proof(config, member, control)
+    found = proof.compare()
+    if found.differing:
+        raise ReplicationError("\n".join([*found.differences, *way_out(found), proof.verdict(found)]))
+    later = "No difference so far. What DDL keeps changing is compared once the source is read-only."
+    say(later if found.undecided else proof.verdict(found))
+    return proof
+
+
+def _align(config: Config, source: Server, member: Server, state: State) -> None:
+    """Gives the cluster what replication does not: the accounts, and the status of events."""
+    _approach(source, Replica(member))
+    mirror_source(config, source, member, state)
+    restore_events(member, state.get("events"), state.get("databases"))
+
+
+def _confirm(proof: Proof, last: Position | None, deadline: float) -> None:
+    """In a thread, since a large table that was altered a moment ago must not keep the source read-only."""
+    result = Future[None]()
+
+    def run() -> None:
+        try:
+            proof.confirm(last)
+            result.set_result(None)
+        except ReplicationError as exc:
+            result.set_exception(exc)
+
+    Thread(target=run, daemon=True).start()
+    try:
+        result.result(max(deadline - time.monotonic(), _STILL_SECONDS))
+    except TimeoutError:
+        message = "what DDL has changed since the comparison was not compared in time; pause schema changes"
+        raise ReplicationError(message) from None
 
 
 def force(config: Config, member: Server, state: State) -> None:
     """Opens the cluster with what it has received. A source that answers is made read-only first."""
-    replica = Replica(member)
+    replica, token = Replica(member), ""
     try:
         with config.source.connect(_SECONDS) as source:
-            fence: Fence = (
-                state.get("fence") if state.phase == "cutover" else plan_fence(source, config.source, say)
-            )
-        raise_fence(fence, config.source, PAUSE_SECONDS)
-        say("The source answers, and is now read-only.")
-        if replica.is_running:
-            with suppress(ReplicationError):
-                _drain(config, replica, time.monotonic() + PAUSE_SECONDS)
+            login = replace(config.source, hosts=_answering(config.source))
+            fence: Fence = state.get("fence") if state.phase == "cutover" else plan_fence(source, login)
+        state.set(phase="cutover", fence=fence)  # so that an agent undoes it if this command is killed
+        raise_fence(fence, login, PAUSE_SECONDS)
+        with login.connect(_SECONDS) as source:
+            require_fenced(fence, source, login)
+        say(f"The source answers at {', '.join(login.hosts)}, and is now read-only.")
     except ReplicationError as exc:
         say(f"The source was NOT made read-only ({exc}). Keep its clients away from it.")
+    else:
+        try:
+            _drain(config, replica, fence, time.monotonic() + PAUSE_SECONDS)
+            token = fence["token"]
+            say("The cluster has applied the source's last transaction.")
+        except ReplicationError as exc:
+            say(f"Warning: transactions of the source may be missing: {state.get('stopped') or exc}")
     if replica.is_configured:
         replica.disconnect()
         _apply_backlog(replica)
     last = replica.applied if replica.is_configured else Position(**state.get("position"))
     if events := state.get("events"):
         restore_events(member, events, state.get("databases"))
-    _decide(member, state, last, "")
+    _decide(member, state, last, token)
     finish(member, state)
-    say("The cluster accepts writes.")
-    _report(state)
+    report_writable(config)
+    report_handover(state)
+
+
+def _answering(login: Login) -> list[str]:
+    found = []
+    for host in login.hosts:
+        try:
+            login.connect_to(host, _SECONDS).close()
+            found.append(host)
+        except SqlError:
+            if host == login.hosts[-1] and not found:
+                raise
+            say(f"Warning: {host} does not answer")
+    return found
 
 
 def _apply_backlog(replica: Replica) -> None:
@@ -108,21 +174,22 @@ def _approach(source: Server, replica: Replica) -> None:
     deadline = time.monotonic() + CATCH_UP_SECONDS
     while True:
         began = time.monotonic()
-        _reach(replica, current_position(source), deadline, "; nothing was changed")
+        _reach(replica, current_position(source), deadline)
         if time.monotonic() - began < 1:
             return
 
 
-def _reach(replica: Replica, target: Position, deadline: float, ending: str = "") -> None:
-    wait_for(lambda: replica.has_reached(target) or not replica.is_applying, deadline - time.monotonic())
-    if time.monotonic() > deadline or not replica.has_reached(target):
+def _reach(replica: Replica, target: Position, deadline: float) -> None:
+    if replica.is_configured:
+        wait_for(lambda: replica.has_reached(target) or not replica.is_applying, deadline - time.monotonic())
+    if not replica.is_configured or time.monotonic() > deadline or not replica.has_reached(target):
         why = replica.error or f"it is {replica.lag or 0} s behind"
-        message = f"the cluster did not reach the source's position {target} in time: {why}{ending}"
+        message = f"the cluster did not reach the source's position {target} in time: {why}"
         raise ReplicationError(message)
 
 
-def _drain(config: Config, replica: Replica, deadline: float) -> Position:
-    """The source's last position, once the cluster has applied it."""
+def _drain(config: Config, replica: Replica, fence: Fence, deadline: float) -> Position:
+    """The source's last position, once the cluster has applied it and the fence still holds."""
     with config.source.connect(_SECONDS) as source:
         if is_stack(source):
             source.rows("SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1")
@@ -133,11 +200,12 @@ def _drain(config: Config, replica: Replica, deadline: float) -> Position:
             time.sleep(max(0, seen + _STILL_SECONDS - time.monotonic()))
             last, before = current_position(source), last
             if last == before:
+                require_fenced(fence, source, config.source)
                 return last
         if last == first:
             message = "the source took too long to become read-only; repeat this when it is less busy"
             raise ReplicationError(message)
-        accounts = ", ".join(privileged_accounts(source)) or "an account with READ_ONLY ADMIN"
+        accounts = ", ".join(privileged_accounts(source, is_managed=True)) or "a privileged account"
     message = (
         f"the source is still being written to despite read_only, by its own replication or by {accounts}"
     )
@@ -159,7 +227,7 @@ def _decide(member: Server, state: State, last: Position, token: str) -> None:
 def finish(member: Server, state: State) -> None:
     """From the phase `opening` on; safe to repeat."""
     make_writable(member)
-    if not wait_for(lambda: member.value("SELECT @@global.read_only") in (0, "OFF"), 30):
+    if not wait_for(partial(is_writable, member), _OPEN_SECONDS):
         message = "the cutover is decided, but this member is still read-only; its log says why"
         raise ReplicationError(message)
     events = state.get("events") or {}
@@ -182,14 +250,8 @@ def _recovered(config: Config) -> str:
             if state.phase != "cutover" or not state.is_ours:
                 return "The agents complete or undo it; see galera-swarm status"
             undo(config, state)
+        is_open = accepts_writes(state.get("fence"), config.source)
     except SqlError as exc:
         return f"The source may still be read-only ({exc}); the agents keep trying to undo that"
-    return "The source accepts writes again, and the cluster goes on replicating"
-
-
-def _report(state: State) -> None:
-    handover, events = state.get("handover"), state.get("events") or {}
-    say(f"Last transaction from the source: {handover['last'] or 'none'}")
-    say(f"The cluster's own writes follow GTID position {handover['position']}")
-    if events.get("enabled") and events["scheduler"]:
-        say("Events run here now. Add event_scheduler=ON to database.myCnf, or a full restart stops them.")
+    outcome = "accepts writes again" if is_open else "is still read-only"
+    return f"The source {outcome}, and the cluster goes on replicating"

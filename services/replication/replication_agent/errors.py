@@ -1,10 +1,16 @@
 """The agent's errors."""
 
 import re
+import shlex
+from collections.abc import Sequence
 
+#: From the first credential on: a clause of an account, or any value or connection string that may hold one.
 _CREDENTIALS = re.compile(
-    r"\b(IDENTIFIED (?:BY|VIA|WITH)|SET PASSWORD|MASTER_PASSWORD)\b.*", re.IGNORECASE | re.DOTALL
+    r"""(\bIDENTIFIED\b(?:\s+(?:BY|VIA|WITH)\b)?|\bSET\s+PASSWORD\b|\bPWD\s*=|://(?=\S*@)"""
+    r"""|\bCONNECTION(?=[\s=]*['"])|PASSW(?:OR)?D(?!: (?:YES|NO)\)|' )(?=\s*=|\b.*['"])).*""",
+    re.IGNORECASE | re.DOTALL,
 )
+_EXCERPT = 300
 
 
 class ReplicationError(Exception):
@@ -22,6 +28,37 @@ class SqlError(ReplicationError):
     def is_disconnect(self) -> bool:
         """Whether the session is lost, rather than one statement refused."""
         return self.code in (0, 1053, 1927) or 2000 <= self.code < 3000
+
+
+class StopError(ReplicationError):
+    """Replication must not go on until data has been copied again. The message includes the way out.
+
+    tables: those to copy, each as database and name. needs_comparison: others may be affected too.
+    With neither, everything has to be copied. fix: what the operator has to do first.
+    """
+
+    def __init__(
+        self,
+        cause: str,
+        *,
+        tables: Sequence[tuple[str, str]] = (),
+        fix: str = "",
+        needs_comparison: bool = False,
+    ) -> None:
+        command = recopy_command(tables) + " --differing" * needs_comparison
+        super().__init__(f"{cause}. {f'{fix}, then run' if fix else 'Run'} `{command}`")
+        self.tables, self.needs_comparison = tables, needs_comparison
+
+
+def recopy_command(tables: Sequence[tuple[str, str]]) -> str:
+    """As the operator would type it."""
+    return " ".join(["galera-swarm recopy", *(f"--table {shlex.quote('.'.join(one))}" for one in tables)])
+
+
+def excerpt(statement: str) -> str:
+    """The beginning of a statement, for a message."""
+    text = presentable(statement[: 100 * _EXCERPT])
+    return text if len(text) <= _EXCERPT else f"{text[:_EXCERPT]}…"
 
 
 def presentable(text: str) -> str:

@@ -1,14 +1,17 @@
 """Makes the source read-only for a cutover, and writable again if the cutover fails."""
 
 import secrets
-from collections.abc import Callable
-from contextlib import suppress
-from typing import TypedDict
+from contextlib import ExitStack, suppress
+from typing import NotRequired, TypedDict
 
+from .checks_facts import readable
+from .checks_privileges import grant_statement, missing, to_cut_over
 from .errors import ReplicationError, SqlError
+from .grants import read_grants
 from .server import Login, Server, is_stack
-from .state import READ_ONLY, is_read_only, make_read_only, make_writable, read_pairs
-from .system import wait_for
+from .snapshot import DENIED
+from .state import READ_ONLY, is_read_only, is_writable, make_read_only, make_writable, read_pairs
+from .system import say, wait_for
 
 #: Seconds for one statement. Each may hold up the source's clients.
 _SECONDS = 4
@@ -21,14 +24,16 @@ class Fence(TypedDict):
 
     token: for a galera-swarm source, which later recognises its successor by it. Empty for other sources.
     before: for other sources, each host's variables that have to be changed, with their old values.
+    is_managed: the account may not set them, and the source's owner has made it read-only.
     """
 
     token: str
     before: dict[str, dict[str, str]]
+    is_managed: NotRequired[bool]
 
 
-def plan_fence(source: Server, login: Login, warn: Callable[[str], None]) -> Fence:
-    """Changes nothing."""
+def plan_fence(source: Server, login: Login) -> Fence:
+    """Changes nothing. Raises ReplicationError unless every host can be made read-only."""
     if is_stack(source):
         if read_pairs(source, READ_ONLY) is not None:
             message = (
@@ -42,12 +47,27 @@ def plan_fence(source: Server, login: Login, warn: Callable[[str], None]) -> Fen
             with login.connect_to(host, _SECONDS) as server:
                 now = {name: server.variables.get(name, wanted) for name, wanted in _SWITCHES.items()}
         except SqlError as exc:
-            warn(f"{host} cannot be made read-only: {exc}")
-            continue
+            message = (
+                f"{host} cannot be made read-only ({exc}). Let it accept another connection, or remove it"
+                " from database.replicateFrom.host if it is gone"
+            )
+            raise ReplicationError(message) from exc
         before[host] = {
             name: value for name, value in now.items() if value not in (_SWITCHES[name], "DISABLED")
         }
-    return {"token": "", "before": before}
+    grants = read_grants(str(line) for (line,) in source.rows("SHOW GRANTS"))
+    needed = ["SYSTEM_VARIABLES_ADMIN" if source.is_mysql else "READ_ONLY ADMIN"]
+    is_managed = bool(missing(needed, grants, ())) and source.version >= (
+        (8,) if source.is_mysql else (10, 11)
+    )
+    if is_managed and any("read_only" in one for one in before.values()):
+        statement = grant_statement(to_cut_over(is_mysql=source.is_mysql), login.user)
+        message = (
+            "the replication account may not make the source read-only. Set read_only there yourself, as in a"
+            f" managed service's parameters, or run there: {statement}"
+        )
+        raise ReplicationError(message)
+    return {"token": "", "before": before, "is_managed": is_managed}
 
 
 def raise_fence(fence: Fence, login: Login, seconds: float) -> None:
@@ -58,8 +78,44 @@ def raise_fence(fence: Fence, login: Login, seconds: float) -> None:
         with login.connect_to(host, _SECONDS + 1) as server:
             server.rows(f"SET SESSION lock_wait_timeout = {_SECONDS - 1}")
             for name in filter(before.__contains__, _SWITCHES):
-                server.rows(f"SET GLOBAL {name} = {_SWITCHES[name]}")
+                try:
+                    server.rows(f"SET GLOBAL {name} = {_SWITCHES[name]}")
+                except SqlError as exc:
+                    if exc.code not in DENIED or "read_only" in before:
+                        raise
+                    say(f"Warning: the account may not set {name} on {host}, which stays {before[name]}")
             _close_sessions(server)
+
+
+def require_fenced(fence: Fence, source: Server, login: Login) -> None:
+    """Reads back from this session's server, and from every other host, that it is read-only."""
+    hosts = [host for host in fence["before"] if f"{host}:{login.port}" != source.name]
+    with ExitStack() as stack:
+        for server in (source, *(stack.enter_context(login.connect_to(host, _SECONDS)) for host in hosts)):
+            if is_writable(server) or (fence["token"] and not is_read_only(server)):
+                message = f"{server.name} is not read-only: it has restarted, or somebody has opened it"
+                raise ReplicationError(message)
+
+
+def persist_fence(fence: Fence, login: Login) -> bool:
+    """Whether all hosts will still be read-only after a restart. Only MySQL can be told so."""
+    persisted = (
+        "SELECT variable_name AS name, variable_value AS value FROM performance_schema.persisted_variables"
+    )
+    for host in fence["before"]:
+        try:
+            with login.connect_to(host, _SECONDS) as server:
+                if not server.is_mysql or server.variables.get("persisted_globals_load") != "ON":
+                    return False
+                server.rows(
+                    "SET " + ", ".join(f"PERSIST {name} = {value}" for name, value in _SWITCHES.items())
+                )
+                found = {one["name"]: one["value"] for one in readable(server, persisted)}
+        except SqlError:
+            return False
+        if not _SWITCHES.items() <= found.items():
+            return False
+    return True
 
 
 def _fence_stack(token: str, login: Login, seconds: float) -> None:
@@ -110,13 +166,7 @@ def lower_fence(fence: Fence, login: Login) -> None:
                     server.rows(f"SET GLOBAL {name} = %s", before[name])
 
 
-def privileged_accounts(source: Server) -> list[str]:
-    """The accounts that can write to a MariaDB source despite read_only, as far as it shows them."""
-    if source.is_mysql or is_stack(source):
-        return []
-    names = "('READ_ONLY ADMIN')" if source.version >= (10, 11) else "('READ_ONLY ADMIN', 'SUPER')"
-    found = source.rows(
-        f"SELECT DISTINCT grantee FROM information_schema.user_privileges"
-        f" WHERE privilege_type IN {names} ORDER BY 1"
-    )
-    return [str(name) for (name,) in found]
+def accepts_writes(fence: Fence, login: Login) -> bool:
+    """Read back after `lower_fence`. The members of a stack take a moment."""
+    with login.connect(_SECONDS) as source:
+        return wait_for(lambda: is_writable(source), _SECONDS if fence["token"] else 0)

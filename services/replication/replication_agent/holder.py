@@ -1,23 +1,29 @@
 """The work of the one agent whose member replicates: check, copy, follow."""
 
+import threading
 import time
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 
 from . import cutover
 from .beginning import after_cutover, begin, databases_to_copy, is_done
+from .catalog import Name
 from .checks import examine
 from .config import Config
+from .continuity import newest_log
 from .copying import Progress, copy_databases
-from .errors import ReplicationError
+from .errors import ReplicationError, StopError, recopy_command
+from .exactness import Scope
 from .position import Position
+from .relay import Relay
+from .repair import repair
 from .replica import DISCONNECTED, Replica
 from .report import LagTrend, Report
 from .server import Server
 from .state import State, is_read_only, make_read_only
 from .system import Timer, say, wait_for
-from .upkeep import begin_following, checkpoint, exact_position, history_of, mirror_source
+from .upkeep import begin_following, checkpoint, history_of, mirror_source, start_replica
 
 #: Seconds for one answer of the source.
 _SECONDS = 60
@@ -25,6 +31,10 @@ _SECONDS = 60
 _COPY_RETRY_SECONDS = 30
 #: After failing to replicate for this long, a holder lets another member try.
 _GIVE_UP_SECONDS = 90
+_NOT_INNODB = (
+    "SELECT table_schema, table_name FROM information_schema.tables"
+    " WHERE table_type NOT IN ('VIEW', 'SYSTEM VIEW', 'TEMPORARY') AND engine <> 'InnoDB'"
+)
 
 
 class Holder:
@@ -38,6 +48,9 @@ class Holder:
         self._trend = LagTrend()
         self._has_started, self._last_worked = False, time.monotonic()
         self._mirror_failure, self._unfit = list[str](), list[str]()
+        self._relay: Relay | None = None
+        self._attempted: object = None
+        self._knows_engines = False
 
     def step(self, member: Server, state: State) -> Report:
         """One pass, about every second."""
@@ -49,17 +62,20 @@ class Holder:
                 cutover.finish(member, state)
             if state.phase in ("", "detached"):
                 self._consider(member, state)
-            if state.phase == "copying" and self._copy_retry.is_due():
-                self._copy(member, state)
-            if state.phase == "following":
+            if state.is_copying and self._is_copy_due(state):
+                (self._copy if state.phase == "copying" else self._repair)(member, state)
+            if state.phase == "following" and not state.is_copying:
                 self._follow(member, state)
         except ReplicationError as exc:
             member.rows("DO 0")  # if it was this session that failed, the daemon starts again
-            if state.phase == "copying":
+            if state.is_copying:
                 self._copy_retry.back_off()
+            elif isinstance(exc, StopError):
+                Replica(member).reset()
+                state.set(stopped=str(exc))
             state_name = "refused" if state.phase in ("", "detached") else "error"
             self._update(state=state_name, problems=[str(exc)], lag=None, checked=time.time())
-        if state.phase != "following" or self._has_started:
+        if state.phase != "following" or self._has_started or state.is_copying or state.get("stopped"):
             self._last_worked = time.monotonic()
         return self._report
 
@@ -79,11 +95,16 @@ class Holder:
             with self._config.source.connect(_SECONDS) as source:
                 self._report = begin(self._config, source, member, state)
             self._retry.restart()
-            self._copy_retry = Timer(_COPY_RETRY_SECONDS)
+
+    def _is_copy_due(self, state: State) -> bool:
+        """At once after each `galera-swarm recopy`."""
+        if self._attempted != state.get("asked"):
+            self._attempted, self._copy_retry = state.get("asked"), Timer(_COPY_RETRY_SECONDS)
+        return self._copy_retry.is_due()
 
     def _copy(self, member: Server, state: State) -> None:
         config = self._config
-        self._has_started = False
+        self._has_started, self._relay, self._unfit = False, None, []
         _require_same_databases(config, state)
         Replica(member).reset()
         make_read_only(member)
@@ -92,22 +113,51 @@ class Holder:
             raise ReplicationError(message)
         with config.source.connect(_SECONDS) as source:
             databases, history = databases_to_copy(config, source, member, state), history_of(source)
+            log = newest_log(source)
             self._report = Report(state="copying", source=source.name, warnings=state.get("warnings"))
         say(f"Copying {len(databases)} databases from {self._report.source}")
-        self._publish(self._report)
-
-        def show(progress: Progress) -> None:
-            self._update(table=progress.table, copied=progress.done_bytes, total=progress.total_bytes)
-            self._publish(self._report)
-
-        position = copy_databases(config.source.connect, config.member.connect, databases, show)
-        begin_following(member, state, position, history)
+        with self._publishing():
+            position = copy_databases(config.source.connect, config.member.connect, databases, self._show)
+        begin_following(member, state, position, history, log)
         say(f"The copy is complete, at position {position}")
+
+    def _repair(self, member: Server, state: State) -> None:
+        self._has_started, self._relay, self._retry, self._examine = False, None, Timer(5), Timer(600)
+        self._report = Report(state="copying", source=self._report.source, warnings=state.get("warnings"))
+        with self._publishing():
+            repair(self._config, member, state, self._show)
+        self._mirror, self._last_worked = Timer(60), time.monotonic()
+
+    def _show(self, progress: Progress) -> None:
+        self._update(table=progress.table, copied=progress.done_bytes, total=progress.total_bytes)
+
+    @contextmanager
+    def _publishing(self) -> Iterator[None]:
+        """The report stays fresh during a long step."""
+        done = threading.Event()
+
+        def publish() -> None:
+            self._publish(self._report)
+            while not done.wait(1):
+                self._publish(self._report)
+
+        thread = threading.Thread(target=publish, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
 
     def _follow(self, member: Server, state: State) -> None:
         config, replica = self._config, Replica(member)
         _require_same_databases(config, state)
         make_read_only(member)
+        if stopped := state.get("stopped"):
+            position = str(Position(**state.get("position")))
+            self._update(state="error", problems=[stopped], lag=None, position=position)
+            self._update(contact=self._report.contact or state.get("contact"))
+            return
         if not self._has_started or not (replica.is_running or replica.has_backlog):
             if not self._retry.is_due() and not self._has_started:
                 return
@@ -121,34 +171,52 @@ class Holder:
         skipped = [f"account {name} was not copied: {why}" for name, why in state.get("skipped", {}).items()]
         warnings = [*state.get("warnings", []), *skipped, *self._mirror_failure]
         self._update(position=str(replica.applied), lag=replica.lag, warnings=warnings, problems=[])
-        if problems := [replica.error] if replica.error else self._unfit:
+        if problems := [self._explained(replica)] if replica.error else self._unfit:
             self._update(state="error", problems=problems)
         else:
             is_growing = self._trend.is_growing(time.monotonic(), replica.lag or 0)
             self._update(state="lagging" if is_growing else "following")
 
     def _restart(self, member: Server, state: State, replica: Replica) -> None:
-        """On whichever of the source's hosts answers. The relay log is kept until one does."""
         if self._has_started and replica.is_configured:
             checkpoint(member, state, replica)
             state.set(contact=self._report.contact)
-        if self._has_started and replica.error == DISCONNECTED:  # the attempt may take a while to fail
+        if self._has_started and replica.error == DISCONNECTED and not self._refusal:
             self._update(state="error", problems=[DISCONNECTED], lag=None)
-            self._publish(self._report)
+            self._publish(self._report)  # the attempt may take a while to fail
         self._has_started = False
         self._retry.restart()
         self._update(position=str(Position(**state.get("position"))), contact=state.get("contact"))
-        with ExitStack() as unless_started:
-            source = unless_started.enter_context(self._config.source.connect(_SECONDS / 4))
-            replica.reset()
-            position = exact_position(self._config, source, member, state)
-            replica.start(source, position, self._config.databases)
-            unless_started.pop_all()
-        self._update(source=source.name)
+        self._stop_if_refused(member, state, replica)
+        if not self._knows_engines:
+            _require_innodb(member, state)
+            self._knows_engines = True
+        self._relay = start_replica(self._config, member, state)
+        self._update(source=self._relay.source_name)
         # An error that stopped the threads comes again at once, and must not look as if it had gone.
         time.sleep(1)
         wait_for(lambda: replica.refresh().is_running or replica.error, 10)
         self._has_started = replica.is_running
+        self._stop_if_refused(member, state, replica)
+
+    @property
+    def _refusal(self) -> StopError | None:
+        return self._relay.refusal if self._relay else None
+
+    def _stop_if_refused(self, member: Server, state: State, replica: Replica) -> None:
+        """Once the replica has applied all that precedes the statement, without an error of its own."""
+        if (refusal := self._refusal) and not replica.is_running and replica.is_idle:
+            checkpoint(member, state, replica)
+            self._relay = None
+            raise refusal
+        self._has_started = self._has_started or bool(refusal and replica.has_backlog)
+
+    def _explained(self, replica: Replica) -> str:
+        if tables := replica.failed_tables:
+            return f"{replica.error}. `{recopy_command(tables)}` copies what it failed on again"
+        if "error 1236" in replica.error:
+            return f"{replica.error}. If the source no longer has that binary log, run `galera-swarm recopy`"
+        return str(self._refusal) if self._refusal and replica.is_applying else replica.error
 
     def _mirror_source(self, member: Server, state: State) -> None:
         """A table that is created later can be as unfit as those at the start."""
@@ -160,8 +228,18 @@ class Holder:
                     state.set(warnings=[one.text for one in findings if one.is_warning])
                 mirror_source(self._config, source, member, state)
             self._mirror_failure = []
+        except StopError:
+            raise
         except ReplicationError as exc:
             self._mirror_failure = [f"accounts could not be brought up to date: {exc}"]
+
+
+def _require_innodb(member: Server, state: State) -> None:
+    """The relay lets no such table be created, but an older agent or an operator may have."""
+    scope = Scope(state.get("databases"))
+    if scope.databases and (tables := scope.replicated([Name(*row) for row in member.rows(_NOT_INNODB)])):
+        cause = f"Galera does not replicate the rows of {tables[0]}, which is not InnoDB in the cluster"
+        raise StopError(cause, tables=tables, fix="Convert it on the source with ALTER TABLE … ENGINE=InnoDB")
 
 
 def _require_same_databases(config: Config, state: State) -> None:

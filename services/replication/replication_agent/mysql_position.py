@@ -6,9 +6,10 @@ are the source's transactions after the checkpoint, in the same order, less thos
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
+from itertools import chain
 from typing import NamedTuple
 
 import pymysql
@@ -23,6 +24,8 @@ from .state import CHECKPOINT
 #: Events per query. The server skips events much faster than it sends them.
 _PAGE = 5000
 _FIRST_OFFSET = 4
+#: DDL's parts begin with its verb, its kind, a database and a name.
+_OBJECT_PARTS = 4
 
 _TABLE_MAP = re.compile(r"table_id: (\d+) \((.*)\)", re.DOTALL)
 _ROWS = re.compile(r"(Write|Update|Delete)_rows")
@@ -63,10 +66,13 @@ def unlimited_session(connect: Connect) -> Server:
             member.rows("SET GLOBAL max_allowed_packet = %s", limit)
 
 
-def resume_position(source: Server, member: Server, wanted: Sequence[str], checkpoint: Position) -> Position:
+def resume_position(
+    source: Server, member: Server, wanted: Sequence[str], checkpoint: Position, skipped: Collection[str] = ()
+) -> Position:
     """The source's position after the last transaction that the cluster has. No member may be replicating.
 
     Raises ReplicationError if this member's binary log cannot tell; another member's may.
+    skipped: tables that are being copied again, each as DATABASE.TABLE.
     """
     # Waits until the member has applied and logged all that the cluster has received.
     latest = member.value(f"SET STATEMENT wsrep_sync_wait = 1 FOR SELECT position FROM {CHECKPOINT}")
@@ -75,8 +81,8 @@ def resume_position(source: Server, member: Server, wanted: Sequence[str], check
         raise ReplicationError(message)
     applied = replicated(_events(member, _last_marker(member)), member.variables["gtid_domain_id"])
     return match(
-        (change for change, _ in changes(applied, wanted)),
-        changes(_events(source, checkpoint), wanted),
+        (change for change, _ in changes(applied, wanted, skipped)),
+        changes(_events(source, checkpoint), wanted, skipped),
         checkpoint,
     )
 
@@ -85,21 +91,47 @@ def match(applied: Iterable[Change], logged: Iterable[tuple[Change, Position]], 
     """The position after the last of `applied` in `logged`.
 
     Every row transaction must have been applied. DDL may have been filtered out or have had no effect.
+    DDL of a kind that the source has not run on that object is the cluster's own.
     """
     remaining, position = iter(logged), start
+    ahead: list[tuple[Change, Position]] = []
+    own = set[tuple[str, ...]]()
     for change in applied:
-        found = next((one for one in remaining if one[0] == change or not one[0].is_ddl), None)
-        if found is None or found[0] != change:
-            message = (
-                f"the cluster's binary log does not match the source's after {position},"
-                " so replication cannot resume without losing or repeating a transaction"
-            )
-            raise ReplicationError(message)
-        position = found[1]
+        found = _next_candidate(ahead, remaining, change)
+        if found and found[0] == change:
+            position, own = found[1], set()
+            del ahead[: ahead.index(found) + 1]
+        elif change.is_ddl:
+            own.add(change.parts[:_OBJECT_PARTS])
+        else:
+            raise _mismatch(position)
+    if own and any(one.parts[:_OBJECT_PARTS] in own for one, _ in chain(ahead, remaining)):
+        raise _mismatch(position)
     return position
 
 
-def changes(events: Iterable[Event], wanted: Sequence[str]) -> Iterator[tuple[Change, Position]]:
+def _mismatch(position: Position) -> ReplicationError:
+    return ReplicationError(
+        f"the cluster's binary log does not match the source's after {position},"
+        " so replication cannot resume without losing or repeating a transaction"
+    )
+
+
+def _next_candidate(
+    ahead: list[tuple[Change, Position]], remaining: Iterator[tuple[Change, Position]], change: Change
+) -> tuple[Change, Position] | None:
+    """The change, or the first row transaction before it. All that is read stays in `ahead`."""
+    for at, one in enumerate(chain(ahead.copy(), remaining)):
+        if at == len(ahead):
+            ahead.append(one)
+        if one[0] == change or not one[0].is_ddl:
+            return one
+    return None
+
+
+def changes(
+    events: Iterable[Event], wanted: Sequence[str], skipped: Collection[str] = ()
+) -> Iterator[tuple[Change, Position]]:
     """Committed changes to rows of replicated databases, and DDL, each with the position after it."""
     tables: dict[str, str] = {}
     parts: list[str] = []
@@ -111,7 +143,7 @@ def changes(events: Iterable[Event], wanted: Sequence[str]) -> Iterator[tuple[Ch
             table = tables.get(event.info.split()[1], "mysql.")  # unknown only in the marker's transaction
             part = f"{rows[1]} {table}"
             # The servers split a statement's rows into events differently.
-            if _is_replicated(table, wanted) and part not in parts:
+            if _is_replicated(table, wanted) and table not in skipped and part not in parts:
                 parts.append(part)
         elif event.kind == "Xid" or (event.kind == "Query" and event.info == "COMMIT"):
             change = Change(tuple(parts)) if parts else None

@@ -14,5 +14,10 @@ class Position:
     file: str = ""
     offset: int = 0
 
+    @property
+    def order(self) -> tuple[int, int]:
+        """Of a file and offset: greater for a later one."""
+        return int(self.file.rpartition(".")[2] or 0), self.offset
+
     def __str__(self) -> str:
         return f"{self.file}:{self.offset}" if self.file else self.gtids

@@ -17,14 +17,15 @@ from contextlib import suppress
 
 from pymysql.constants import CLIENT, COMMAND
 
+from .errors import StopError
 from .server import Server
-from .stream import GTID, QUERY, QUERY_COMPRESSED, Rewriter
+from .stream import GTID, STATEMENTS, Rewriter
 from .system import say
 
 #: The source sends a heartbeat every two seconds.
 SILENCE_SECONDS = 10
 _LOGIN_SECONDS = 30
-_FULL_PACKET = 0xFFFFFF
+_FULL_PACKET, _END = 0xFFFFFF, 0xFE
 #: MySQL takes this flag for a request for its newer heartbeats, whose bytes MariaDB adds to its offset.
 _ANNOTATE_ROWS = 2
 #: What PyMySQL has agreed with the source, as far as it shapes the answers.
@@ -40,14 +41,15 @@ _CAPABILITIES = (
 
 
 class Relay:
-    """Takes the session over, and closes it at its end."""
+    """Takes the session over, and closes it at its end. refusal: why it has ended the stream, if it has."""
 
     def __init__(self, source: Server, address: str, rewriter: Rewriter) -> None:
-        self._source, self._rewriter = source, rewriter
+        self._source, self._rewriter, self.source_name = source, rewriter, source.name
         self._is_mysql = source.is_mysql
         self._listener = socket.create_server((address, 0))
         self.port: int = self._listener.getsockname()[1]
         self.password = secrets.token_hex(16)
+        self.refusal: StopError | None = None
         threading.Thread(target=self._serve, daemon=True).start()
 
     def _serve(self) -> None:
@@ -59,6 +61,8 @@ class Relay:
                 _pass_questions(replica, source, is_mysql=self._is_mysql)
                 replica.settimeout(None)
                 pass_events(source, replica, self._rewriter)
+        except StopError as exc:
+            self.refusal = exc
         except (OSError, EOFError) as exc:
             if not isinstance(exc, BrokenPipeError):  # that is the replica's own stop
                 say(f"The connection to {self._source.name} has ended: {str(exc) or 'it was closed'}")
@@ -136,20 +140,30 @@ def _pass_questions(replica: socket.socket, source: socket.socket, *, is_mysql: 
 
 def pass_events(source: socket.socket, replica: socket.socket, rewriter: Rewriter) -> None:
     """Until either side closes. Each packet is a status byte and an event, or the rest of a large one."""
-    buffer, number, is_continued = bytearray(), 1, False
-    while True:
+    buffer, number, is_continued, is_over = bytearray(), 1, False, False
+    while not is_over:
         buffer += _received(source)
         at, sent = 0, list[bytes]()
-        while len(buffer) >= at + 4 and (
-            end := at + 4 + int.from_bytes(buffer[at : at + 3], "little")
-        ) <= len(buffer):
-            payload = bytes(buffer[at + 4 : end])
-            is_event = not is_continued and len(payload) < _FULL_PACKET and payload[0] == 0
-            if is_event and (payload[5] in (GTID, QUERY, QUERY_COMPRESSED) or rewriter.is_holding):
-                payloads = [b"\0" + event for event in rewriter.take(payload[1:])]
-            else:
-                payloads = [payload]
-            sent += [_packet(one, number + index) for index, one in enumerate(payloads)]
-            at, number, is_continued = end, number + len(payloads), len(payload) == _FULL_PACKET
+        try:
+            while len(buffer) >= at + 4 and (
+                end := at + 4 + int.from_bytes(buffer[at : at + 3], "little")
+            ) <= len(buffer):
+                payload = bytes(buffer[at + 4 : end])
+                is_event = not is_continued and payload[0] == 0
+                is_over = not is_continued and payload[0] == _END
+                if is_event and (payload[5] == GTID or payload[5] in STATEMENTS or rewriter.is_holding):
+                    payloads = _rewritten(payload, rewriter)
+                else:
+                    payloads = [payload]
+                sent += [_packet(one, number + index) for index, one in enumerate(payloads)]
+                at, number, is_continued = end, number + len(payloads), len(payload) == _FULL_PACKET
+        finally:  # all that precedes a refused statement is applied
+            replica.sendall(b"".join(sent))
         del buffer[:at]
-        replica.sendall(b"".join(sent))
+
+
+def _rewritten(payload: bytes, rewriter: Rewriter) -> list[bytes]:
+    if len(payload) == _FULL_PACKET and payload[5] in STATEMENTS:
+        message = "the source logged a statement of 16 MiB or more, which cannot be checked"
+        raise StopError(message)
+    return [b"\0" + event for event in rewriter.take(payload[1:])]

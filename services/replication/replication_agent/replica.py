@@ -2,17 +2,24 @@
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
+from .catalog import Name
+from .ddl import parse
 from .errors import presentable
+from .exactness import Scope
 from .gtids import as_list, as_logged_by_member, by_domain, has_reached
 from .position import Position
 from .relay import SILENCE_SECONDS, Relay
 from .server import SYSTEM_DATABASES, Server, is_stack
 from .state import STATE, former_gtids, read_pairs
 from .stream import Rewriter
+from .zones import read_zones
 
 DISCONNECTED = "the connection to the source is lost"
+_FAILED_ROWS = re.compile(r"(?:event on table |of table ')([^.]+)\.(.+?)(?:;|' )")
+_FAILED_QUERY = re.compile(r"Default database: '(.*?)'\. Query: '(.*)'", re.DOTALL)
 
 
 def local_domains(source: Server) -> list[int]:
@@ -82,6 +89,19 @@ class Replica:
         return DISCONNECTED if self._status["Last_IO_Errno"] else ""
 
     @property
+    def has_failed(self) -> bool:
+        """Whether an error has stopped a thread, rather than a command."""
+        return bool(self._status.get("Last_SQL_Errno") or (self.is_applying and self.error))
+
+    @property
+    def failed_tables(self) -> list[Name]:
+        """Those on which the SQL thread has stopped, as far as its error names them."""
+        text = self._status.get("Last_SQL_Error") or ""
+        if (query := _FAILED_QUERY.search(text)) and (ddl := parse(query[2], query[1])):
+            return ddl.changed if ddl.is_on_tables else []
+        return [Name(*rows.groups())] if (rows := _FAILED_ROWS.search(text)) else []
+
+    @property
     def lag(self) -> int | None:
         """Seconds by which it is behind the source."""
         seconds = self._status.get("Seconds_Behind_Master")
@@ -106,19 +126,29 @@ class Replica:
         if self._uses_gtids:
             ignored = map(int, re.findall(r"\d+", self._status["Replicate_Ignore_Domain_Ids"]))
             return has_reached(applied.gtids, target.gtids, list(ignored))
-        return _order(applied) >= _order(target)
+        return applied.order >= target.order
 
     def start(
-        self, source: Server, position: Position, databases: Sequence[str], until: Position | None = None
-    ) -> None:
+        self,
+        source: Server,
+        position: Position,
+        databases: Sequence[str],
+        until: Position | None = None,
+        scope: Scope | None = None,
+    ) -> Relay:
         """Replicate after the position, through this session, which is then no longer the caller's."""
         member = self._member
+        scope = replace(
+            scope or Scope(databases), folds_case=source.variables["lower_case_table_names"] != "0"
+        )
         self.reset()
         member.rows(
             "SET GLOBAL replicate_wild_do_table = %s, GLOBAL replicate_wild_ignore_table = %s,"
+            " GLOBAL replicate_ignore_table = %s,"
             # A retry could commit after a partition, when another member has applied the same transaction.
             " GLOBAL slave_transaction_retries = 0, GLOBAL slave_net_timeout = %s",
             *filters(databases),
+            ",".join(map(".".join, scope.skipped)),
             2 * SILENCE_SECONDS,
         )
         start = (
@@ -127,7 +157,9 @@ class Replica:
             else self._gtids(source, position)
         )
         address = member.value("SELECT SUBSTRING_INDEX(USER(), '@', -1)")
-        relay = Relay(source, address, Rewriter(databases, own_domains(member)[-1]))
+        zones = read_zones(source, member)
+        rewriter = Rewriter(scope, own_domains(member)[-1], zones, keeps_lengths=source.is_mysql)
+        relay = Relay(source, address, rewriter)
         member.rows(
             f"CHANGE MASTER TO MASTER_HOST = {member.literal(address)}, MASTER_PORT = {relay.port},"
             f" MASTER_USER = 'relay', MASTER_PASSWORD = '{relay.password}', MASTER_SSL = 0,"
@@ -139,6 +171,7 @@ class Replica:
             end = self._place(until) if until.file else f"master_gtid_pos = {member.literal(until.gtids)}"
             member.rows(f"START SLAVE UNTIL {end}")
         self.refresh()
+        return relay
 
     def _place(self, position: Position) -> str:
         return f"MASTER_LOG_FILE = {self._member.literal(position.file)}, MASTER_LOG_POS = {position.offset}"
@@ -184,7 +217,3 @@ def _in_stack(source: Server, gtids: str) -> str:
         former=former_gtids(theirs),
         is_replicating=theirs.get("phase", "") not in ("", "detached"),
     )
-
-
-def _order(position: Position) -> tuple[int, int]:
-    return int(position.file.rpartition(".")[2] or 0), position.offset

@@ -10,11 +10,14 @@ import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 
 from .catalog import Name
+from .ddl import Ddl, parse
 from .errors import SqlError
 from .server import Server
 from .snapshot import Coordinates
+from .statements import decoded, is_administration
 from .wire import log_events, reconnect
 
 _QUERY, _ROTATE, _COMPRESSED_QUERY = 2, 4, 165
@@ -34,10 +37,22 @@ class Statement:
     @property
     def is_ddl(self) -> bool:
         """In doubt, it is."""
-        return _DDL.match(self.text) is not None
+        return _DDL.match(self.text) is not None and not is_administration(decoded(self.text))
+
+    @cached_property
+    def _parsed(self) -> Ddl | None:
+        """None in doubt: the client's character set is not known."""
+        return parse(self.text.decode(), self.database) if self.text.isascii() else None
 
     def may_change(self, database: str, name: str = "") -> bool:
         """Whether it may be about that object, or without a name about anything in that database."""
+        if ddl := self._parsed:
+            changed = [one.name.lower() for one in ddl.changed if one.database.lower() == database.lower()]
+            # The words include the name of a new trigger, and the new name of an event.
+            is_named = ddl.kind in ("trigger", "event") and self._mentions(name)
+            return not ddl.is_maintenance and any(
+                not name or one in ("", name.lower()) or is_named for one in changed
+            )
         is_inside = self.database.lower() == database.lower() or self._mentions(database)
         return is_inside and (not name or self._mentions(name))
 
@@ -67,13 +82,14 @@ def changes_between(source: Server, start: Coordinates, end: Coordinates) -> Cha
     return found
 
 
-def changed_before(changes: Changes, read_at: Mapping[Name, Coordinates]) -> list[Name]:
-    """The objects that may have changed before they were read. Later changes do no harm."""
-    return [
-        name
+def changed_before(changes: Changes, read_at: Mapping[Name, Coordinates]) -> dict[Name, Statement]:
+    """The objects that may have changed before they were read, each with its statement."""
+    return {
+        name: statement
         for name, moment in read_at.items()
-        if any(at <= moment and statement.may_change(*name) for at, statement in changes)
-    ]
+        for at, statement in reversed(changes)
+        if at <= moment and statement.may_change(*name)
+    }
 
 
 def ddl_in(

@@ -40,8 +40,17 @@ def _forget_tls_errors() -> None:
 class Server:
     """One session with autocommit. Every method raises SqlError, which names the server."""
 
-    def __init__(self, name: str, connection: "pymysql.Connection[Any]") -> None:
-        self.name, self.connection = name, connection
+    def __init__(
+        self, name: str, connection: "pymysql.Connection[Any]", connect: "Connect | None" = None
+    ) -> None:
+        self.name, self.connection, self._connect = name, connection, connect
+
+    def another(self) -> "Server":
+        """A further session at the same address."""
+        if self._connect is None:
+            message = f"{self.name}: no further session can be opened"
+            raise SqlError(message)
+        return self._connect()
 
     def __enter__(self) -> Self:
         return self
@@ -158,7 +167,7 @@ class Login:
             RuntimeError,
         ) as exc:  # the last: an unsupported authentication plugin
             raise as_error(name, exc) from exc
-        server = Server(name, connection)
+        server = Server(name, connection, lambda: self.connect_to(host, seconds))
         with suppress(SqlError):
             if server.value(
                 "SELECT 1 FROM information_schema.applicable_roles WHERE role_name = %s", WRITER_ROLE

@@ -1,13 +1,14 @@
 """A consistent view of a server's rows, and its place in the binary log."""
 
 import time
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from pymysql.constants import ER
 
 from .errors import ReplicationError, SqlError
 from .position import Position
-from .server import Server
+from .server import Server, identifier, user_databases
 
 #: A snapshot lasts as long as a copy, whatever limits the server has for other clients.
 _UNLIMITED = {
@@ -19,6 +20,12 @@ _UNLIMITED = {
     "query_cache_type": 0,
 }
 _GTID_ATTEMPTS, _LOCK_ATTEMPTS, _PAUSE_SECONDS = 3, 30, 2
+#: What servers answer to a statement for which the account lacks a privilege.
+DENIED = (ER.DBACCESS_DENIED_ERROR, ER.ACCESS_DENIED_ERROR, ER.SPECIFIC_ACCESS_DENIED_ERROR)
+_STILL_SECONDS = 0.5
+_TABLES = (
+    "SELECT table_name FROM information_schema.tables WHERE table_schema = %s AND table_type = 'BASE TABLE'"
+)
 _LONG_STATEMENT = (
     "SELECT id FROM information_schema.processlist WHERE command IN ('Query', 'Execute') AND time > 0"
     " AND info IS NOT NULL AND state <> 'User lock' AND id <> CONNECTION_ID() ORDER BY time DESC LIMIT 1"
@@ -44,10 +51,13 @@ def begin_snapshot(source: Server) -> Position:
     return locate_snapshot(source)[0]
 
 
-def locate_snapshot(source: Server) -> tuple[Position, Coordinates]:
-    """As `begin_snapshot`, and also where that position is in this server's own files."""
+def locate_snapshot(source: Server, databases: Sequence[str] = ()) -> tuple[Position, Coordinates]:
+    """As `begin_snapshot`, and also where that position is in this server's own files.
+
+    databases: those for which the snapshot has to be exact; empty for all.
+    """
     if source.is_mysql:
-        start = _begin_under_lock(source)
+        start = _begin_under_lock(source, databases)
         return Position(file=start.file, offset=start.offset), start
     for attempt in range(_GTID_ATTEMPTS):
         if attempt:  # the function fails on a file that has a row larger than max_allowed_packet
@@ -139,7 +149,7 @@ def _snapshot_coordinates(source: Server) -> Coordinates:
     return Coordinates.of(answers[-1]["Binlog_snapshot_file"], answers[-1]["Binlog_snapshot_position"])
 
 
-def _begin_under_lock(source: Server) -> Coordinates:
+def _begin_under_lock(source: Server, databases: Sequence[str]) -> Coordinates:
     """MySQL tells a snapshot's position only while commits are locked out.
 
     A flush that has timed out still makes new statements wait for the tables of a long one. So the lock is
@@ -151,12 +161,15 @@ def _begin_under_lock(source: Server) -> Coordinates:
         time.sleep(_PAUSE_SECONDS if attempt else 0)
         if (session := source.value(_LONG_STATEMENT)) is not None:
             obstacle = f" (session {session})"
-        elif _lock(source):
-            try:
-                _begin(source)
-                return log_end(source)
-            finally:
-                source.rows("UNLOCK TABLES")
+            continue
+        try:
+            start = _begin_locked(source, source, "FLUSH TABLES WITH READ LOCK")
+        except SqlError as exc:
+            if exc.code not in DENIED:
+                raise
+            start = _begin_unprivileged(source, databases)
+        if start:
+            return start
     message = (
         f"{source.name} cannot be locked for the moment that a snapshot takes, because long statements keep"
         f" running there{obstacle}; let them finish or end them"
@@ -164,14 +177,47 @@ def _begin_under_lock(source: Server) -> Coordinates:
     raise ReplicationError(message)
 
 
-def _lock(source: Server) -> bool:
-    source.rows("SET SESSION lock_wait_timeout = 1")
+def _begin_unprivileged(source: Server, databases: Sequence[str]) -> Coordinates | None:
+    """Managed services deny the global lock. A read-only source needs none while its log stands still."""
+    if source.value("SELECT @@global.read_only"):
+        before = log_end(source)
+        time.sleep(_STILL_SECONDS)  # a transaction is logged before it becomes visible
+        _begin(source)
+        if log_end(source) == before:
+            return before
+        source.rows("ROLLBACK")
+    with source.another() as locker:  # a transaction would end the table locks of its own session
+        tables = [
+            f"{identifier(database)}.{identifier(table)} READ"
+            for database in user_databases(locker, databases)
+            for (table,) in locker.rows(_TABLES, database)
+        ]
+        try:
+            return _begin_locked(source, locker, f"LOCK TABLES {', '.join(tables)}" if tables else "DO 0")
+        except SqlError as exc:
+            if exc.code not in DENIED:
+                raise
+            message = (
+                f"{source.name} denies the locks that a snapshot needs. Grant LOCK TABLES to the replication"
+                " account, or make the source read-only"
+            )
+            raise ReplicationError(message) from exc
+
+
+def _begin_locked(source: Server, locker: Server, lock: str) -> Coordinates | None:
+    """None if the lock is not granted within a second."""
+    limit = "SET SESSION lock_wait_timeout = "
+    locker.rows(f"{limit}1")
     try:
-        source.rows("FLUSH TABLES WITH READ LOCK")
+        locker.rows(lock)
     except SqlError as exc:
         if exc.code not in (ER.LOCK_WAIT_TIMEOUT, ER.LOCK_DEADLOCK):
             raise
-        return False
+        return None
     finally:
-        source.rows("SET SESSION lock_wait_timeout = DEFAULT")
-    return True
+        locker.rows(f"{limit}DEFAULT")
+    try:
+        _begin(source)
+        return log_end(source)
+    finally:
+        locker.rows("UNLOCK TABLES")

@@ -1,7 +1,8 @@
 """What the agents share: a table that Galera replicates, and the one that makes the cluster read-only.
 
 The phases are "" (nothing has been touched), copying, following, cutover (the source may be read-only),
-opening (the cutover is decided) and detached.
+opening (the cutover is decided) and detached. While following, `stopped` holds why replication must not
+go on, and `repair` the tables that are being copied again.
 """
 
 import json
@@ -65,6 +66,11 @@ def is_read_only(cluster: Server) -> bool:
     return bool(members) and all(f"member {name}" in confirmed for (name,) in members)
 
 
+def is_writable(server: Server) -> bool:
+    """Whether this server has read_only off now."""
+    return server.value("SELECT @@global.read_only") in (0, "OFF")
+
+
 def make_writable(cluster: Server) -> None:
     """Tells the members to accept writes."""
     cluster.rows(f"DROP TABLE IF EXISTS {READ_ONLY}")
@@ -89,6 +95,11 @@ class State:
     def phase(self) -> str:
         """See the top of this file."""
         return self._values["phase"]
+
+    @property
+    def is_copying(self) -> bool:
+        """Whether all data or some tables are being copied."""
+        return self.phase == "copying" or (self.phase == "following" and bool(self.get("repair")))
 
     @property
     def is_ours(self) -> bool:

@@ -2,62 +2,34 @@
 
 Galera sends DDL to the other members before the replica consults its filters. An account statement, or DDL on
 a routine of another database, would run on all members but the replicating one, or fail there and get members
-voted out. `CREATE TABLE ... SELECT` reaches them twice, with the same result.
+voted out. `CREATE TABLE ... SELECT` reaches them twice, with the same result. What cannot be made
+exact (exactness.py) ends the stream.
 """
 
 import re
 import struct
 import time
 import zlib
-from collections.abc import Sequence
 
-from .server import SYSTEM_DATABASES
-from .statements import is_administration
+from .ddl import Ddl
+from .exactness import Scope, judge, stop
+from .statements import decoded
+from .zones import SYSTEM, Zones
 
-QUERY, GTID, QUERY_COMPRESSED = 2, 162, 165
+QUERY, LOAD_QUERY, GTID, QUERY_COMPRESSED = 2, 18, 162, 165
+STATEMENTS = (QUERY, LOAD_QUERY, QUERY_COMPRESSED)
 #: The event header, then thread id, duration, length of the database's name, error, length of the variables.
 _HEADER = 19
 _QUERY_HEAD = struct.Struct("<8xBHH")
+#: What a LOAD DATA event has between those and its variables.
+_LOAD_HEAD = 13
 _STANDALONE, _DDL = 1, 32
 #: The status variables begin with the session's flags, and then with this code and its sql_mode.
 _SQL_MODE_AT, _SQL_MODE_CODE, _IGNORE_BAD_TABLE_OPTIONS = _HEADER + _QUERY_HEAD.size + 5, 1, 16
-
-_GAP = rb"(?:\s|/\*(?!!|M!).*?\*/|/\*M?!\d*|\*/|(?:--\s|\#)[^\n]*)*+"
-_NAME = rb"""(?:`(?:[^`]|``)*`|"(?:[^"]|"")*"|'(?:[^']|'')*'|[\w$%\x80-\xff]+)"""
-
-
-def _pattern(text: bytes) -> re.Pattern[bytes]:
-    """A blank stands for any white space and comments."""
-    whole = b" (?:SET STATEMENT .*?\\bFOR\\b )?" + text
-    return re.compile(whole.replace(b" ", _GAP).replace(b"NAME_", _NAME), re.IGNORECASE | re.DOTALL)
-
-
-_OBJECT = _pattern(
-    rb"(?:CREATE(?: OR REPLACE)?|ALTER|DROP) (?:DEFINER = NAME_(?:\(\))?(?: @ NAME_(?:\.NAME_)*)? )?"
-    rb"(?:AGGREGATE )?(?:(?P<whole>DATABASE|SCHEMA)|PROCEDURE|FUNCTION|EVENT|PACKAGE(?: BODY\b)?)\b "
-    rb"(?:IF(?: NOT)? EXISTS\b )?"
-    rb"(?:(?:DEFAULT|CHARACTER|CHARSET|COLLATE|COMMENT)\b|(?P<name>NAME_) (?P<dot>\.)?)"
-)
-_ON_TABLE = _pattern(rb"(?:CREATE(?: OR REPLACE)?|ALTER(?: ONLINE)?(?: IGNORE)?) TABLE\b")
+#: The sizes of the status variables that are written before the time zone. The catalog has a length byte.
+_BEFORE_ZONE, _CATALOG_CODE, _ZONE_CODE = {0: 4, 1: 8, 3: 4, 4: 6}, 6, 5
 _CREATE_TABLE = re.compile(rb"CREATE (?:OR REPLACE )?TABLE (?:IF NOT EXISTS )?")
-
-
-def is_wanted(statement: bytes, default_database: str, databases: Sequence[str]) -> bool:
-    """False for what must not reach the replica. Statements on tables are left to its filters."""
-    if is_administration(statement.decode("latin-1")):
-        return False
-    match = _OBJECT.match(statement)
-    if match is None:
-        return True
-    database = (
-        _unquoted(match["name"]) if match["name"] and (match["whole"] or match["dot"]) else default_database
-    )
-    return database not in SYSTEM_DATABASES and (not databases or database in databases)
-
-
-def _unquoted(name: bytes) -> str:
-    text = name.decode(errors="replace")
-    return text[1:-1].replace(text[0] * 2, text[0]) if text[0] in '`"' else text
+_ZONE_NAME = re.compile(r"[\w/+:-]+")
 
 
 def _has_checksum(event: bytes) -> bool:
@@ -81,31 +53,55 @@ def _regrouped(gtid: bytes, flags: int, domain: int | None = None) -> bytes:
 
 
 class Query:
-    """A query event."""
+    """An event with a statement."""
 
     def __init__(self, event: bytes) -> None:
         self._has_checksum = _has_checksum(event)
-        name_length, _, variables = _QUERY_HEAD.unpack_from(event, _HEADER)
-        name = _HEADER + _QUERY_HEAD.size + variables
-        start = name + name_length + 1
-        self.database = event[name : start - 1].decode(errors="replace")
+        name_length, self.error, size = _QUERY_HEAD.unpack_from(event, _HEADER)
+        variables = _HEADER + _QUERY_HEAD.size + _LOAD_HEAD * (event[4] == LOAD_QUERY)
+        start = variables + size + name_length + 1
+        self.database = event[variables + size : start - 1].decode(errors="replace")
         self._head, self._raw = event[:start], event[start : len(event) - 4 * self._has_checksum]
         is_compressed = event[4] == QUERY_COMPRESSED  # its first byte tells in how many the length follows
         self.text = zlib.decompress(self._raw[1 + (self._raw[0] & 7) :]) if is_compressed else self._raw
+        self._variables = range(variables, variables + size)
+
+    @property
+    def zone(self) -> str:
+        """Its session's time zone; empty unless the statement has used it."""
+        at = self._zone_at()
+        return self._head[at + 1 : at + 1 + self._head[at]].decode() if at else ""
+
+    def _zone_at(self) -> int:
+        at, head = self._variables.start, self._head
+        while at in self._variables and (head[at] in _BEFORE_ZONE or head[at] == _CATALOG_CODE):
+            at += 1 + _BEFORE_ZONE.get(head[at], 1 + head[at + 1])
+        return at + 1 if at in self._variables and head[at] == _ZONE_CODE else 0
+
+    def set_zone(self, zone: str) -> None:
+        """For the events that the other methods return."""
+        at, head = self._zone_at(), bytearray(self._head)
+        head[at : at + 1 + head[at]] = bytes([len(zone)]) + zone.encode()
+        self._variables = range(self._variables.start, self._variables.stop + len(head) - len(self._head))
+        struct.pack_into("<H", head, _HEADER + 11, len(self._variables))
+        self._head = bytes(head)
 
     def saying(self, text: bytes) -> bytes:
         """The event with another statement, which is expected to succeed."""
         event = bytearray(self._head + text)
+        if event[4] == LOAD_QUERY:
+            del event[self._variables.start - _LOAD_HEAD : self._variables.start]
+            event += b" " * _LOAD_HEAD
         event[4] = QUERY
         struct.pack_into("<H", event, _HEADER + 9, 0)
         return _sealed(event, self._has_checksum)
 
-    def tolerant(self) -> bytes:
+    def tolerate_options(self) -> None:
         """A replica ignores unknown table options, such as MySQL's. So must the other members."""
-        event = bytearray(self._head + self._raw)
-        if len(self._head) > _SQL_MODE_AT + 8 and event[_SQL_MODE_AT] == _SQL_MODE_CODE:
-            event[_SQL_MODE_AT + 1] |= _IGNORE_BAD_TABLE_OPTIONS
-        return _sealed(event, self._has_checksum)
+        head = bytearray(self._head)
+        if len(head) > _SQL_MODE_AT + 8 and head[_SQL_MODE_AT] == _SQL_MODE_CODE:
+            head[_SQL_MODE_AT + 1] |= _IGNORE_BAD_TABLE_OPTIONS
+        self._head = bytes(head)
 
     def blanked(self) -> bytes:
         """As a comment of the same length, since a replica of MySQL counts bytes."""
@@ -113,10 +109,16 @@ class Query:
 
 
 class Rewriter:
-    """Takes the GTID and query events of one stream, in order. The source must not use spare_domain."""
+    """Takes the GTID and statement events of one stream, in order. The source must not use spare_domain.
 
-    def __init__(self, databases: Sequence[str], spare_domain: int) -> None:
-        self._databases, self._spare_domain = databases, spare_domain
+    keeps_lengths: for MySQL, whose replica counts bytes.
+    """
+
+    def __init__(
+        self, scope: Scope, spare_domain: int, zones: Zones | None = None, *, keeps_lengths: bool = False
+    ) -> None:
+        self._scope, self._spare_domain = scope, spare_domain
+        self._zones, self._keeps_lengths = zones or Zones(), keeps_lengths
         self._held: bytes | None = None
 
     @property
@@ -125,21 +127,48 @@ class Rewriter:
         return self._held is not None
 
     def take(self, event: bytes) -> list[bytes]:
-        """The events to send now."""
+        """The events to send now. Raises StopError at a statement that must not be applied."""
         held, self._held = [self._held] if self._held else [], None
         if event[4] == GTID and event[_HEADER + 12] & (_STANDALONE | _DDL) == _DDL:
             self._held = event
             return held
-        if event[4] not in (QUERY, QUERY_COMPRESSED) or (query := Query(event)).text == b"BEGIN":
+        if event[4] not in STATEMENTS or (query := Query(event)).text in (b"BEGIN", b"COMMIT"):
             return [*held, event]
+        statement = decoded(query.text)
+        ddl = judge(statement, query.database, self._scope)
+        if not isinstance(ddl, Ddl):
+            return [*held, event if ddl else query.blanked()]
+        if query.error:
+            cause = f"a statement failed on the source with error {query.error}, after changing something"
+            raise stop(cause, statement, self._scope.replicated([one for one in ddl.changed if one.name]))
+        prefix = self._settle_zone(query, statement, ddl)
+        if ddl.kind == "table" and ddl.verb in ("create", "alter"):
+            query.tolerate_options()
         if held and (create := _CREATE_TABLE.match(query.text)):
             # A statement of its own, which is run again if its rows have not been committed.
-            repeatable = query.saying(b"CREATE OR REPLACE TABLE " + query.text[create.end() :])
+            repeatable = query.saying(prefix + b"CREATE OR REPLACE TABLE " + query.text[create.end() :])
             return [
                 _regrouped(held[0], _STANDALONE | _DDL, self._spare_domain),
                 repeatable,
                 _regrouped(held[0], 0),
             ]
-        if not is_wanted(query.text, query.database, self._databases):
-            return [*held, query.blanked()]
-        return [*held, query.tolerant() if _ON_TABLE.match(query.text) else event]
+        return [*held, query.saying(prefix + query.text)]
+
+    def _settle_zone(self, query: Query, statement: str, ddl: Ddl) -> bytes:
+        """Returns a prefix that sets the statement's time zone on the other members.
+
+        They run DDL on a table in their global zone, or in that of the last event that they created.
+        """
+        if not query.zone or ddl.is_maintenance or ddl.kind not in ("table", "index", "event"):
+            return b""
+        zone, is_on_table = self._zones.on_cluster(query.zone), ddl.kind != "event"
+        has_prefix = re.search(r"\bSET\s+STATEMENT\b", statement, re.IGNORECASE)
+        takes_prefix = is_on_table and not self._keeps_lengths and not has_prefix
+        is_exact = takes_prefix or not is_on_table or zone in self._zones.default
+        fits = len(zone) == len(query.zone) or not self._keeps_lengths
+        if not (_ZONE_NAME.fullmatch(zone) and is_exact and fits):
+            named = "the source machine's time zone" if query.zone == SYSTEM else f"the time zone {zone}"
+            cause = f"the members cannot run this statement in {named}"
+            raise stop(cause, statement, self._scope.replicated(ddl.changed))
+        query.set_zone(zone)
+        return f"SET STATEMENT time_zone = '{zone}' FOR ".encode() * takes_prefix

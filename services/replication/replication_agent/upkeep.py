@@ -1,23 +1,32 @@
 """What the binary log does not carry, and the position from which any member can resume."""
 
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import asdict
 
 from .accounts import sync_accounts
 from .config import Config
-from .errors import ReplicationError, SqlError
+from .continuity import LogFile, require_continuity, require_same_log
+from .errors import ReplicationError, SqlError, StopError
 from .events import read_events
+from .exactness import Scope
 from .gtids import by_domain, has_reached, resume_gtids
 from .mysql_position import resume_position, unlimited_session
 from .position import Position
+from .relay import Relay
 from .replica import Replica, own_domains
 from .server import Server, is_stack, user_databases
 from .snapshot import current_position
 from .state import CHECKPOINT, State, despite_conflicts
+from .system import wait_for
+
+#: A comparison or a repair gives up when the replica has applied nothing for this long.
+_STALLED_SECONDS = 600
+_CONNECT_SECONDS = 15
 
 
 def mirror_source(config: Config, source: Server, member: Server, state: State) -> None:
     """Bring the accounts up to date, and record the databases and events for the cutover."""
+    require_same_log(source, state.get("log"))
     if not state.get("history"):
         state.set(history=history_of(source))
     databases = user_databases(source, config.databases)
@@ -47,7 +56,9 @@ def adopt_domain(config: Config, member: Server, state: State) -> bool:
     return True
 
 
-def begin_following(member: Server, state: State, position: Position, history: str) -> None:
+def begin_following(
+    member: Server, state: State, position: Position, history: str, log: LogFile | None = None
+) -> None:
     """Record that the cluster's data is the source's at this position."""
     member.rows("TRUNCATE mysql.gtid_slave_pos")  # on all members: it tells of an earlier source
     _mark(member, position)
@@ -56,6 +67,9 @@ def begin_following(member: Server, state: State, position: Position, history: s
         position=asdict(position),
         stale=member.value("SELECT @@gtid_binlog_pos"),
         history=history,
+        log=log,
+        stopped=None,
+        repair=None,
     )
 
 
@@ -71,25 +85,90 @@ def history_of(source: Server) -> str:
 
 def checkpoint(member: Server, state: State, replica: Replica) -> None:
     """Record the position, so that a successor needs no older binary log of the source or of its own."""
-    applied, stored = replica.applied, state.get("position")
+    applied = replica.applied
     if not applied.file:
-        gtids = resume_gtids(checkpoint=stored["gtids"], recorded=applied.gtids, own=own_domains(member))
-        state.set(position=asdict(Position(gtids=gtids)))
-    elif asdict(applied) != stored:
+        record(member, state, applied)
+    elif asdict(applied) != state.get("position"):
+        was_applying = replica.is_applying
         replica.pause()
         try:
-            _mark(member, replica.applied)
-            state.set(position=asdict(replica.applied))
+            record(member, state, replica.applied)
         finally:
-            replica.resume()
+            if was_applying:
+                replica.resume()
+
+
+def record(member: Server, state: State, applied: Position) -> None:
+    """As `checkpoint`, while the replica applies nothing."""
+    if not applied.file:
+        stored = state.get("position")["gtids"]
+        applied = Position(
+            gtids=resume_gtids(checkpoint=stored, recorded=applied.gtids, own=own_domains(member))
+        )
+    _mark(member, applied)
+    state.set(position=asdict(applied))
+
+
+def start_replica(
+    config: Config, member: Server, state: State, until: Position | None = None, scope: Scope | None = None
+) -> Relay:
+    """After the last applied transaction, on whichever of the source's hosts answers. Raises StopError.
+
+    The relay log is kept until one does.
+    """
+    replica = Replica(member)
+    with ExitStack() as unless_started:
+        source = unless_started.enter_context(config.source.connect(_CONNECT_SECONDS))
+        replica.reset()
+        position = resume_point(config, source, member, state)
+        relay = replica.start(source, position, config.databases, until, scope)
+        unless_started.pop_all()
+    return relay
+
+
+def resume_point(config: Config, source: Server, member: Server, state: State) -> Position:
+    """As `_exact_position`, if the source still has all that the cluster has applied."""
+    require_same_log(source, state.get("log"))
+    if source.is_mysql:  # the exact position is looked up in its log
+        require_continuity(source, Position(**state.get("position")), state.get("log"))
+    position = _exact_position(config, source, member, state)
+    state.set(log=require_continuity(source, position, state.get("log")))
+    return position
+
+
+def catch_up(
+    config: Config, member: Server, state: State, target: Position, scope: Scope | None = None
+) -> None:
+    """Applies exactly up to the target, which the stopped replica has not passed. Raises StopError."""
+    replica = Replica(member)
+    if replica.is_configured and replica.has_reached(target):
+        return
+    relay = start_replica(config, member, state, target, scope)
+
+    def has_ended() -> bool:
+        return replica.has_reached(target) or bool(replica.error and not replica.has_backlog)
+
+    before = None
+    while before != (before := replica.refresh().applied) and not wait_for(has_ended, _STALLED_SECONDS):
+        pass
+    replica.pause()
+    record(member, state, replica.applied)
+    if replica.has_reached(target):
+        return
+    if tables := replica.failed_tables:
+        raise StopError(replica.error, tables=tables)
+    message = f"the cluster did not reach the source's position {target}: {replica.error or 'it lags'}"
+    raise relay.refusal or ReplicationError(message)
 
 
 def _mark(member: Server, position: Position) -> None:
+    """Writing the value that a row already has would leave no marker in the binary log."""
     if position.file:
-        despite_conflicts(lambda: member.rows(f"REPLACE INTO {CHECKPOINT} VALUES (1, %s)", str(position)))
+        statement = f"REPLACE INTO {CHECKPOINT} VALUES (1, ''), (1, %s)"
+        despite_conflicts(lambda: member.rows(statement, str(position)))
 
 
-def exact_position(config: Config, source: Server, member: Server, state: State) -> Position:
+def _exact_position(config: Config, source: Server, member: Server, state: State) -> Position:
     """After the last transaction that any member has applied. No replica thread may be running."""
     if state.get("history") not in ("", history_of(source)):
         message = (
@@ -101,8 +180,10 @@ def exact_position(config: Config, source: Server, member: Server, state: State)
         file, _, offset = member.value(
             f"SET STATEMENT wsrep_sync_wait = 1 FOR SELECT position FROM {CHECKPOINT}"
         ).rpartition(":")
+        skipped = [".".join(one) for one in (state.get("repair") or {}).get("tables", ())]
         with unlimited_session(config.member.connect) as reader:
-            return resume_position(source, reader, config.databases, Position(file=file, offset=int(offset)))
+            start = Position(file=file, offset=int(offset))
+            return resume_position(source, reader, config.databases, start, skipped)
     gtids = resume_gtids(
         checkpoint=state.get("position")["gtids"],
         logged=member.value("SELECT @@gtid_binlog_pos"),

@@ -97,17 +97,17 @@ class Followers:
             assert time.monotonic() < deadline, f"not {state} {saying}: {report}"
             time.sleep(0.7)
 
-    def run(self, command: str) -> tuple[int, str]:
+    def run(self, *arguments: str) -> tuple[int, str]:
         """Exit status and output of a command on the holder."""
         for n in sorted(self.started):
-            words = ["docker", "exec", self.name(n), PROGRAM, command]
+            words = ["docker", "exec", self.name(n), PROGRAM, *arguments]
             done = subprocess.run(words, capture_output=True, text=True, timeout=400, check=False)
             if done.returncode != NOT_THE_HOLDER:
                 break
         print(done.stdout + done.stderr)
         return done.returncode, done.stdout + done.stderr
 
-    def cut_over(self) -> None:
+    def cut_over(self) -> str:
         """On a starved machine a cutover runs out of time and is undone, as it should be."""
         for _ in range(5):
             self.awaited("following")
@@ -115,6 +115,7 @@ class Followers:
             if "goes on replicating" not in said:
                 break
         assert status == 0
+        return said
 
     def logs(self) -> str:
         found = (

@@ -23,7 +23,7 @@ MYSQL_VERSION = "8.4.2"
 ROOT_PASSWORD = "source-root-word"
 PASSWORD = "migrate's wörd"
 
-_COMMON = ("--no-defaults", "--user=mysql", "--datadir=/var/lib/mysql", "--innodb-buffer-pool-size=32M")
+_COMMON = ("--user=mysql", "--datadir=/var/lib/mysql", "--innodb-buffer-pool-size=32M")
 _OPTIONS = (
     "--socket=/tmp/server.sock",
     "--pid-file=/tmp/server.pid",
@@ -32,13 +32,19 @@ _OPTIONS = (
     "--log-bin=source-log",
     "--binlog-format=ROW",
 )
-_MARIADB = ("mariadbd", *_COMMON, "--character-set-server=utf8mb4", "--aria-pagecache-buffer-size=8M")
-# conda-forge's build defaults to utf8mb3, unlike the official ones.
+_MARIADB = (
+    "mariadbd",
+    "--no-defaults",
+    *_COMMON,
+    "--character-set-server=utf8mb4",
+    "--aria-pagecache-buffer-size=8M",
+)
+# conda-forge's build defaults to utf8mb3, unlike the official ones. --no-defaults would disable SET PERSIST.
 _MYSQL = (
-    *("mysqld", *_COMMON, "--mysqlx=OFF", "--performance-schema=OFF"),
+    *("mysqld", "--defaults-file=/dev/null", *_COMMON, "--mysqlx=OFF", "--performance-schema=OFF"),
     *("--character-set-server=utf8mb4", "--collation-server=utf8mb4_0900_ai_ci"),
 )
-_INSTALL_MARIADB = ("mariadb-install-db", *_COMMON, "--skip-test-db", "--skip-name-resolve")
+_INSTALL_MARIADB = ("mariadb-install-db", "--no-defaults", *_COMMON, "--skip-test-db", "--skip-name-resolve")
 
 
 @dataclass
@@ -49,6 +55,8 @@ class Source:
     name: str
     address: str
     options: Sequence[str]
+    zone: str = "UTC"
+    """The machine's time zone, as in the variable TZ."""
 
     @property
     def login(self) -> Login:
@@ -70,13 +78,19 @@ class Source:
         logged = '"$@" >/tmp/server.log 2>&1; rm -f /tmp/server.pid; touch /tmp/exited'
         docker("exec", self.name, "rm", "-f", "/tmp/exited")
         words = (*server, *_OPTIONS, *self.options, *options)
-        docker("exec", "--detach", self.name, "sh", "-c", logged, "sh", *words)
+        docker("exec", "--detach", f"--env=TZ={self.zone}", self.name, "sh", "-c", logged, "sh", *words)
         eventually(f"{self.kind} answers", self._answers)
 
     def stop(self, signal: str = "TERM") -> None:
         """Returns when the server has exited. `KILL` makes it a crash."""
         docker("exec", self.name, "sh", "-c", f"kill -{signal} $(cat /tmp/server.pid)")
         eventually(f"{self.kind} exits", self._has_exited)
+
+    def lose_log_after(self, file: str, size: int) -> None:
+        """A power cut before the end of the binary log has reached the disk."""
+        self.stop("KILL")
+        docker("exec", self.name, "truncate", f"--size={size}", f"/var/lib/mysql/{file}")
+        self.start()
 
     def log(self) -> str:
         """The server's error log since its last start."""
@@ -95,7 +109,7 @@ class Source:
 
 
 @contextmanager
-def source_server(kind: str, network: str, *options: str) -> Iterator[Source]:
+def source_server(kind: str, network: str, *options: str, zone: str = "UTC") -> Iterator[Source]:
     """A new server with a row binary log and server_id 1. options: such as `--server-id=7`; they win."""
     assert kind in KINDS, kind
     is_mysql = kind == "mysql:8"
@@ -110,7 +124,7 @@ def source_server(kind: str, network: str, *options: str) -> Iterator[Source]:
         docker("exec", name, *install, *fixed, timeout=600)
         docker("exec", "-i", name, "sh", "-c", "cat >/tmp/accounts.sql", stdin=_accounts(is_mysql))
         address = docker("inspect", "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", name)
-        source = Source(kind, name, address, options)
+        source = Source(kind, name, address, options, zone)
         source.start("--init-file=/tmp/accounts.sql")
         yield source
     finally:

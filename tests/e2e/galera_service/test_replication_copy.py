@@ -209,6 +209,22 @@ def small(source: Source) -> Source:
     return source
 
 
+def test_everything_arrives_in_a_cluster_with_the_sources_time_zone(small: Source, cluster: Members) -> None:
+    small.sql(
+        "SET time_zone = '+09:00', sql_mode = ''",
+        "CREATE TABLE small.days (id INT PRIMARY KEY, at TIMESTAMP(6) NULL, day DATE AS (DATE(at)) STORED)",
+        "INSERT INTO small.days (id, at) VALUES (1, '2026-01-10 03:00:00.000001'), (2, NULL), (3, 0)",
+    )
+    cluster.sql(1, "SET GLOBAL time_zone = '+09:00'")
+    try:
+        copy(small, cluster, ["small"])
+    finally:
+        cluster.sql(1, "SET GLOBAL time_zone = SYSTEM")
+    query = "SELECT id, CONCAT(at), CONCAT(day) FROM small.days"
+    with login(cluster).connect() as ours:
+        assert ours.rows(query) == small.sql(query)
+
+
 def test_planted_differences_are_found(small: Source, cluster: Members) -> None:
     position = copy(small, cluster, ["small"])
     for statement in (
@@ -218,17 +234,20 @@ def test_planted_differences_are_found(small: Source, cluster: Members) -> None:
         "UPDATE small.d SET x = IF(id = 1, 'p', 'd')",
         "DELETE FROM small.e WHERE id = 2",
         "ALTER TABLE small.f DROP COLUMN y",
+        "ALTER TABLE small.f MODIFY x VARCHAR(8) FIRST",
         "DROP VIEW small.v",
         "CREATE PROCEDURE small.p() DO 1",
     ):
         cluster.sql(1, statement)
     small.sql("UPDATE small.a SET f = 2 WHERE id = 2")
     with replica(small, cluster, position) as compared:
-        assert compared(["small"]).differences == [
+        assert [text.partition(":")[0] for text in compared(["small"]).differences] == [
             "procedure `small`.`p` exists only in the cluster",
             "view `small`.`v` is missing in the cluster",
             *(f"table `small`.`{one}` has 2 rows on both sides, but their values differ" for one in "abcd"),
             "table `small`.`e` has 2 rows on the source and 1 in the cluster",
+            "the columns of table `small`.`f` have another order in the cluster",
+            "column `x` of table `small`.`f` is defined differently in the cluster",
             "column `y` of table `small`.`f` is missing in the cluster",
         ]
 
@@ -273,6 +292,23 @@ def test_ddl_before_a_table_is_read_fails_the_copy(
     monkeypatch.setattr(copying_schema.Builder, "before_rows", change_meanwhile)
     with pytest.raises(ReplicationError, match=r"table `small`\.`c` was changed by DDL"):
         copy(small, cluster, ["small"])
+
+
+def test_a_job_that_recreates_a_scratch_table_does_not_fail_the_copy(
+    small: Source, cluster: Members, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    job = ("USE small", "DROP TABLE IF EXISTS scratch", "CREATE TABLE scratch LIKE a")
+    create = copying_schema.Builder.before_rows
+
+    def run_job_meanwhile(builder: copying_schema.Builder) -> None:
+        small.sql(*job, "CREATE VIEW over_b AS SELECT * FROM b")
+        create(builder)
+
+    small.sql(*job)
+    monkeypatch.setattr(copying_schema.Builder, "before_rows", run_job_meanwhile)
+    position = copy(small, cluster, ["small"])
+    with replica(small, cluster, position) as compared:
+        assert compared(["small"]).differences == []
 
 
 @contextmanager

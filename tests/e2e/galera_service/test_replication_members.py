@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 ALL = (1, 2, 3)
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def primary(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Followers]:
     with cluster(tmp_path_factory.mktemp("primary"), *ALL, server_id=1000, later=True) as made:
         members = made.members
@@ -39,7 +39,7 @@ def primary(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Followers]:
         yield made
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def standby(primary: Followers, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Followers]:
     with cluster(tmp_path_factory.mktemp("standby"), 1, server_id=2000) as made:
         yield made
@@ -56,3 +56,26 @@ def test_no_transaction_is_lost_or_repeated(primary: Followers, standby: Followe
             shop.progresses()
     shop.verify(standby.login(1))
     assert standby.run("compare")[0] == 0
+
+
+def test_recopy_on_the_primary_deletes_nothing(primary: Followers, standby: Followers) -> None:
+    primary.start(standby.login(1), 1)
+    docker("network", "connect", standby.members.prefix, primary.name(1))
+    refusal = " ".join(primary.awaited("refused", saying="is a read-only standby").problems)
+    status, said = primary.run("recopy")
+    primary.stop(1)
+    assert ("galera-swarm recopy" in refusal, status, "only current copy" in said) == (False, 1, True)
+    assert primary.members.sql(1, "SELECT @@read_only, COUNT(*) > 0 FROM shop.orders") == ((0, 1),)
+
+
+def test_after_a_forced_cutover_that_lost_nothing_the_old_primary_follows_without_a_copy(
+    primary: Followers, standby: Followers
+) -> None:
+    primary.members.sql(1, "CREATE TABLE shop.keyless (a INT)")
+    assert standby.run("compare")[0] == 0
+    standby.awaited("following")
+    assert "has applied the source's last transaction" in standby.run("force")[1]
+    primary.start(standby.login(1), 1)
+    docker("network", "connect", standby.members.prefix, primary.name(1))
+    assert "without a primary key" in str(primary.awaited("following").warnings)
+    assert "Copying" not in primary.logs()

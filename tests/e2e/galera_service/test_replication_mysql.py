@@ -91,6 +91,7 @@ def test_a_forced_cutover_keeps_all_that_was_received(target: Followers) -> None
 def test_a_new_copy_replaces_diverged_data_and_the_cutover_follows(target: Followers, source: Source) -> None:
     source.start()
     assert target.run("recopy")[0] == 0
+    target.awaited("copying")
     target.awaited("following")
     assert target.run("compare")[0] == 0
 
@@ -100,7 +101,9 @@ def test_a_new_copy_replaces_diverged_data_and_the_cutover_follows(target: Follo
 
     print(f"longest write pause: {shop.longest_pause:.1f} s")
     shop.verify(target.login(*ALL))
-    assert source.sql("SELECT @@super_read_only") == [(1,)]
+    source.stop()
+    source.start()
+    assert source.sql("SELECT @@super_read_only, @@event_scheduler") == [(1, "OFF")]
 
 
 def test_an_outside_server_follows_the_cluster_as_the_manual_says(target: Followers) -> None:

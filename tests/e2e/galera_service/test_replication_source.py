@@ -84,9 +84,8 @@ def test_the_documented_privileges_pass_the_check_and_allow_a_cutover(
     )
     with source.login.connect() as theirs, session(pair, 1) as ours, source.root.connect() as client:
         texts = [one.text for one in examine(theirs, ours, ["fine"])]
-        assert [
-            text for text in texts if not text.startswith(("Avoid schema", "The source accepts larger"))
-        ] == []
+        usual = ("Avoid schema", "The source accepts larger", "After a power cut", "Applications will notice")
+        assert [text for text in texts if not text.startswith(usual)] == []
         switch = "super_read_only" if kind == MYSQL else "read_only"
         for setting in (f"{switch} = ON", "event_scheduler = OFF", "read_only = OFF"):
             theirs.rows(f"SET GLOBAL {setting}")
@@ -138,7 +137,8 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
         "without a primary key: bad.keyless.": False,
         "Galera refuses: bad.numbers.": False,
         "another server: bad.history.": False,
-        "other, which is not replicated: bad.child, bad.view.": True,
+        "other, which is not replicated: bad.child, bad.view.": False,
+        "sync_binlog = 1": True,
         "certain hosts: site@localhost.": True,
         "definer gone@localhost": True,
     }.items():

@@ -11,6 +11,7 @@ from services.replication.replication_agent.checks_facts import Cluster, Source
 from services.replication.replication_agent.checks_privileges import grant_statements, missing, to_replicate
 from services.replication.replication_agent.checks_rules import server_findings, unfit_cluster
 from services.replication.replication_agent.checks_schema import FEATURES, schema_findings
+from services.replication.replication_agent.checks_settings import unequal_settings
 from services.replication.replication_agent.grants import read_grants
 
 SHARED = {"lower_case_table_names": "0", "max_allowed_packet": "16777216"}
@@ -185,3 +186,32 @@ def test_a_long_list_of_tables_is_one_short_finding(feature: str) -> None:
 )
 def test_functions_of_an_expression(expression: str, is_escaped: bool, functions: set[str]) -> None:
     assert called(expression, is_escaped=is_escaped) == functions
+
+
+@pytest.mark.parametrize(
+    ("theirs", "ours", "lines"),
+    [
+        ({"sql_mode": "ANSI_QUOTES"}, {"sql_mode": "NO_AUTO_CREATE_USER,ANSI_QUOTES"}, []),
+        ({"sql_mode": ""}, {"sql_mode": "STRICT_TRANS_TABLES"}, ["sql_mode=''"]),
+        (
+            {"tx_isolation": "READ-COMMITTED"},
+            {"transaction_isolation": "SERIALIZABLE"},
+            ["transaction_isolation='READ-COMMITTED'"],
+        ),
+        (
+            {"collation_server": "latin1_bin"},
+            {"collation_server": "utf8mb4_bin"},
+            ["collation_server='latin1_bin'"],
+        ),
+    ],
+)
+def test_the_lines_that_match_the_sources_settings(
+    theirs: dict[str, str], ours: dict[str, str], lines: list[str]
+) -> None:
+    assert [line for _, line in unequal_settings(theirs, ours)] == lines
+
+
+@pytest.mark.parametrize("is_stack", [True, False])
+def test_only_a_stack_may_have_a_table_without_a_primary_key(is_stack: bool) -> None:
+    (finding,) = schema_findings(Schema(features={"no primary key": ["shop.t"]}), is_stack=is_stack)
+    assert finding.is_warning == is_stack

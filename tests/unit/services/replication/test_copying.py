@@ -131,6 +131,10 @@ def test_mysql_columns_stay_invisible_and_constraints_unenforced() -> None:
         ("other", b"TRUNCATE orders", "orders", False),
         ("shop", b"GRANT CREATE ON orders TO a", "orders", False),
         ("shop", b"ANALYZE TABLE orders", "orders", False),
+        ("shop", b"CREATE TABLE scratch LIKE orders", "orders", False),
+        ("shop", b"CREATE VIEW v AS SELECT * FROM orders", "orders", False),
+        ("shop", b"CREATE TABLE totals (orders INT)", "orders", False),
+        ("shop", b"CREATE TRIGGER t BEFORE INSERT ON orders FOR EACH ROW DO 1", "orders", True),
         ("shop", b"BEGIN", "", False),
     ],
 )
@@ -164,4 +168,4 @@ def test_ddl_is_found_across_files_and_counts_only_before_the_table_was_read(tra
     changes = list(ddl_in(events, at(999999, 400), at(1000000, 200), trailer))
     assert [one.text for _, one in changes] == [b"TRUNCATE a", b"TRUNCATE b", b"TRUNCATE c"]
     read_at = {Name("shop", one): at(1000000, 100) for one in "abc"}
-    assert changed_before(changes, read_at) == [Name("shop", "a"), Name("shop", "b")]
+    assert list(changed_before(changes, read_at)) == [Name("shop", "a"), Name("shop", "b")]

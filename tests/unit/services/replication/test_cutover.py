@@ -19,4 +19,4 @@ def test_a_timeout_names_its_cause(monkeypatch: pytest.MonkeyPatch, seconds_left
     monkeypatch.setattr(cutover, "current_position", lambda _: next(positions))
     monkeypatch.setattr(cutover, "_reach", lambda *_: None)
     with pytest.raises(ReplicationError, match=cause):
-        cutover._drain(MagicMock(), MagicMock(), time.monotonic() + seconds_left)
+        cutover._drain(MagicMock(), MagicMock(), MagicMock(), time.monotonic() + seconds_left)

@@ -51,6 +51,7 @@ def filtered(transaction: Transaction) -> Transaction:
 ROWS = st.tuples(st.sampled_from(["Write", "Update"]), st.sampled_from(["shop.a", "shop.b", "shop2.a"]))
 STATEMENTS = ["TRUNCATE shop.a", "use `shop`; DROP TABLE b", "use `other`; DROP TABLE b", "DROP USER a"]
 OWN: list[Transaction] = [[("Write", "mysql.state")], "use `shop`; CREATE USER a", "DROP TABLE mysql.x"]
+OWN += ["CREATE DATABASE own", "ALTER EVENT shop.e ENABLE"]
 
 
 @given(st.lists(st.lists(ROWS, min_size=1) | st.sampled_from(STATEMENTS)), st.data())

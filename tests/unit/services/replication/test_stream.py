@@ -8,6 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.replication.replication_agent.errors import StopError
+from services.replication.replication_agent.exactness import Scope, judge
 from services.replication.replication_agent.relay import pass_events
 from services.replication.replication_agent.stream import (
     GTID,
@@ -15,8 +17,8 @@ from services.replication.replication_agent.stream import (
     QUERY_COMPRESSED,
     Query,
     Rewriter,
-    is_wanted,
 )
+from services.replication.replication_agent.zones import Zones
 
 ROWS, XID = 23, 16
 
@@ -66,11 +68,11 @@ def gtid(flags: int, number: int = 5, domain: int = 0) -> bytes:
     ],
 )
 def test_statements(statement: str, default: str, expected: bool) -> None:
-    assert is_wanted(statement.encode(), default, ["shop", "grö`ße"]) is expected
+    assert bool(judge(statement, default, Scope(["shop", "grö`ße"]))) is expected
 
 
 def test_without_a_list_all_but_the_systems_databases_are_wanted() -> None:
-    assert [is_wanted(b"DROP PROCEDURE p", name, []) for name in ("other", "sys")] == [True, False]
+    assert [bool(judge("DROP PROCEDURE p", name, Scope())) for name in ("other", "sys")] == [True, False]
 
 
 @pytest.mark.parametrize("checksum", [True, False])
@@ -78,12 +80,12 @@ def test_without_a_list_all_but_the_systems_databases_are_wanted() -> None:
 def test_a_blanked_event_keeps_its_length_and_expects_no_error(checksum: bool, is_compressed: bool) -> None:
     text = b"GRANT ALL ON *.* TO a"
     body, kind = (b"\x81\x15" + zlib.compress(text), QUERY_COMPRESSED) if is_compressed else (text, QUERY)
-    taken = Rewriter([], 9).take(query(body, kind=kind, error=1396, checksum=checksum))
+    taken = Rewriter(Scope(), 9).take(query(body, kind=kind, error=1396, checksum=checksum))
     assert taken == [query(b"#".ljust(len(body)), checksum=checksum)]
 
 
 def test_create_table_select_becomes_a_repeatable_statement_and_a_transaction() -> None:
-    rewriter = Rewriter([], 9)
+    rewriter = Rewriter(Scope(), 9)
     rest = [event(ROWS, b"rows"), event(XID, b"12345678")]
     taken = [
         one
@@ -93,6 +95,43 @@ def test_create_table_select_becomes_a_repeatable_statement_and_a_transaction() 
     assert Query(taken[1]).text == b"CREATE OR REPLACE TABLE `t` (id INT)"
     number = int.from_bytes(taken[0][19:27], "little")
     assert [taken[0], *taken[2:]] == [gtid(33, number, 9), gtid(0), *rest]
+
+
+def in_zone(zone: bytes, text: bytes) -> bytes:
+    variables = b"\0\0\0\0\0\6\3std\4\41\0\41\0\10\0\5" + bytes([len(zone)]) + zone + b"\7\0\0"
+    return event(QUERY, struct.pack("<IIBHH", 7, 0, 4, 0, len(variables)) + variables + b"shop\0" + text)
+
+
+ALTER = b"ALTER TABLE t MODIFY d TIMESTAMP"
+EVENT = b"CREATE EVENT e ON SCHEDULE AT '2036-01-01' DO DO 1"
+
+
+@pytest.mark.parametrize(
+    ("zones", "given", "expected"),
+    [
+        (Zones(), (b"SYSTEM", ALTER), (b"SYSTEM", b"SET STATEMENT time_zone = 'SYSTEM' FOR " + ALTER)),
+        (Zones(), (b"-05:00", ALTER), (b"-05:00", b"SET STATEMENT time_zone = '-05:00' FOR " + ALTER)),
+        (Zones("+09:00"), (b"SYSTEM", EVENT), (b"+09:00", EVENT)),
+        (Zones("Europe/Rome", frozenset({"Europe/Rome"})), (b"SYSTEM", EVENT), (b"Europe/Rome", EVENT)),
+    ],
+)
+def test_ddl_keeps_its_time_zone(
+    zones: Zones, given: tuple[bytes, bytes], expected: tuple[bytes, bytes]
+) -> None:
+    assert Rewriter(Scope(), 9, zones).take(in_zone(*given)) == [in_zone(*expected)]
+
+
+@pytest.mark.parametrize(
+    ("rewriter", "given"),
+    [
+        (Rewriter(Scope(), 9, Zones("")), in_zone(b"SYSTEM", ALTER)),
+        (Rewriter(Scope(), 9, keeps_lengths=True), in_zone(b"-05:00", ALTER)),
+        (Rewriter(Scope(), 9), query(ALTER, error=1317)),
+    ],
+)
+def test_ddl_that_cannot_be_repeated_names_its_table(rewriter: Rewriter, given: bytes) -> None:
+    with pytest.raises(StopError, match=r"ALTER TABLE t .* --table shop\.t`"):
+        rewriter.take(given)
 
 
 class FakeSocket:
@@ -112,7 +151,7 @@ def relayed(payloads: list[bytes], piece: int) -> tuple[bytes, bytes]:
     sent = b"".join(len(one).to_bytes(3, "little") + bytes([number % 256]) + one for number, one in numbered)
     replica = FakeSocket()
     with suppress(EOFError):
-        pass_events(FakeSocket(sent, piece), replica, Rewriter([], 9))
+        pass_events(FakeSocket(sent, piece), replica, Rewriter(Scope(), 9))
     return sent, replica.data
 
 
@@ -135,3 +174,12 @@ def test_the_rest_of_a_large_event_is_not_taken_for_an_event() -> None:
     first = (b"\0" + event(ROWS, b"")).ljust(0xFFFFFF, b"x")
     sent, arrived = relayed([first, b"\0" + query(b"DROP USER a")], 1 << 22)
     assert arrived == sent
+
+
+def test_all_before_a_refused_statement_arrives_and_nothing_after_it() -> None:
+    events = [gtid(0), event(ROWS, b"rows"), query(b"DELETE FROM t"), event(XID, b"12345678")]
+    packets = [(len(one) + 1).to_bytes(3, "little") + bytes([n, 0]) + one for n, one in enumerate(events, 1)]
+    replica = FakeSocket()
+    with pytest.raises(StopError):
+        pass_events(FakeSocket(b"".join(packets), 1 << 16), replica, Rewriter(Scope(), 9))
+    assert replica.data == b"".join(packets[:2])

@@ -1,0 +1,69 @@
+"""Settings of the source that applications would miss on the cluster."""
+
+from collections.abc import Iterator, Mapping
+
+from .checks_rules import Finding
+from .server import Server
+from .zones import SYSTEM, as_offset, offsets
+
+#: Each by its name in an option file, then any other name of its variable.
+_SETTINGS = (
+    ("sql_mode",),
+    ("character_set_server",),
+    ("collation_server",),
+    ("transaction_isolation", "tx_isolation"),
+    ("autocommit",),
+    ("explicit_defaults_for_timestamp",),
+    ("div_precision_increment",),
+    ("default_week_format",),
+    ("lc_time_names",),
+)
+#: Only MariaDB has the first, which concerns GRANT. MySQL's second is what MariaDB always does.
+_IRRELEVANT_MODES = {"NO_AUTO_CREATE_USER", "TIME_TRUNCATE_FRACTIONAL", ""}
+#: This year's and the next's.
+_RECENT = slice(-4, None)
+
+
+def settings_findings(source: Server, member: Server) -> list[Finding]:
+    """One warning, with the lines for `database.myCnf`."""
+    differences = [*_zone(source, member), *unequal_settings(source.variables, member.variables)]
+    if not differences:
+        return []
+    text = (
+        f"Applications will notice these after the cutover: {'; '.join(one for one, _ in differences)}."
+        " To keep the source's, add these lines to database.myCnf and run `galera-swarm up`:"
+    )
+    return [Finding("\n".join([text, "[mysqld]", *(line for _, line in differences)]), is_warning=True)]
+
+
+def unequal_settings(theirs: Mapping[str, str], ours: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Each difference in words, and as a line of an option file."""
+    for names in _SETTINGS:
+        wanted, found = (next((side[one] for one in names if one in side), None) for side in (theirs, ours))
+        if wanted is None or found is None:
+            continue
+        if _meaning(wanted) != _meaning(found):
+            value = ",".join(one for one in wanted.split(",") if one != "TIME_TRUNCATE_FRACTIONAL")
+            yield f"{names[0]} is '{wanted}' on the source and '{found}' here", f"{names[0]}='{value}'"
+
+
+def _meaning(value: str) -> set[str]:
+    return set(value.split(",")) - _IRRELEVANT_MODES
+
+
+def _zone(source: Server, member: Server) -> Iterator[tuple[str, str]]:
+    names = [one.variables["time_zone"] for one in (source, member)]
+    theirs, ours = offsets(source, names[0])[_RECENT], offsets(member, names[1])[_RECENT]
+    if theirs == ours:
+        return
+    shown = [
+        f"{name} ({one.variables['system_time_zone']})" if name == SYSTEM else name
+        for name, one in zip(names, (source, member), strict=True)
+    ]
+    words, value = f"time_zone is {shown[0]} on the source and {shown[1]} here", names[0]
+    if value == SYSTEM and len(set(theirs)) == 1:
+        value = as_offset(theirs[0])
+    elif value == SYSTEM:
+        words += ", and the source has daylight saving time: `timedatectl` there shows its zone's name"
+        value = "REGION/CITY"
+    yield words, f"default_time_zone='{value}'"

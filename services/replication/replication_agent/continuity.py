@@ -1,0 +1,99 @@
+"""Notices a source that has lost transactions which the cluster has applied.
+
+After a power cut or a restored snapshot, the source gives their positions to new transactions, and soon
+accepts the cluster's position again. But each start of a server, and RESET MASTER, begins a marked binary log
+file. If such a file is newer than the cluster's last connection, it must not begin before its position.
+"""
+
+import struct
+from itertools import islice
+
+from .errors import StopError
+from .gtids import by_domain, has_reached
+from .position import Position
+from .server import Server
+from .snapshot import Coordinates, current_position
+from .wire import log_events, reconnect
+
+#: Of a file's first event, after its zero byte: when it was written, and the mark.
+_FORMAT = struct.Struct("<xI15x52xI")
+_FIRST_OFFSET = 4
+
+#: A binary log file: its server's id, its name, and when it was begun.
+LogFile = list[str | int]
+
+
+def newest_log(source: Server) -> LogFile | None:
+    """None for a Galera node: a restart costs it no transaction, and the next session may reach another."""
+    if source.variables.get("wsrep_on") == "ON":
+        return None
+    name = _files(source)[-1]
+    return [source.variables["server_id"], name, _beginning(source, name)[0]]
+
+
+def require_continuity(source: Server, applied: Position, known: LogFile | None) -> LogFile | None:
+    """Raises StopError. known: the result at the last connection, or `newest_log` before the copy."""
+    newest = newest_log(source)
+    if newest is None:
+        _require_cluster_position(source, applied)
+        return None
+    is_same_server = known is not None and known[0] == newest[0]
+    if not _includes(end := current_position(source), applied) and (is_same_server or known is None):
+        raise _went_back(source, end, applied)
+    for name in reversed(_files(source)) if is_same_server and newest != known else ():
+        begun, is_after_start = _beginning(source, name)
+        if [newest[0], name, begun] == known:
+            break
+        if is_after_start and not _includes(start := _start_of(source, name), applied):
+            raise _went_back(source, start, applied)
+    return newest
+
+
+def require_same_log(source: Server, known: LogFile | None) -> None:
+    """Raises StopError after RESET MASTER, which does not end a replica's connection."""
+    if known is None or source.variables["server_id"] != known[0]:
+        return
+    name, files = str(known[1]), _files(source)
+    is_purged = name not in files and Coordinates.of(files[0], 0) > Coordinates.of(name, 0)
+    if not is_purged and (name not in files or _beginning(source, name)[0] != known[2]):
+        message = f"the binary log of {source.name} has been reset, so its positions mean other transactions"
+        raise StopError(message)
+
+
+def _require_cluster_position(source: Server, applied: Position) -> None:
+    """A Galera cluster goes back when it is bootstrapped from a node that lagged."""
+    domain = int(source.variables["wsrep_gtid_domain_id"])
+    theirs, ours = (by_domain(one.gtids).get(domain) for one in (current_position(source), applied))
+    if theirs and ours and not has_reached(theirs, ours):
+        raise _went_back(source, Position(gtids=theirs), applied)
+
+
+def _includes(later: Position, earlier: Position) -> bool:
+    """Whether the first position is the second or comes after it."""
+    return later.order >= earlier.order if earlier.file else has_reached(later.gtids, earlier.gtids)
+
+
+def _files(source: Server) -> list[str]:
+    return [str(row[0]) for row in source.rows("SHOW BINARY LOGS")]
+
+
+def _beginning(source: Server, name: str) -> tuple[int, bool]:
+    _, description = islice(log_events(source, name, _FIRST_OFFSET), 2)
+    reconnect(source)
+    begun, started = _FORMAT.unpack_from(description)
+    return begun, bool(started)
+
+
+def _start_of(source: Server, name: str) -> Position:
+    if source.is_mysql:
+        return Position(file=name, offset=_FIRST_OFFSET)
+    return Position(gtids=source.value("SELECT BINLOG_GTID_POS(%s, %s)", name, _FIRST_OFFSET) or "")
+
+
+def _went_back(source: Server, found: Position, applied: Position) -> StopError:
+    return StopError(
+        f"{source.name} went back to position {str(found) or 'zero'}, but the cluster has applied {applied}."
+        " The source has lost transactions, as after a power cut without sync_binlog=1, or was restored"
+        " or reset",
+        fix="Save from the cluster what you need of them",
+    )

@@ -1,0 +1,63 @@
+"""A command's turn with the replica threads, which the daemon controls otherwise."""
+
+import os
+import sys
+import threading
+import time
+from contextlib import ExitStack
+
+from .config import Config
+from .errors import ReplicationError
+from .replica import Replica
+from .server import Server
+from .state import State
+from .system import in_control
+
+#: For the daemon to start the replica again after a comparison has stopped it.
+_RESTART_SECONDS = 60
+
+
+class Control(ExitStack):
+    """`close` gives the turn back."""
+
+    def __init__(self, config: Config, member: Server) -> None:
+        super().__init__()
+        self._config, self._member = config, member
+        self._is_attended = threading.Event()
+
+    def take(self) -> State:
+        """The state, once the daemon has finished its step."""
+        self.close()
+        self.enter_context(in_control(self._config))
+        return State(self._member)
+
+    def take_running(self) -> State:
+        """As `take`, once this member's replica runs again."""
+        deadline = time.monotonic() + _RESTART_SECONDS
+        while True:
+            state, replica = self.take(), Replica(self._member)
+            if not state.is_ours or state.phase != "following":
+                message = "another member or command has taken the replication over; try again"
+                raise ReplicationError(message)
+            if replica.is_running:
+                return state
+            if state.get("stopped") or time.monotonic() > deadline:
+                message = f"replication is not running ({state.get('stopped') or replica.error})"
+                raise ReplicationError(message)
+            self.close()
+            time.sleep(0.5)
+
+    def end_with_operator(self) -> None:
+        """Exits when the standard input ends: an interrupted cutover must not happen hours later."""
+
+        def watch() -> None:
+            os.read(sys.stdin.fileno(), 1)
+            if self._is_attended.is_set():
+                os._exit(1)
+
+        self._is_attended.set()
+        threading.Thread(target=watch, daemon=True).start()
+
+    def go_on_alone(self) -> None:
+        """From now on, the command finishes whether or not its operator is connected."""
+        self._is_attended.clear()

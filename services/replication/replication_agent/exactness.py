@@ -1,0 +1,192 @@
+"""Decides whether all members can apply a statement of the source's binary log exactly."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from itertools import islice
+
+from .catalog import Name
+from .ddl import Ddl, parse, unquoted
+from .errors import StopError, excerpt
+from .server import SYSTEM_DATABASES
+from .statements import is_administration, words
+
+_TRANSACTION = ("begin", "commit", "rollback", "savepoint", "release")
+_WRITE = re.compile(r"(?:insert|replace|update|delete)(?: (?:ignore|into|from))* (\S+) (\. )?")
+#: Each server computes its own value. Galera passes on the time of a statement only in whole seconds.
+_UNREPEATABLE = re.compile(
+    r" (?:(?:rand|uuid\w*|sys_guid|random_bytes|sysdate|user|session_user|system_user|connection_id|version"
+    r"|nextval) \(|(?:current_user|current_role|auto_increment(?! [=\d])|serial|nextval|next value for) "
+    r"|(?:now|curtime|current_time|current_timestamp|localtime|localtimestamp|utc_time|utc_timestamp)"
+    r" \( [1-6]|@ )"
+)
+_NO_COLUMN = re.compile(r" add (?:constraint|index|key|unique|primary|foreign|fulltext|spatial|partition) ")
+_BEFORE_A_NAME = (
+    "add",
+    "drop",
+    "change",
+    "modify",
+    "alter",
+    "column",
+    "exists",
+    "index",
+    "key",
+    "constraint",
+    "unique",
+    ".",
+    "after",
+    "to",
+    "as",
+    "table",
+    "sequence",
+    "like",
+    "references",
+    "rename",
+    "by",
+    "partition",
+)
+_ROW_FORMAT = "Reconnect the source's clients that still use binlog_format MIXED or STATEMENT"
+
+
+@dataclass(frozen=True)
+class Scope:
+    """databases: those replicated; empty for all. folds_case: the source's lower_case_table_names.
+
+    skipped: tables that are about to be copied again, so that their changes are left out.
+    skips_statements: statement-format writes are left out too, because a comparison follows.
+    """
+
+    databases: Sequence[str] = ()
+    folds_case: bool = False
+    skipped: frozenset[Name] = field(default_factory=frozenset)
+    skips_statements: bool = False
+
+    def stored(self, name: Name) -> Name:
+        """The name as the servers store it."""
+        return Name(name.database.lower(), name.name.lower()) if self.folds_case else name
+
+    def has(self, name: Name) -> bool:
+        """Whether it is replicated."""
+        database = self.stored(name).database
+        return database not in SYSTEM_DATABASES and (not self.databases or database in self.databases)
+
+    def replicated(self, names: Sequence[Name]) -> list[Name]:
+        """Those of the names that are, as stored."""
+        return sorted({self.stored(one) for one in names if self.has(one)})
+
+
+def stop(cause: str, statement: str, tables: Sequence[Name] = (), fix: str = "") -> StopError:
+    """With the way out: a new copy of these tables, or without any, of everything."""
+    return StopError(f"{cause}: {excerpt(statement)}", tables=tables, fix=fix)
+
+
+def judge(statement: str, database: str, scope: Scope) -> Ddl | bool:
+    """False for what is left out, and the DDL if it is on replicated objects. Raises StopError.
+
+    database: the session's default.
+    """
+    head = list(islice(words(statement), 6))
+    if not head or head[0] in _TRANSACTION:
+        return True
+    if is_administration(statement) or head[:2] == ["drop", "temporary"]:
+        return False
+    if head[0] == "xa":
+        cause = "Galera does not support the source's XA transaction"
+        raise stop(cause, statement, fix="Change its client to ordinary transactions")
+    ddl = parse(statement, database)
+    if ddl is None or _is_statement_format(ddl):
+        write = _WRITE.match(" ".join(head) + " ")
+        # Amazon RDS logs its heartbeat like this.
+        if write and (unquoted(write[1]) if write[2] else database) in SYSTEM_DATABASES:
+            return False
+        return _statement_format(statement, scope, ddl)
+    inside = scope.replicated(ddl.changed)
+    if not inside:
+        return ddl.is_on_tables  # those are left to the replica's filters
+    if _involves(ddl, scope) and not set(inside) <= scope.skipped:
+        cause = "a statement involves a table that is being copied again"
+        raise stop(cause, statement, inside)
+    if ddl.is_on_tables and set(inside) <= scope.skipped:
+        return False
+    if problem := _problem(ddl, scope):
+        raise stop(problem[0], statement, inside, problem[1])
+    return ddl
+
+
+def _is_statement_format(ddl: Ddl) -> bool:
+    """Row format logs neither temporary tables nor the query that fills a new table."""
+    if ddl.verb != "create" or ddl.kind not in ("table", "sequence"):
+        return False
+    text = _code(ddl)
+    return "temporary" in ddl.words[:4] or bool(re.search(r" select | values \(", text))
+
+
+def _statement_format(statement: str, scope: Scope, ddl: Ddl | None) -> bool:
+    """Triggers and functions can change any table, so only a comparison tells which are affected."""
+    if scope.skips_statements:
+        return False
+    cause = "the source logged a statement instead of its rows"
+    if ddl is None and next(words(statement)) in ("create", "alter", "drop"):
+        cause = "the source logged a statement of an unknown kind"
+    message = f"{cause}: {excerpt(statement)}"
+    raise StopError(message, fix=_ROW_FORMAT, needs_comparison=True)
+
+
+def _involves(ddl: Ddl, scope: Scope) -> bool:
+    if ddl.kind == "view":
+        return bool({one.name.lower() for one in scope.skipped} & set(map(unquoted, ddl.words)))
+    return ddl.is_on_tables and not scope.skipped.isdisjoint(scope.replicated(ddl.changed + ddl.needed))
+
+
+def _code(ddl: Ddl) -> str:
+    """Its words between blanks, with `?` for each quoted one."""
+    return " " + " ".join("?" if one[0] in "`'\"" else one for one in ddl.words) + " "
+
+
+def _problem(ddl: Ddl, scope: Scope) -> tuple[str, str] | None:
+    """The cause, and what to do on the source first."""
+    if ddl.is_maintenance or ddl.kind not in ("table", "sequence", "view"):
+        return None
+    is_harmless = ddl.verb == "drop" and "exists" in ddl.words[:4]
+    if not is_harmless and (outside := [one for one in ddl.changed + ddl.needed if not scope.has(one)]):
+        return f"a statement also involves {outside[0]}, which is not replicated", ""
+    if ddl.verb not in ("create", "alter") or ddl.kind == "view":
+        return None
+    if (engine := _engine(ddl)) not in ("", "innodb", "innobase"):
+        cause = f"Galera does not replicate the rows of a table with the engine {engine.upper()}"
+        return cause, "Convert it on the source with ALTER TABLE … ENGINE=InnoDB"
+    if ddl.verb == "alter" and _fills_unrepeatably(_code(ddl)):
+        return "each member would compute its own values for the existing rows", ""
+    if ddl.verb == "alter" and re.search(r" (import|discard) (partition .*)?tablespace ", _code(ddl)):
+        return "the binary log does not contain a tablespace's rows", ""
+    return None
+
+
+def _engine(ddl: Ddl) -> str:
+    """The last one among the options of the table or a partition. A column may be named `engine` too."""
+    found, depth = "", 0
+    for at, word in enumerate(ddl.words):
+        depth += (word == "(") - (word == ")")
+        if word != "engine" or not (value := ddl.words[at + 1 : at + 3]):
+            continue
+        clause = ddl.words[max(0, at - 2) : at]
+        is_name = clause[-1] in _BEFORE_A_NAME or clause[0] in ("change", "column")
+        if value[0] == "=" and (not depth or "partition" in ddl.words[:at]):
+            found = unquoted(value[-1])
+        elif not depth and (clause[-1] == "," or not is_name) and value[0] != ",":
+            found = unquoted(value[0])
+    return found
+
+
+def _fills_unrepeatably(code: str) -> bool:
+    """Whether an ALTER TABLE adds a column whose values differ each time that it runs."""
+    if " add system versioning " in code:
+        return True
+    for clause in re.split(r"(?= (?:add|modify|change|alter|drop) )", code):
+        filled = re.sub(r" on update \w+ \( \d \)| after \S+", "", clause) + " "
+        if filled.startswith(" add ") and not _NO_COLUMN.match(filled):
+            # The first word is the column's name.
+            definition = re.sub(r"^ add (column )?(if not exists )?(\( )?\S+", "", filled)
+            if _UNREPEATABLE.search(definition):
+                return True
+    return False

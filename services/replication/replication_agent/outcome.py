@@ -1,0 +1,70 @@
+"""Tells the operator how a cutover has ended, after reading that back from the servers."""
+
+from dataclasses import replace
+from functools import partial
+
+from .briefing import privileged_accounts
+from .config import Config
+from .errors import ReplicationError
+from .fence import Fence, persist_fence, require_fenced
+from .position import Position
+from .proof import member_sessions
+from .snapshot import current_position
+from .state import State, is_writable
+from .system import say, wait_for
+
+_SECONDS, _OPEN_SECONDS = 5, 30
+
+
+def report_writable(config: Config, more: str = "") -> None:
+    """Says so once every member has confirmed it."""
+    try:
+        with member_sessions(replace(config, members=()), _SECONDS) as members:
+            closed = [one.name for one in members if not wait_for(partial(is_writable, one), _OPEN_SECONDS)]
+    except ReplicationError as exc:
+        say(f"The cutover is complete, but not every member has confirmed that it accepts writes: {exc}")
+        return
+    if closed:
+        message = (
+            f"the cutover is complete, but {', '.join(closed)} is still read-only; see `galera-swarm logs`"
+        )
+        raise ReplicationError(message)
+    say(f"The cluster accepts writes.{more}")
+
+
+def report_source(config: Config, fence: Fence, last: Position) -> None:
+    """As it is now, after the cluster has been opened."""
+    try:
+        with config.source.connect(_SECONDS) as source:
+            require_fenced(fence, source, config.source)
+            # A stack logs its members' confirmations, and begins to follow this cluster.
+            if not fence["token"] and (now := current_position(source)) != last:
+                message = f"it has logged transactions that the cluster lacks, from {last} to {now}"
+                raise ReplicationError(message)
+            accounts = privileged_accounts(source, is_managed=fence.get("is_managed", False))
+            switch = "super_read_only" if source.is_mysql else "read_only"
+    except ReplicationError as exc:
+        message = f"the cutover is complete, but check the source before you switch it off: {exc}"
+        raise ReplicationError(message) from exc
+    if fence.get("is_managed"):
+        say("The source is read-only by its own settings; keep it so.")
+    elif persist_fence(fence, config.source):
+        say("The source is read-only, also after a restart.")
+    else:
+        say(
+            f"The source is read-only until it restarts: shut it down, or add {switch}=ON and"
+            " event_scheduler=OFF to its option file."
+        )
+    if accounts:
+        say(f"These accounts can still write to the source: {', '.join(accounts)}")
+
+
+def report_handover(state: State) -> None:
+    """The positions from which the source could follow the cluster."""
+    handover, events = state.get("handover"), state.get("events") or {}
+    say(f"Last transaction from the source: {handover['last'] or 'none'}")
+    say(f"The cluster's own writes follow GTID position {handover['position']}")
+    if events.get("enabled") and events["scheduler"]:
+        say("Events run here now. Add event_scheduler=ON to database.myCnf, or a full restart stops them.")
+    elif events.get("enabled"):
+        say("No event runs here, because the source's event scheduler was off.")

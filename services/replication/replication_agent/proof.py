@@ -1,0 +1,150 @@
+"""Compares every member with the source, and keeps the result up to date until a cutover."""
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+
+from .catalog import Name
+from .compare import Comparison, compare
+from .config import Config
+from .continuity import require_same_log
+from .control import Control
+from .errors import ReplicationError, recopy_command
+from .position import Position
+from .replica import Replica
+from .schema_changes import Changes, changes_between
+from .server import Server, user_databases
+from .snapshot import Coordinates, log_end
+from .system import say
+from .upkeep import catch_up, checkpoint
+
+#: Comparisons of an object that DDL keeps changing.
+_ROUNDS = 3
+_NAMES_SHOWN = 20
+
+
+@contextmanager
+def member_sessions(config: Config, seconds: float | None = None) -> Iterator[list[Server]]:
+    """One on each member, this agent's first. Raises ReplicationError if a member is missing."""
+    with ExitStack() as stack:
+        own = stack.enter_context(config.member.connect(seconds))
+        own.name = own.variables["wsrep_node_name"]
+        view = dict(own.rows("SELECT node_name, node_incoming_address FROM mysql.wsrep_cluster_members"))
+        if absent := sorted({*config.members} - {*view}):
+            message = f"{', '.join(absent)} is not in the cluster; see `galera-swarm status`"
+            raise ReplicationError(message)
+        sessions = [own]
+        for name in sorted({*view} - {own.name}):
+            # A member's certificate has its name, but that resolves only in a swarm.
+            host = name if config.member.hosts[0] == config.name else view[name].partition(":")[0]
+            sessions.append(session := stack.enter_context(config.member.connect_to(host, seconds)))
+            if session.variables["wsrep_node_name"] != name:
+                message = f"{host} is not the member {name}"
+                raise ReplicationError(message)
+            session.name = name
+        yield sessions
+
+
+def compare_members(
+    config: Config,
+    reach: Callable[[Position], None],
+    resume: Callable[[], None] = lambda: None,
+    only: Callable[[Name], bool] = lambda _: True,
+    progress: Callable[[str], None] = say,
+) -> tuple[Comparison, list[str]]:
+    """The result and the members' names. reach: makes the replica apply exactly up to a position."""
+    with config.source.connect() as source, member_sessions(config) as (own, *others):
+        databases = user_databases(source, config.databases)
+        # A database that the source has dropped must be gone here too, unless it is the cluster's own.
+        databases += [name for name in config.databases if name not in databases]
+        found = compare(source, own, databases, reach, resume, progress, others=others, only=only)
+        return found, [one.name for one in (own, *others)]
+
+
+def way_out(found: Comparison) -> list[str]:
+    """What repairs the differences, as a line if there are any."""
+    names = sorted(found.differing)
+    if not names:
+        return []
+    if not all(one.name for one in names):
+        return ["Correct the database on the source, or run `galera-swarm recopy`."]
+    command = recopy_command(names) if len(names) <= _NAMES_SHOWN else "galera-swarm recopy --differing"
+    return [f"`{command}` copies only these again."]
+
+
+class Proof:
+    """That all members equal the source. Rows stay equal while replication runs; DDL needs another look."""
+
+    def __init__(self, config: Config, member: Server, control: Control) -> None:
+        self._config, self._member, self._control = config, member, control
+        self._since: Coordinates | None = None
+        self._undecided: set[Name] = set()
+        self._members: list[str] = []
+        self._seconds = 0.0
+
+    def compare(self) -> Comparison:
+        """Everything, and then again what DDL has changed meanwhile. Ends without the control."""
+        began = time.monotonic()
+        found = whole = self._round(lambda _: True)
+        self._seconds = time.monotonic() - began
+        for _ in range(_ROUNDS):
+            if found.differing or (only := self._doubtful()) is None:
+                break
+            found = self._round(only)
+        return replace(found, tables=whole.tables, rows=whole.rows)
+
+    def verdict(self, found: Comparison) -> str:
+        """The last line of a comparison's output."""
+        result = (
+            "differs from" if found.differing else "may differ from" if found.undecided else "is equal to"
+        )
+        return (
+            f"The cluster {result} the source: the definitions, and {found.tables} tables with {found.rows}"
+            f" rows, were compared on {', '.join(sorted(self._members))} in {self._seconds:.1f} s."
+        )
+
+    def _round(self, only: Callable[[Name], bool]) -> Comparison:
+        state, replica = self._control.take_running(), Replica(self._member)
+        replica.pause()
+        checkpoint(self._member, state, replica)
+        with self._config.source.connect(60) as source:
+            require_same_log(source, state.get("log"))
+
+        def reach(target: Position) -> None:
+            catch_up(self._config, self._member, state, target)
+            self._since = self._since or log_end(self._member)
+
+        found, self._members = compare_members(self._config, reach, self._control.close, only)
+        self._undecided = found.undecided
+        return found
+
+    def _doubtful(self) -> Callable[[Name], bool] | None:
+        """Tells which objects are undecided, or have had DDL since the last call; None if none have."""
+        with self._config.member.connect() as reader:
+            end = log_end(reader)
+            changes: Changes = changes_between(reader, self._since or end, end)
+            databases = user_databases(reader, ())
+        statements = [
+            one for _, one in changes if any(map(one.may_change, [*databases, *self._config.databases]))
+        ]
+        self._since = end
+        if not statements and not self._undecided:
+            return None
+        return lambda name: name in self._undecided or any(one.may_change(*name) for one in statements)
+
+    def confirm(self, last: Position | None) -> None:
+        """Once the source is read-only and the cluster has reached its last position.
+
+        last: None for a stack, which goes on logging its own housekeeping.
+        """
+
+        def reach(target: Position) -> None:
+            if last not in (None, target):
+                message = "the source is still being written to"
+                raise ReplicationError(message)
+
+        if only := self._doubtful():
+            found, _ = compare_members(self._config, reach, only=only)
+            if found.differences:
+                raise ReplicationError("; ".join([*found.differences, *way_out(found)]).removesuffix("."))

@@ -1,0 +1,137 @@
+"""Copies single tables again, while the rest of the cluster's data stays.
+
+The tables are dropped, the source's transactions are applied without them up to a new snapshot, and then they
+are copied from that snapshot. The state's `repair` says what is left to do, so any member can go on with it.
+"""
+
+import threading
+from collections.abc import Callable, Iterable
+from functools import partial
+from typing import TypedDict
+
+from .catalog import Name, read_catalog
+from .config import Config
+from .copying import Progress, Selection, copy_databases
+from .errors import ReplicationError, StopError
+from .exactness import Scope
+from .position import Position
+from .proof import compare_members
+from .replica import Replica
+from .server import Server, user_databases
+from .state import State
+from .system import say
+from .upkeep import catch_up, record
+
+_CHILDREN = (
+    "SELECT unique_constraint_schema, referenced_table_name, constraint_schema, table_name"
+    " FROM information_schema.referential_constraints"
+)
+_TABLE_KINDS = ("TABLE", "VIEW", "SEQUENCE")
+
+
+class Repair(TypedDict):
+    """tables: each as database and name. compares: afterwards, all that differs is copied too."""
+
+    tables: list[list[str]]
+    compares: bool
+
+
+def request(state: State, tables: Iterable[tuple[str, str]], *, compares: bool) -> bool:
+    """Adds to the repair, and returns whether that has changed it."""
+    before: Repair | None = state.get("repair")
+    names = {*map(tuple, before["tables"] if before else ()), *tables}
+    after: Repair = {
+        "tables": sorted(map(list, names)),
+        "compares": compares or bool(before and before["compares"]),
+    }
+    state.set(repair=after, stopped=None)
+    return after != before
+
+
+def with_dependents(tables: Iterable[Name], *servers: Server) -> set[Name]:
+    """With the tables whose foreign keys lead to them: cascades are not in the binary log."""
+    links = {(Name(*row[:2]), Name(*row[2:])) for server in servers for row in server.rows(_CHILDREN)}
+    found = set(tables)
+    while more := {child for parent, child in links if parent in found} - found:
+        found |= more
+    return found
+
+
+def repair(config: Config, member: Server, state: State, progress: Callable[[Progress], None]) -> None:
+    """Until nothing is left to do. The replica is stopped afterwards."""
+    while wanted := state.get("repair"):
+        try:
+            _copy(config, member, state, wanted, progress)
+            state.set(repair={"tables": [], "compares": True} if wanted["compares"] else None)
+            if wanted["compares"]:
+                _compare(config, member, state, progress)
+        except StopError as exc:
+            is_limited = exc.tables or exc.needs_comparison
+            if not is_limited or not request(state, exc.tables, compares=exc.needs_comparison):
+                raise
+            say(f"The repair is extended: {exc}")
+        finally:
+            Replica(member).reset()
+
+
+def _copy(
+    config: Config, member: Server, state: State, wanted: Repair, progress: Callable[[Progress], None]
+) -> None:
+    scope = Scope(config.databases)
+    with config.source.connect(60) as source:
+        databases = user_databases(source, config.databases)
+        names = frozenset(
+            filter(scope.has, with_dependents(map(Name._make, wanted["tables"]), source, member))
+        )
+    if not names:
+        return
+    if odd := [one for one in names if "," in one.database + one.name or "." in one.database]:
+        message = f"the replica's filter cannot name {odd[0]}"
+        raise StopError(message)
+    request(state, names, compares=False)
+    say(f"Copying again: {', '.join(map(str, sorted(names)))}")
+
+    busy, without = (
+        threading.Lock(),
+        Scope(config.databases, skipped=names, skips_statements=wanted["compares"]),
+    )
+
+    def make_room(position: Position) -> None:
+        with busy:
+            Replica(member).reset()
+            _drop(member, names, tables_only=True)
+            catch_up(config, member, state, position, without)
+            _drop(member, names, tables_only=False)
+
+    selection = Selection(names, make_room)
+    try:
+        position = copy_databases(
+            config.source.connect, config.member.connect, databases, progress, selection
+        )
+    finally:
+        with busy:  # a failed copy does not wait for its thread, which may still use this session
+            pass
+    record(member, state, position)
+
+
+def _drop(member: Server, names: frozenset[Name], *, tables_only: bool) -> None:
+    """Programs stay until the replica has applied their DDL, since its filters cover only tables."""
+    member.rows("SET SESSION foreign_key_checks = 0")
+    for kind, name in read_catalog(member, sorted({one.database for one in names})).items:
+        if name in names and (kind in _TABLE_KINDS or not tables_only):
+            member.rows("SET SESSION sql_mode = %s", "ORACLE" if kind.startswith("PACKAGE") else "")
+            member.rows(f"DROP {kind} IF EXISTS {name}")
+    member.rows("SET SESSION sql_mode = '', foreign_key_checks = 1")
+
+
+def _compare(config: Config, member: Server, state: State, progress: Callable[[Progress], None]) -> None:
+    Replica(member).reset()
+    reach = partial(catch_up, config, member, state, scope=Scope(config.databases, skips_statements=True))
+    found, _ = compare_members(config, reach, progress=lambda line: progress(Progress(0, 0, line)))
+    if whole := [one.database for one in found.differing if not one.name]:
+        message = f"the database {whole[0]} itself differs from the source's"
+        raise StopError(message)
+    if any(not one.name for one in found.undecided):
+        raise ReplicationError("; ".join(found.differences))
+    names = sorted(map(list, found.differing | found.undecided))
+    state.set(repair={"tables": names, "compares": False} if names else None)
