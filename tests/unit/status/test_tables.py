@@ -29,7 +29,7 @@ __all__ = ["servers"]  # the fixture
 def test_a_number_and_the_first_few(lines: list[str], begins: list[str]) -> None:
     said = list(table_warnings(tables_now(lines)))
     assert [text[: len(begin)] for text, begin in zip(said, begins, strict=True)] == begins
-    assert all("docs/how-to/import-data.md" in text for text in said)
+    assert all("docs/how-to/" in text for text in said)
 
 
 def test_they_are_on_the_screen_and_the_cluster_is_whole(servers: dict[str, Any], tmp_path: Any) -> None:

@@ -3,6 +3,7 @@
 import gzip
 import lzma
 import re
+import shutil
 
 import pytest
 
@@ -159,9 +160,10 @@ class TestWhatIsSaid:
             ("Unknown table 'shop.password'", None),
         ],
     )
-    def test_no_password_is_in_it(self, shell: Shell, said: str, shown: str | None) -> None:
+    @pytest.mark.parametrize("awk", [one for one in ("gawk", "mawk") if shutil.which(one)])
+    def test_no_password_is_in_it(self, shell: Shell, said: str, shown: str | None, awk: str) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("p'q\n")
-        assert shell.run("without_secrets", stdin=said + "\n") == (shown or said)
+        assert shell.run(f'awk() {{ {awk} "$@"; }}; without_secrets', stdin=said + "\n") == (shown or said)
 
     def test_the_servers_words_come_first(self, shell: Shell) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("geheim\n")
