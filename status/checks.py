@@ -58,11 +58,12 @@ def paragraphs(report: Report) -> Iterator[Text]:
     """The last comparison of rows, then what needs the operator."""
     rows = report.rows
     if rows.time and not rows.differences:
-        yield Text(f"Rows of {', '.join(rows.members)} were equal at {utc_time(rows.time)}.")
+        end = f", but {len(rows.skipped)} tables could not be read:" if rows.skipped else "."
+        yield Text(f"Rows of {', '.join(rows.members)} were equal at {utc_time(rows.time)}{end}")
     elif report.size > 1 and not rows.differences:
         yield Text("The first comparison of all rows has not finished.")
     for name, why in list(rows.skipped.items())[:_SHOWN]:
-        yield Text(printable(f"  Not compared ({len(rows.skipped)} in all): {name}, {why}"), style="yellow")
+        yield Text(printable(f"  {name} ({why})"), style="yellow")
     runbook = "docs/runbooks/cluster.md#the-cluster-is-not-checked"
     for what in report.overdue:
         yield Text(f"\nThe comparison of {what} is overdue: see {runbook}", style="yellow")
@@ -87,7 +88,7 @@ def checks_json(report: Report | None) -> dict[str, Any] | None:
     return {
         "problem": report.blind or None,
         "writesBlocked": report.blockage and asdict(report.blockage),
-        "rowsEqual": iso_time(report.rows.time),
+        "rowsEqual": iso_time(report.rows.whole),
         "rowsNotCompared": report.rows.skipped,
         "overdue": report.overdue,
     }

@@ -12,7 +12,7 @@ from typing import BinaryIO
 
 from operations.errors import OperationError
 
-_DEPTH = 32
+_DEPTH, _BATCH_BYTES = 32, 1 << 16
 _BOM = b"\xef\xbb\xbf"
 _CLOSES = {
     b"'": re.compile(rb"(?s)(?:[^'\\]++|\\.)*+'"),
@@ -23,7 +23,8 @@ _CLOSES = {
 _NAMED = re.compile(rb"(?i)(delimiter|source|\\\.|use|exit|quit|status|warnings|nowarning)(?=[\s;]|$)[ \t]*")
 #: With NO_BACKSLASH_ESCAPES or a multibyte character set, such a quote ends its string. The rest of the file
 #: is then left to the client, which knows; a misreading here could change data.
-_MAY_CLOSE, _ESCAPED_QUOTE = re.compile(rb"""\\['"][,);]"""), re.compile(rb"""\\['"]""")
+_ESCAPED_QUOTE = re.compile(rb"(?<!\\)(?:\\\\)*+\\'")
+_MAY_CLOSE = re.compile(_ESCAPED_QUOTE.pattern + rb"[,);]")
 _LOAD = re.compile(rb"(?i)LOAD\s")
 _LOCAL_FILE = re.compile(
     rb"(?is)LOAD\s+(?:DATA|XML)\s+(?:LOW_PRIORITY\s+|CONCURRENT\s+)?LOCAL\s+INFILE\s*"
@@ -60,6 +61,24 @@ def open_file(path: Path) -> BinaryIO:
         raise OperationError(message) from exc
 
 
+def _joined(pieces: Iterable[Piece]) -> Iterator[Piece]:
+    """Text in few pieces, since each costs time; but a sourced file must not be held in memory whole."""
+    text = bytearray()
+    try:
+        for piece in pieces:
+            if isinstance(piece, bytes):
+                text += piece
+            if len(text) > _BATCH_BYTES or not isinstance(piece, bytes):
+                yield bytes(text)
+                text.clear()
+            if not isinstance(piece, bytes):
+                yield piece
+    except OperationError:
+        yield bytes(text)  # or the client would run half of the statement before
+        raise
+    yield bytes(text)
+
+
 class Script:
     """Follows quotes, comments and the delimiter as the client does."""
 
@@ -76,17 +95,19 @@ class Script:
         ambiguous, is_followed = _MAY_CLOSE, True
         for number, line in enumerate(lines):
             ambiguous = _ESCAPED_QUOTE if b"NO_BACKSLASH_ESCAPES" in line else ambiguous
-            if is_followed and not self._load and not _LOAD.match(line) and ambiguous.search(line):
+            if is_followed and not self._load and b"\\'" in line and ambiguous.search(line):
                 is_followed, self._inside = False, b""
-            yield from self._line(line if number else line.removeprefix(_BOM)) if is_followed else [line]
+            text = line if number else line.removeprefix(_BOM)
+            yield from _joined(self._line(text)) if is_followed else [text]
         if not line.endswith(b"\n"):
             yield from self._text(b"\n")
         yield from self._end_statement()
 
     def _set_delimiter(self, delimiter: bytes) -> None:
         self._delimiter, mark = delimiter, re.escape(delimiter)
-        plain = rb"""[^'"`\\/#\-%s]++|'(?:[^'\\]++|\\.)*+'|"(?:[^"\\]++|\\.)*+"|`[^`]*+`""" % re.escape(
-            delimiter[:1]
+        plain = (
+            rb"""[^'"`\\/#\-%s]++|-(?!-)|/(?!\*)|'(?:[^'\\]++|\\.)*+'|"(?:[^"\\]++|\\.)*+"|`[^`]*+`"""
+            % re.escape(delimiter[:1])
         )
         self._plain = re.compile(rb"(?s)(?:(?!%s)(?:%s))++" % (mark, plain))
         self._token = re.compile(rb"""(?s)%s|(?:--(?=\s|$)|#).*|/\*(?!M?!)|\\[^\n]|.""" % mark)
@@ -141,7 +162,7 @@ class Script:
         if name == b"use" and (delimiter or not argument):  # ordinary SQL
             self._has_begun = True
             return [named[0]], named.end()
-        text = named[0] + argument + self._delimiter
+        text = named[0] + argument + b"\n" * (not delimiter) + self._delimiter  # a comment may end the line
         return [text if name == b"use" else Command(text, text)], end
 
     def _source(self, name: bytes) -> Iterator[Piece]:

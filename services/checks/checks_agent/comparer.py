@@ -14,12 +14,14 @@ from .samples import Sample
 from .schemas import SchemaCheck
 from .sql import Connection, Login, load, rows, store
 
-#: After each turn the agent rests this many times as long as the turn took.
-REST_FACTOR = 30
+#: After comparing schemas, or rows, the agent rests from that for this many times as long as it took.
+REST_FACTOR = 40
 #: Without DDL, schemas are compared this often, in seconds. Accounts can also change by plain writes.
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
 _LEAST_REST_SECONDS = 5.0
+#: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
+_MOST_SCHEMA_WORK_SECONDS = 30.0
 #: For one answer: a table without a primary key is read in one statement.
 _ANSWER_SECONDS = 6 * 3600
 
@@ -32,28 +34,29 @@ class Comparer:
         self._schemas = SchemaCheck()
         self._rows: RowCheck | None = None
         self._stored: str | None = None
-        self._seen: object = None
-        self._schemas_due = self._recheck_due = 0.0
+        self._seen: dict[str, tuple[str, int]] = {}
+        self._schemas_due = self._schemas_rested = self._rows_rested = self._recheck_due = 0.0
         self._has_work = False
         self.schemas = self.rows = Compared()
         self.failure = ""
 
     def turn(self, samples: Mapping[str, Sample]) -> float:
-        """Does what is due. Returns the seconds to rest."""
-        seen = {name: (one.address, one.ddl) for name, one in samples.items()}
-        compares_schemas = seen != self._seen or time.monotonic() >= self._schemas_due
-        if not self._can_compare(samples) or not (compares_schemas or self._has_work):
+        """Does what is due. Returns the seconds until the next turn."""
+        seen, now = {name: (one.address, one.ddl) for name, one in samples.items()}, time.monotonic()
+        # Rows are read by the list of tables that the comparison of schemas makes.
+        with_schemas = seen != self._seen or now >= self._schemas_due
+        is_due = now >= self._schemas_rested if with_schemas else self._has_work and now >= self._rows_rested
+        if not self._can_compare(samples) or not is_due:
             return 1.0
-        begun = time.monotonic()
         try:
             with ExitStack() as sessions:
-                self._compare(sessions, samples, compares_schemas)
-            self._seen, self.failure = seen, ""
+                markers = self._compare(sessions, samples, with_schemas)
         except (MySQLError, BarrierError) as exc:
-            self.failure = str(exc.args[-1])
-            # It may have waited for a long ALTER, which cost the members nothing.
-            return min(REST_FACTOR * (time.monotonic() - begun), _SCHEMA_SECONDS) + _LEAST_REST_SECONDS
-        return max(REST_FACTOR * (time.monotonic() - begun - self._schemas.waited), _LEAST_REST_SECONDS)
+            self.failure, self._seen = str(exc.args[-1]), {}
+            return _SCHEMA_SECONDS / 4
+        self._seen = {name: (address, ddl + markers) for name, (address, ddl) in seen.items()}
+        self.failure = ""
+        return _LEAST_REST_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
         """Not beside an SST or a backup, and not between releases, which describe an object differently."""
@@ -63,41 +66,50 @@ class Comparer:
             return False
         return len(members) > 1 and all(one.is_synced and one.cluster_size == len(members) for one in members)
 
-    def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> None:
+    def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> int:
+        """Returns the number of DDL statements that it has sent itself."""
+
         def connect(name: str) -> Connection:
             connection = self._login.connect(samples[name].address, _ANSWER_SECONDS)
             sessions.callback(_close, connection)
             rows(connection, checksums.SESSION)
             return connection
 
-        begun, first = time.monotonic(), connect(next(iter(samples)))
+        first = connect(next(iter(samples)))
         if self._rows is None:
             self._stored = load(first, "rows")
             self._rows = RowCheck(self._stored)
-        self._schemas.waited, touched = 0, set[str]()
-        if with_schemas:
-            touched = self._schemas.compare({name: connect(name) for name in samples})
-            self.schemas, self._schemas_due = self._schemas.result, time.monotonic() + _SCHEMA_SECONDS
+        touched = self._compare_schemas({name: connect(name) for name in samples}) if with_schemas else set()
         if time.monotonic() >= self._recheck_due:
             self._rows.recheck_differences()
             self._recheck_due = time.monotonic() + _SCHEMA_SECONDS / 2
         self._has_work = self._rows.plan(self._schemas.tables, samples, touched)
-        if self._has_work:
-            # With thousands of tables the schemas take long, and must not crowd out the rows.
-            seconds = max(_READ_SECONDS, time.monotonic() - begun - self._schemas.waited)
+        self.rows = self._rows.result
+        if reads := self._has_work and time.monotonic() >= self._rows_rested:
             members = {
                 name: Sessions(reader=connect(name), holder=connect(name), control=connect(name))
                 for name in samples
             }
             open_snapshots(members, first)
-            self._rows.read(
-                {name: one.reader for name, one in members.items()}, self._schemas.tables, seconds
-            )
-            self._has_work = self._rows.plan(self._schemas.tables, samples, ())
-        self.rows = self._rows.result
+            begun, readers = time.monotonic(), {name: one.reader for name, one in members.items()}
+            self._rows.read(readers, self._schemas.tables, _READ_SECONDS)
+            self._rows_rested = time.monotonic() + REST_FACTOR * (time.monotonic() - begun)
+            self._has_work, self.rows = self._rows.plan(self._schemas.tables, samples, ()), self._rows.result
         if (progress := self._rows.as_json()) != self._stored:
             store(first, "rows", progress)
             self._stored = progress
+        return int(reads)
+
+    def _compare_schemas(self, members: Mapping[str, Connection]) -> set[str]:
+        begun, self._schemas.waited = time.monotonic(), 0
+        try:
+            touched = self._schemas.compare(members)
+        finally:
+            work = min(time.monotonic() - begun - self._schemas.waited, _MOST_SCHEMA_WORK_SECONDS)
+            self._schemas_rested = time.monotonic() + REST_FACTOR * work
+        self.schemas = self._schemas.result
+        self._schemas_due = max(time.monotonic() + _SCHEMA_SECONDS, self._schemas_rested)
+        return touched
 
 
 def _close(connection: Connection) -> None:

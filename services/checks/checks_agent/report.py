@@ -32,9 +32,11 @@ class Compared:
     """The last complete comparison, and the differences known now: the minority for each object.
 
     time: when it began; 0 if there has been none. skipped: the reason for each table that it could not read.
+    whole: when the last one began that skipped nothing.
     """
 
     time: float = 0
+    whole: float = 0
     members: list[str] = field(default_factory=list)
     differences: dict[str, list[str]] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
@@ -59,7 +61,7 @@ class Report:
     @property
     def overdue(self) -> list[str]:
         """The comparisons that have not completed for too long."""
-        last = {"schemas": self.schemas.time, "rows": self.rows.time}
+        last = {"schemas": self.schemas.time, "rows": self.rows.whole}
         late = [what for what in last if self.time - (last[what] or self.started) > _LIMITS[what]]
         return late if self.size > 1 else []
 

@@ -28,12 +28,16 @@ _ORDERED = ("int", "decimal", "char", "binary", "date", "datetime", "timestamp",
 
 @dataclass
 class Job:
-    """The rest of a table: the rows whose first key column is above the literal `after`."""
+    """The rest of a table: the rows whose first key column is above the literal `after`.
+
+    absent: members with a known difference in it that some of its ranges were compared without.
+    """
 
     name: str
     after: str = ""
     range_rows: int = 1000
     failures: int = 0
+    absent: frozenset[str] = frozenset()
     verdict: Verdict = field(default_factory=Verdict)
 
 
@@ -65,20 +69,26 @@ class RowCheck:
         self._progress = known(Progress, {**found, "last": known(Compared, found.get("last", {}))})
         self._pass: deque[Job] | None = None
         self._extra: deque[Job] = deque()
+        self._members: set[str] = set()
 
     def as_json(self) -> str:
         """The progress."""
         return json.dumps(asdict(self._progress))
 
     @property
+    def _differences(self) -> dict[str, tuple[list[str], str]]:
+        """Those of the present members. An absent member's are kept for its return."""
+        return {name: one for name, one in self._progress.differences.items() if self._members & {*one[0]}}
+
+    @property
     def result(self) -> Compared:
         """The last pass that found no difference, and the differences known now."""
-        found = {f"rows of table {name}": one[0] for name, one in sorted(self._progress.differences.items())}
+        found = {f"rows of table {name}": one[0] for name, one in sorted(self._differences.items())}
         return replace(self._progress.last, differences=found)
 
     def plan(self, tables: Collection[str], members: Collection[str], touched: Iterable[str]) -> bool:
         """Brings the work in line with the tables that exist. Returns whether there is any."""
-        progress, again = self._progress, set(touched)
+        progress, again, self._members = self._progress, set(touched), set(members)
         if not progress.begun and time.time() >= progress.due:
             progress = self._progress = Progress(
                 begun=time.time(), members=list(members), differences=progress.differences, last=progress.last
@@ -98,7 +108,7 @@ class RowCheck:
     def recheck_differences(self) -> None:
         """So that a repair is noticed."""
         queued = {one.name for one in self._extra}
-        differences = self._progress.differences
+        differences = self._differences
         self._extra.extend(Job(name, after) for name, (_, after) in differences.items() if name not in queued)
 
     def read(self, readers: Mapping[str, Connection], tables: Mapping[str, Table], seconds: float) -> None:
@@ -129,13 +139,17 @@ class RowCheck:
                 self._progress.skipped[queue.popleft().name] = job.verdict.undecided[item]
             return False
         queue.popleft()
+        differences = self._progress.differences
+        absent = job.absent | (set(differences.get(job.name, [()])[0]) - set(readers))
         if item in job.verdict.different:
-            self._progress.differences[job.name] = (minority(seen), job.after)
+            differences[job.name] = (sorted({*minority(seen), *absent}), "" if absent else job.after)
         elif last:
-            is_quick = time.monotonic() - begun < _RANGE_SECONDS
-            queue.appendleft(Job(job.name, last, job.range_rows * 2 if is_quick else job.range_rows // 2 + 1))
-        elif queue is self._extra:
-            self._progress.differences.pop(job.name, None)
+            size = (
+                job.range_rows * 2 if time.monotonic() - begun < _RANGE_SECONDS else job.range_rows // 2 + 1
+            )
+            queue.appendleft(Job(job.name, last, size, absent=absent))
+        elif queue is self._extra and not absent:
+            differences.pop(job.name, None)
         return True
 
     def _record(self) -> None:
@@ -144,9 +158,12 @@ class RowCheck:
             progress.table, progress.after = self._pass[0].name, self._pass[0].after
         elif self._pass is not None:
             rest = _SOONEST
-            if not progress.differences and len(progress.members) > 1:
+            if not self._differences and len(progress.members) > 1:
                 progress.last = Compared(
-                    time=progress.begun, members=progress.members, skipped=dict(progress.skipped)
+                    time=progress.begun,
+                    whole=progress.last.whole if progress.skipped else progress.begun,
+                    members=progress.members,
+                    skipped=dict(progress.skipped),
                 )
                 rest = int(min(max(_SPACING * progress.seconds, _SOONEST), _LATEST))
             progress.due, progress.begun, self._pass = progress.begun + rest, 0, None
@@ -161,14 +178,17 @@ def _next_range(reader: Connection, table: Table, job: Job) -> tuple[str, str]:
     rows(reader, "SAVEPOINT ranged")
     keys = rows(reader, f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY' AND Seq_in_index = 1")
     names = [key[4] for key in keys if key[7] is None]  # not a prefix of the column
-    found = [one.name for one in table.columns if one.name in names and one.type.endswith(_ORDERED)]
+    found = [one for one in table.columns if one.name in names and one.type.endswith(_ORDERED)]
     condition, last = "TRUE", ""
     if found and table.has_snapshot:
-        column = identifier(found[0])
+        column = identifier(found[0].name)
         condition = f"{column} > {job.after}" if job.after else condition
-        ordered = f"SELECT {column} FROM {table.name} WHERE {condition} ORDER BY {column}"
-        for (value,) in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"):
-            last = f"x'{value.hex()}'" if isinstance(value, bytes) else str(reader.escape(value))
+        is_text = found[0].type.endswith(("char", "binary"))
+        literal = (
+            f"CONCAT('_', CHARSET({column}), ' x', QUOTE(HEX({column})))" if is_text else f"QUOTE({column})"
+        )
+        ordered = f"SELECT CAST({literal} AS CHAR) FROM {table.name} WHERE {condition} ORDER BY {column}"
+        last = "".join(one for (one,) in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"))
         last = "" if last == job.after else last
         condition += f" AND {column} <= {last}" * bool(last)
     rows(reader, "ROLLBACK TO SAVEPOINT ranged")  # releases the table for DDL; fails if the snapshot is lost

@@ -20,8 +20,9 @@ _STATUS = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^(wsrep_|Com_[acdgilor
 _VARIABLES = """SELECT @@wsrep_node_name, VERSION(), CASE
     WHEN @@wsrep_reject_queries <> 'NONE' THEN 'wsrep_reject_queries'
     WHEN @@read_only NOT IN ('0', 'OFF') THEN 'read_only' ELSE '' END"""
-_SESSIONS = """SELECT id, user = 'system user', COALESCE(db, ''), time, COALESCE(state, ''), LEFT(info, 4000)
-    FROM information_schema.processlist WHERE info IS NOT NULL AND time >= 3 ORDER BY time DESC LIMIT 200"""
+_SESSIONS = """SELECT id, user = 'system user', COALESCE(db, ''), time, COALESCE(state, ''),
+    CAST(LEFT(info, 4000) AS BINARY) FROM information_schema.processlist
+    WHERE info IS NOT NULL AND time >= 3 ORDER BY time DESC LIMIT 200"""
 _ROW_LOCKS = "SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'"
 _READ_ONLY = "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"
 
@@ -138,7 +139,7 @@ def _sessions(connection: Connection) -> tuple[Session, ...]:
             database=database,
             seconds=seconds,
             state=state,
-            statement=statement,
+            statement=statement.decode(errors="replace"),  # it may hold a blob
             waits_for_lock=number in behind_rows or bool(re.fullmatch("Waiting for .*(lock|flush)", state)),
         )
         for number, is_applier, database, seconds, state, statement in listed

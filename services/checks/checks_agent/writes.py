@@ -104,7 +104,9 @@ def is_suspect(before: Sample, now: Sample, newest: int) -> bool:
     """Whether the member stands still although there is something to commit. newest: the highest position."""
     is_failing = now.writes > before.writes and now.rollbacks > before.rollbacks
     is_behind = now.queued > 0 or now.is_paused or newest > now.position
-    return now.position == before.position and (is_failing or is_behind or bool(_writers(now)))
+    # A write that waits for a lock is judged without a probe, whose commit would look like progress.
+    is_waiting = any(not one.waits_for_lock for one in _writers(now))
+    return now.position == before.position and (is_failing or is_behind or is_waiting)
 
 
 def causes(samples: Mapping[str, Sample], errors: Mapping[str, str]) -> Iterator[tuple[str, str, str]]:

@@ -98,6 +98,7 @@ KEYS = {
     "words": "id VARCHAR(40) PRIMARY KEY, n INT) SELECT CONCAT(IF(seq % 2, 'Ä''%', 'a\\\\'), seq) AS id",
     "bytes": "id BINARY(16) PRIMARY KEY, n INT) SELECT UNHEX(MD5(seq)) AS id",
     "pairs": "a INT, id INT, n INT, PRIMARY KEY (a, id)) SELECT seq % 3 AS a, seq AS id",
+    "times": "id DATETIME(3) PRIMARY KEY, n INT) SELECT '2026-01-01' + INTERVAL seq / 4 SECOND AS id",
     "keyless": "id INT, n INT) SELECT seq AS id",
 }
 
@@ -122,6 +123,12 @@ def test_rows_that_differ_are_found_remembered_and_cleared(
     diary.await_came("MembersDiffer")
     checks.start()
     eventually("a new agent knows them", lambda: checks.differences() == expected)
+    cluster.stop(2)
+    cluster.sql(1, "ALTER TABLE shop.words COMMENT 'compared again, without galera-2'")
+    eventually("the others are compared", lambda: len(checks.report().schemas.members) == 2)
+    cluster.start(2)
+    cluster.synced(1, 2, 3)
+    eventually("they are still known", lambda: checks.differences() == expected)
 
     cluster.sql(2, "SET STATEMENT wsrep_on = OFF FOR UPDATE shop.words SET n = 8999 WHERE n = 0")
     cluster.sql(1, "DROP TABLE shop.bytes")
@@ -150,7 +157,9 @@ def test_a_write_behind_a_lock_is_named_without_its_values(
     diary.caused("a session keeps a table locked", "WritesBlocked")
     with ThreadPoolExecutor() as pool, cluster.connection(1, 60) as holder:
         holder.cursor().execute("LOCK TABLES shop.numbers WRITE")
-        write = pool.submit(cluster.sql, 1, "/* app */ INSERT INTO shop.numbers VALUES (1, '42')", 600)
+        write = pool.submit(
+            cluster.sql, 1, b"/* app */ INSERT INTO shop.numbers VALUES (1, LENGTH('\xed\xa0\x80'))", 600
+        )
         blockage = await_blockage(checks)
         assert (blockage.member, blockage.statement) == ("galera-1", "INSERT INTO shop.numbers ...")
         diary.await_came("WritesBlocked")

@@ -51,9 +51,11 @@ def test_strings_names_and_comments_pass_unchanged(parts):
         (b"-- it's\n/* a */ SOURCE part; DO 2;\n", b"-- it's\n/* a */ DO 1\n;\n DO 2;\n"),
         (b"SELECT a,\nsource FROM t;\n", b"SELECT a,\nsource FROM t;\n"),
         (b"DELIMITER //\r\nDO 1;\nsource x//\n", b"DELIMITER //\nDO 1;\nsource x//\n"),
-        (b"use shop\nSELECT \\N\\G\n", b"use shop;\nSELECT \\N<\\G>\n"),
+        (b"use shop\nSELECT \\N\\G\n", b"use shop\n;\nSELECT \\N<\\G>\n"),
         (b"LOAD DATA LOCAL INFILE 'a\\'b' INTO TABLE t;\n", b"LOAD DATA LOCAL INFILE <a'b> INTO TABLE t;\n"),
         (b"CALL p('C:\\','D:\\Games');\n", b"CALL p('C:\\','D:\\Games');\n"),
+        (b"DO '\\\"a\\\",', '\\\\'; source part\n", b"DO '\\\"a\\\",', '\\\\'; DO 1\n;\n\n"),
+        (b"use shop -- why\n", b"use shop -- why\n;\n"),
         (b"LOAD DATA INFILE 'a' INTO TABLE t\n", b"LOAD DATA INFILE 'a' INTO TABLE t\n"),
     ],
 )

@@ -74,6 +74,11 @@ def test_the_outcome_decides(member, probe, cause):
     assert (found and found.cause[: len(cause or "")]) == cause
 
 
+def test_no_probe_passes_for_progress_while_writes_wait_for_locks():
+    found, probes = judged(lambda at: {"sessions": (LOCKED,)})
+    assert (found.members, probes) == (["a", "b"], [])
+
+
 def test_one_member_that_is_read_only_by_hand_blocks_nothing():
     assert judged(lambda at: {"refuses": "read_only"}, others=lambda at: {})[0] is None
 
@@ -94,7 +99,9 @@ def test_no_value_is_shown(statement, shown):
 
 def test_a_report_of_a_later_release_is_read_and_labels_stay_text():
     blockage = Blockage(members=["a"], seconds=30, cause="c", statement='DROP `a"\\\n\x1b`')
-    report = Report(time=9e9, size=3, blockage=blockage, rows=Compared(time=1, differences={"t": ["a"]}))
+    report = Report(
+        time=9e9, size=3, blockage=blockage, rows=Compared(time=9e9, whole=1, differences={"t": ["a"]})
+    )
     assert parse_report(report.as_json().replace('"time"', '"later": 1, "time"')) == report
     lines = list(metrics(report))
     assert (
