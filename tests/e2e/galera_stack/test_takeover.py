@@ -32,6 +32,7 @@ IMAGES = {
         *("prom/prometheus:v2.53.3", "prom/mysqld-exporter:v0.17.2", "prom/node-exporter:v1.9.0"),
     ],
 }
+IMAGES["fbccfe4"] = IMAGES["fdc8343"]
 #: 7c108cc asks for a property that SoftLayer may not have, and the sandbox does not.
 ASKED = {
     "resourceTableId]": "provisionTransaction[guestId]]",
@@ -166,8 +167,9 @@ def await_all_scraped(outputs: dict[str, Any]) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("running_sandbox")
-def test_the_data_backups_and_metrics_of_fdc8343_stay(tmp_path: Path) -> None:
-    with deployed_by("fdc8343", tmp_path, "loadBalancer", "backup", "monitoring") as stack:
+@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4"])
+def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release: str) -> None:
+    with deployed_by(release, tmp_path, "loadBalancer", "backup", "monitoring") as stack:
         outputs = stack.outputs()
         cluster = Cluster.of(outputs)
         await_all_scraped(outputs)
