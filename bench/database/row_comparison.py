@@ -41,7 +41,7 @@ def row_comparison(stage: Stage) -> None:
         for first in range(1, _ROWS, _BATCH):
             numbers = f"big.seq_{first}_to_{first + _BATCH - 1}"
             members.sql(1, f"INSERT INTO big.t SELECT seq, MD5(seq) FROM {numbers}")  # noqa: S608
-        checks = stack.enter_context(checked(members))
+        checks = stack.enter_context(checked(members, is_hasty=False))
         with ThreadPoolExecutor() as pool:
             clients = pool.submit(write_for, door, _SECONDS + 10)
             rates = _rates(members)

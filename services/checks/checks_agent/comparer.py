@@ -1,5 +1,6 @@
 """Schedules the comparisons, and keeps their cost to a small share of the members' time."""
 
+import os
 import time
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress
@@ -15,10 +16,12 @@ from .schemas import SchemaCheck
 from .sql import Connection, Login, load, rows, store
 
 #: After comparing schemas, or rows, the agent rests from that for this many times as long as it took.
-REST_FACTOR = 40
+#: Tests set a lower factor.
+REST_FACTOR = int(os.environ.get("CHECKS_REST_FACTOR", "40"))
 #: Without DDL, schemas are compared this often, in seconds. Accounts can also change by plain writes.
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
+_QUIET_FAILURES = 3
 _LEAST_REST_SECONDS = 5.0
 #: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
 _MOST_SCHEMA_WORK_SECONDS = 30.0
@@ -27,7 +30,7 @@ _ANSWER_SECONDS = 6 * 3600
 
 
 class Comparer:
-    """failure: why the last turn did not complete."""
+    """failure: why the last turns did not complete."""
 
     def __init__(self, login: Login) -> None:
         self._login = login
@@ -36,7 +39,7 @@ class Comparer:
         self._stored: str | None = None
         self._seen: dict[str, tuple[str, int]] = {}
         self._schemas_due = self._schemas_rested = self._rows_rested = self._recheck_due = 0.0
-        self._has_work = False
+        self._has_work, self._failures = False, 0
         self.schemas = self.rows = Compared()
         self.failure = ""
 
@@ -52,10 +55,12 @@ class Comparer:
             with ExitStack() as sessions:
                 markers = self._compare(sessions, samples, with_schemas)
         except (MySQLError, BarrierError) as exc:
-            self.failure, self._seen = str(exc.args[-1]), {}
-            return _SCHEMA_SECONDS / 4
+            # On a busy cluster, one of several attempts to open the snapshots is too slow.
+            self._failures += 1
+            self.failure = str(exc.args[-1]) if self._failures >= _QUIET_FAILURES else ""
+            return _LEAST_REST_SECONDS * min(self._failures, 12)
         self._seen = {name: (address, ddl + markers) for name, (address, ddl) in seen.items()}
-        self.failure = ""
+        self.failure, self._failures = "", 0
         return _LEAST_REST_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:

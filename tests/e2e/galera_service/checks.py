@@ -16,6 +16,7 @@ from tests.e2e.galera_service.members import Members, docker, eventually
 @dataclass
 class Checks:
     members: Members
+    is_hasty: bool
 
     @property
     def name(self) -> str:
@@ -30,6 +31,7 @@ class Checks:
         (of.scratch / "checks.sh").write_text(agent_bundle())
         docker(
             *("run", "--detach", f"--name={self.name}", f"--network={of.prefix}", "--memory=512m"),
+            *["--env=CHECKS_REST_FACTOR=2"] * self.is_hasty,
             *(f"--volume={of.scratch}/checks:{CONFIG}:ro", f"--volume={of.scratch}/checks.sh:{PROGRAM}:ro"),
             *(f"--label=com.docker.swarm.service.name={self.name}", Backup().agent_image, "bash", PROGRAM),
         )
@@ -45,8 +47,9 @@ class Checks:
 
 
 @contextmanager
-def checked(members: Members) -> Iterator[Checks]:
-    checks = Checks(members)
+def checked(members: Members, *, is_hasty: bool = True) -> Iterator[Checks]:
+    """is_hasty: it hardly rests between comparisons, which take long on a busy machine."""
+    checks = Checks(members, is_hasty)
     try:
         checks.start()
         yield checks
