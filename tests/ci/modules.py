@@ -121,7 +121,7 @@ MODULES = (
         f"{_AGENT} providers/backup/ tests/e2e/galera_service/random_sql.py",
     ),
     Module("galera_service/backup_faults", 12, 3, f"{_AGENT} providers/galera/backup_first.py"),
-    Module("galera_service/backup_history", 3, 13, _AGENT),
+    Module("galera_service/backup_history", 3, 19, _AGENT),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
