@@ -20,15 +20,16 @@ _OPAQUE = ("userData", "postInstallUri")
 _QUOTED = r"""'(?:[^'\\\n]|\\.|'')*'?|"(?:[^"\\\n]|\\.)*"?"""
 #: Secrets that the stack does not know: in an option file, in a logged statement, in a URL.
 _BEFORE_QUOTED = (
-    r"""\bidentified\s[^'"\n]{0,60}?\b(?:by|as|using)\s*(?:password\s*)?""",
-    r"\bpassword\s*\(\s*",
-    r"\bset\s+password\s+for\s[^=\n]{0,200}=\s*",
+    # A statement may have several lines, and a log begins each with a time and the name of the task.
+    r"""\bidentified\s[^'"]{0,300}?\b(?:by|as|using)\b[^'"]{0,300}""",
+    r"""\bpassword\s*\([^'")]{0,300}""",
+    r"""\bset\s+password\s+for\s[^=]{0,300}=[^'"]{0,300}""",
 )
 _PATTERNS = (
     re.compile(r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----).*?(?:-----END [A-Z ]*PRIVATE KEY-----|\Z)"),
     re.compile(rf"(?i)({'|'.join(_BEFORE_QUOTED)})(?:{_QUOTED})"),
-    re.compile(rf"(?i)((?:password|passwd|sst.auth|secret|token)\w*[ \t]*=[ \t]*)(?:{_QUOTED}|\S+)"),
-    re.compile(r"(://)[^/\s@:]*:[^/\s@]+(?=@)"),
+    re.compile(rf"(?i)((?:password|passwd|\bpwd|sst.auth|secret|token)\w*[ \t]*=[ \t]*)(?:{_QUOTED}|\S+)"),
+    re.compile(r"(://)[^/\s@:]*:[^/\s]+(?=@)"),
 )
 
 

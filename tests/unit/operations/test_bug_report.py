@@ -108,3 +108,15 @@ def test_the_archive_is_redacted_private_and_never_overwrites(tmp_path: Path) ->
         log, config = (archive.extractfile(one).read().decode() for one in archive)
     assert (log, json.loads(config)) == (f"said {MASK}", {"myCnf": f"x\npassword={MASK}\ny"})
     assert file.stat().st_mode & 0o777 == 0o600
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "CREATE USER b IDENTIFIED BY\n2026-12-18T16:20:05.123456789Z backup-3.1.abc@db-3 | 'hush'",
+        "CONNECTION=DSN=x;PWD=hush",
+        "mysql://u:a@hush@host/db",
+    ],
+)
+def test_a_password_that_the_stack_does_not_know_is_masked_across_log_lines(text: str) -> None:
+    assert "hush" not in Redactor([]).text(text)
