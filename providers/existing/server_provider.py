@@ -30,6 +30,10 @@ from providers.swarm.silence import silent_are_gone
 UNINSTALL = "/usr/local/sbin/galera-swarm-uninstall"
 #: The volumes to delete from a server that is given back, separated by blanks. Without it all data stays.
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
+#: SERVER:PATH of the backup repository to delete as well. Its volume is only a mount of that directory.
+DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
+#: Only restic's own files: the directory may be one that the user had before.
+_REPOSITORY_FILES = "data index snapshots locks keys config"
 _CONNECT_SECONDS, _FAREWELL_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 900.0
 _STATE = "/var/lib/galera-swarm"
 _FIREWALL = "/usr/local/sbin/galera-swarm-firewall"
@@ -130,18 +134,35 @@ def _uninstall(server_id: str, props: Mapping[str, Any]) -> None:
     name = props["name"]
     try:
         with connect(Target.from_inputs(props["ssh"]), deadline_seconds=_FAREWELL_SECONDS) as server:
-            said = _run_uninstall(server, server_id)
+            said = _run_uninstall(server, server_id, _doomed_repository(name))
     except HostKeyChangedError:
         said = "has another host key now and was left alone"
     except (UnreachableError, AccessDeniedError) as exc:
         said = f"was not cleaned up ({exc}); if it still exists, run `sudo {UNINSTALL}` there"
+        if path := _doomed_repository(name):
+            message = (
+                f"{name} does not answer, so the backup repository in {path} stays, and the state keeps its"
+                " password; bring the server back, or run `galera-swarm down` without --delete-data"
+            )
+            raise UnreachableError(message) from exc
     for line in said.splitlines():
         print(f"{name}: {line}", file=sys.stderr)
 
 
-def _run_uninstall(server: Session, server_id: str) -> str:
+def _doomed_repository(name: str) -> str:
+    server, _, path = os.environ.get(DELETE_REPOSITORY, "").partition(":")
+    return path if server == name else ""
+
+
+def _run_uninstall(server: Session, server_id: str, repository: str) -> str:
     is_ours = f"grep -qsF {shlex.quote(json.dumps(server_id))} {_STATE}/claim"
     command = shlex.join([UNINSTALL, *os.environ.get(DELETE_VOLUMES, "").split()])
+    if repository:
+        path, said = shlex.quote(repository), shlex.quote(f"deleted the backup repository in {repository}")
+        deletion = (
+            f"(cd {path} && rm -rf {_REPOSITORY_FILES}) || exit 1; rmdir {path} 2>/dev/null; echo {said}"
+        )
+        command = f"if [ -d {path} ]; then {deletion}; fi; {command}"
     return server.must(
         f"if {is_ours}; then {command}; fi",
         doing="undoing the host preparation",

@@ -57,6 +57,8 @@ def take_down(
                 _refuse_to_forget(name, resources)
             volumes = kept_data.volumes_of(resources)
             stack.environment[kept_data.DELETE_VOLUMES] = " ".join(volumes if delete_data else ())
+            repository = kept_data.repository_of(resources) if delete_data else ""
+            stack.environment[kept_data.DELETE_REPOSITORY] = repository
             keeps_data = bool(volumes) and not delete_data
             _destroy(stack, resources, confirm, announce, keeps_data=keeps_data, verbose=verbose)
             say(f"stack {name} is destroyed")
@@ -94,6 +96,8 @@ def _refuse_to_forget(name: str, resources: Resources) -> None:
     root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
     backup = (root.get("outputs") or {}).get("backup") or {}
     if backup.get("kind") != "s3" or not backup.get("ownPassword", True):  # missing in older stacks
+        return
+    if backup.get("passwordStored"):
         return
     message = (
         f"the backups in the bucket {backup['place']} stay, but the only password that decrypts them would be"

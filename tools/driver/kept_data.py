@@ -14,6 +14,7 @@ from tools.progress import say
 
 #: Read by the provider that gives an existing server back (providers/existing).
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
+DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
 _EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _MEMBERS_PASSWORD = re.compile(
     r"::galera-swarm:galera:(?!SqlObjects)\w+\$[^$]+:RandomPassword::.+-(root|monitor)-password$"
@@ -31,6 +32,14 @@ def volumes_of(resources: Resources) -> list[str]:
     specs = [(one.get("taskSpec") or {}).get("containerSpec") or {} for one in services]
     mounts = [mount for spec in specs for mount in spec.get("mounts") or ()]
     return sorted({one["source"] for one in mounts if one.get("type") == "volume" and one.get("source")})
+
+
+def repository_of(resources: Resources) -> str:
+    """SERVER:PATH of a backup repository on an existing server, also while backups are off; else empty."""
+    root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
+    backup = (root.get("outputs") or {}).get("backup") or {}
+    is_kept = backup.get("kind") == "directory" and any(one.get("type") == _EXISTING for one in resources)
+    return str(backup["place"]) if is_kept else ""
 
 
 def keep_passwords(stack: EngineStack) -> None:
