@@ -38,7 +38,7 @@ CLI = $(PYTHON) $(HERE)tools/cli $@ --stack $(STACK)
 given = $(foreach name,$(1),$(name)="$$$(name)")
 typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call given,$(name))))
 .PHONY: recover-state test-alert top-queries report
-.PHONY: check doctor patch refresh watch rotate-authority discard consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup
+.PHONY: check doctor patch refresh watch rotate-authority discard consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
 
 up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
 	@$(CLI) $(call typed,YES VERBOSE)
@@ -125,10 +125,13 @@ backups: python ## list the backups and the moments that can be restored (FIND="
 	@$(CLI) $(call typed,FIND SINCE OWN)
 
 restore: python ## restore the cluster; later writes are lost (TO="2026-12-18 16:20:05" or a GTID, BACKUP=id, ABSENT=galera-3, YES=1), or TABLE=shop.orders INTO=new_db
-	@$(CLI) $(call given,TO BACKUP ABSENT) $(call typed,YES TABLE DATABASE INTO OWN KEEP_EVENTS)
+	@$(CLI) $(call given,TO BACKUP ABSENT) $(call typed,YES TABLE DATABASE INTO OWN KEEP_EVENTS RESUME)
 
 verify-backup: python ## run a restore test on a scratch server (BACKUP=id)
 	@$(CLI) $(call given,BACKUP)
+
+backup-copy: python ## copy new backups into a second repository (TO=/srv/backups/shop)
+	@$(CLI) $(call given,TO)
 
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
 ifneq ($(wildcard galera_swarm),)

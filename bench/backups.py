@@ -30,6 +30,7 @@ LIMIT_SECONDS = 1800
 SETTINGS = ("BACKUP_ARCHIVE_SECONDS=20",)
 #: Ten minutes of writes, in runs of sysbench.
 WRITE_SECONDS = (200, 200, 200)
+TURN_SECONDS = 25
 
 _LOGIN = '--defaults-file=/dev/shm/galera-swarm/root.cnf --host="$BACKUP_MEMBER_HOST" --port=3306'
 _PLAIN = "/var/lib/mysql/.galera-swarm/plain"
@@ -119,6 +120,29 @@ def replay(stage: Stage) -> None:
     note = f"{written:.0f} transactions in {whole - alone:.1f} s: {1 / share:.1f} times as fast as written"
     stage.note("replay", "replay against the time of writing", share, unit="times", target=1 / 8, note=note)
     stage.note("replay", "recovery time per hour of binary log", share * 3600, target=3600 / 8)
+
+
+def restore_test(stage: Stage) -> None:
+    """The throughput of clients beside a restore test, and without one, in turns."""
+    sysbench.build()
+    with (
+        _backed_up() as (members, agents, _),
+        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as door,
+    ):
+        sysbench.prepare(door)
+        _fill(members, f"{sysbench.ACCOUNT}.filling")
+        _job(agents, 3, "take")
+        alone, beside = 0.0, 0.0
+        for _ in range(3):
+            alone += sysbench.write_for(door, TURN_SECONDS)
+            agents.do(3, "start", "prove", "-")
+            beside += sysbench.write_for(door, TURN_SECONDS)
+            assert agents.do(3, "look", "prove", "1").startswith("running"), "the test was over too soon"
+            agents.do(3, "stop", "prove")
+            time.sleep(3)  # its container starts again
+    stage.note(
+        "restore-test", "throughput lost to a restore test", 100 - 100 * beside / alone, unit="%", target=10.0
+    )
 
 
 @contextmanager

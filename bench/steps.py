@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from bench import event_log, phases
-from bench.backups import backups, replay
+from bench.backups import backups, replay, restore_test
 from bench.crowd import crowd
 from bench.database.contest import contest
 from bench.database.encryption import encryption
@@ -189,6 +189,7 @@ ALONE = (
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
     Step("backup", "backup and restore of 2 GiB, beside mariadb-backup, zstd and openssl", backups),
     Step("replay", "ten minutes of sysbench writes, and their replay from the archive", replay),
+    Step("restore-test", "sysbench writes with and without a restore test beside them", restore_test),
     Step("replication", "a copy of 2 GiB beside mariadb-dump | mariadb, and a standby's lag", replication),
 )
 UP = Step("up", "pulumi up from nothing, with its critical path", first_up)

@@ -89,6 +89,7 @@ class Backup(TypedDict, total=False):
     kind: str
     place: str
     ownPassword: bool
+    passwordStored: bool
     restoreFrom: str
 
 

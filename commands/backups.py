@@ -1,6 +1,7 @@
 """Commands for backups and point-in-time recovery."""
 
 import json
+import re
 import sys
 from argparse import Namespace
 from collections.abc import Iterator
@@ -49,15 +50,20 @@ def _backups(options: Namespace) -> None:
 
 
 def _find(options: Namespace) -> None:
-    from operations.backup.search import document, lines, search
+    from operations.backup.search import HEADING, Found, document, line, search
+
+    heading = [HEADING]
+
+    def show(one: Found) -> None:
+        if not options.json:
+            print(*heading, line(one), sep="\n", flush=True)
+            heading.clear()
 
     with _readers(options) as (_, agents):
-        found = search(agents, options.find, options.since)
+        found = search(agents, options.find, options.since, show)
     if options.json:
         print(json.dumps(document(found), indent=2))
-    elif found:
-        print(*lines(found), sep="\n")
-    else:
+    elif not found:
         print("no DDL statement in the archived binary log has these words", file=sys.stderr)
 
 
@@ -65,22 +71,30 @@ def _list(options: Namespace) -> None:
     from rich.console import Console
 
     from operations.backup.agents import ask_any
-    from operations.backup.listing import document, not_backed_up, stored, table, troubles, unreplicated
+    from operations.backup.listing import (
+        document,
+        listed,
+        not_backed_up,
+        stored,
+        table,
+        troubles,
+        unreplicated,
+    )
     from operations.errors import OperationError
 
     with _readers(options) as (_, agents):
-        listed = ask_any(agents, "backups")
+        text = listed(agents)
         try:
             notes = "" if agents[0].reads_source else ask_any(agents, "notebook")
         except OperationError:  # the cluster is down, which is when the list is needed
             notes = ""
-        backups, tables = stored(listed, notes), unreplicated(agents) if notes else []
+        backups, tables = stored(text, notes), unreplicated(agents) if notes else []
     if options.json:
-        print(json.dumps(document(backups, tables, troubles(notes)), indent=2))
+        print(json.dumps(document(backups, tables, troubles(notes, backups)), indent=2))
         return
     console = Console(highlight=False, width=None if sys.stdout.isatty() else 160)
     console.print(table(backups))
-    for text in [*troubles(notes), *([not_backed_up(tables)] if tables else [])]:
+    for text in [*troubles(notes, backups), *([not_backed_up(tables)] if tables else [])]:
         console.print(f"\n{text}", markup=False, emoji=False)
 
 
@@ -90,6 +104,22 @@ def _verify(options: Namespace) -> None:
 
     with agents_of(DeployedStack(options.stack).outputs()) as agents:
         whose_turn(agents).run("prove", options.backup or "-")
+
+
+def _copy(options: Namespace) -> None:
+    from client.stack import DeployedStack
+    from operations.backup.agents import agents_of
+    from operations.backup.copy import copy_backups
+    from settings.model.backup import Backup
+
+    if not re.match(r"/|[a-z0-9]+:", options.to or ""):
+        message = "--to needs an absolute path, or the URL of a restic repository"
+        raise ToolError(message, "for example --to /srv/backups/shop, or --to sftp:vault:/srv/backups/shop")
+    stack = DeployedStack(options.stack)
+    outputs = stack.outputs(show_secrets=True)
+    with agents_of(outputs) as agents:
+        section = Backup.model_validate(stack.config().get("backup", {}))
+        copy_backups(outputs, agents, section, str(outputs.get("backupPassword")), options.to)
 
 
 def _restore(options: Namespace) -> None:
@@ -104,8 +134,8 @@ def _restore_part(options: Namespace) -> None:
     from operations.backup.extract import extract, read_request
 
     request = read_request(options.table or (), options.database or (), options.into)
-    if options.absent or options.keep_events:
-        message = "--absent and --keep-events are for a restore of the whole cluster"
+    if options.absent or options.keep_events or options.resume:
+        message = "--absent, --keep-events and --resume are for a restore of the whole cluster"
         raise ToolError(message, "leave them out")
     with _readers(options) as (_, agents):
         extract(agents, request, to=options.to, backup=options.backup)
@@ -118,6 +148,9 @@ def _restore_cluster(options: Namespace) -> None:
         print(question, file=sys.stderr)
         return agrees(options, cluster, "restore it")
 
+    if options.resume and (options.to or options.backup):
+        message = "--resume finishes the interrupted restore, whatever its target was"
+        raise ToolError(message, "leave out --to and --backup, or --resume")
     absent = options.absent.replace(",", " ").split()
     with _readers(options) as (outputs, agents):
         restore(
@@ -129,6 +162,7 @@ def _restore_cluster(options: Namespace) -> None:
             confirm=confirm,
             absent=absent,
             disables_events=agents[0].reads_source and not options.keep_events,
+            resumes=options.resume,
         )
 
 
@@ -161,9 +195,20 @@ COMMANDS = (
     ),
     Command(
         name="verify-backup",
-        summary="Run a restore test on a scratch server; the cluster is not affected",
+        summary="Run a restore test on a scratch server beside a member",
         options=(_BACKUP,),
         run=_verify,
+    ),
+    Command(
+        name="backup-copy",
+        summary="Copy new backups into a second repository that the servers cannot reach",
+        details="It runs restic on this machine, creates the repository, and applies backup.keep to it.\n"
+        "restic's own environment variables give the repository's keys and, if it is not to be the\n"
+        "stack's, its password.",
+        options=(
+            option("--to", metavar="REPOSITORY", variable="TO", help="a directory, or a URL of restic"),
+        ),
+        run=_copy,
     ),
     Command(
         name="restore",
@@ -199,6 +244,7 @@ COMMANDS = (
             option("--into", metavar="NEW_DB", variable="INTO", help="the database to create for them"),
             _OWN,
             switch("--keep-events", "with backup.restoreFrom: leave the events enabled", "KEEP_EVENTS"),
+            switch("--resume", "only finish a restore that was interrupted", "RESUME"),
             option(
                 "--absent",
                 default="",

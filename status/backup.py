@@ -1,12 +1,13 @@
 """How old the last backup and its proof are, and how far the log of transactions is in the store."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
 from rich.table import Table
 from rich.text import Text
 
+from client.consistency import printable
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
@@ -15,9 +16,15 @@ from status.view import View
 #: How long an agent may take to answer, in seconds.
 PATIENCE_SECONDS = 15.0
 
-_STYLES = {"late": "red", "failed": "red", "good": "green"}
+_STYLES = {"late": "red", "failed": "red", "good": "green", "warning": "yellow"}
 _WHAT = ("backup", "proof", "log")
+#: Shown only when an agent has something to say about them.
+_OPTIONAL = ("copy", "restore", "space", "password")
 _NEVER = datetime.min.replace(tzinfo=UTC)
+_UNSTORED = (
+    "the generated backup password may exist only in this stack, and no backup can be read without it: store"
+    " `galera-swarm output backupPassword --show-secrets` elsewhere, then set backup.passwordStored: true"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,10 +62,18 @@ def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
     return AgentNow(server=hostname, health=read_health(answer.stdout))
 
 
+def _ask(session: Session, server: str, service: str, outputs: Outputs) -> AgentNow:
+    answer, backup = ask_agent(session, server, service), outputs.get("backup", {})
+    if not backup.get("ownPassword") or backup.get("passwordStored"):
+        return answer
+    warning = Health(what="password", at=None, state="warning", trouble=_UNSTORED)
+    return replace(answer, health=(*answer.health, warning))
+
+
 def read_health(text: str) -> tuple[Health, ...]:
     """The lines of services/backup/backup_agent/health.py."""
     found = []
-    for line in text.splitlines():
+    for line in filter(None, text.split("\n")):
         what, at, state, trouble = line.split("\t", 3)
         moment = datetime.fromtimestamp(int(at), UTC) if int(at) else None
         found.append(Health(what=what, at=moment, state=state, trouble=trouble))
@@ -72,7 +87,7 @@ def summary(rows: Sequence[AgentNow]) -> list[Health]:
     silent = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
     return [
         found.get(what, Health(what=what, at=None, state="late", trouble=silent or "no agent reports it"))
-        for what in _WHAT
+        for what in (*_WHAT, *filter(found.__contains__, _OPTIONAL))
     ]
 
 
@@ -85,10 +100,14 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
     for one in summary(rows):
         # The server's clock may be ahead of this machine's.
         age = str(max(now - one.at, timedelta())).partition(".")[0] if one.at else "-"
-        when = f"{one.at:%Y-%m-%d %H:%M:%S}" if one.at else "never"
+        when = f"{one.at:%Y-%m-%d %H:%M:%S}" if one.at else "never" if one.what in _WHAT else "-"
         state = Text(one.state, style=_STYLES.get(one.state, ""))
         table.add_row(
-            {"proof": "restore test"}.get(one.what, one.what), state, when, age, Text(one.trouble or "-")
+            {"proof": "restore test"}.get(one.what, one.what),
+            state,
+            when,
+            age,
+            Text(printable(one.trouble) or "-"),
         )
     return table
 
@@ -96,7 +115,7 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
 VIEW = View(
     name="backup",
     places=agents,
-    ask=lambda session, server, service, _: ask_agent(session, server, service),
+    ask=_ask,
     silent=lambda server, _: AgentNow(server=server, fault="unreachable"),
     table=backup_table,
     as_json=lambda rows: {

@@ -8,6 +8,7 @@ import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Literal
 
 import pulumi
 
@@ -17,6 +18,7 @@ from components.ground import ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, Proof, SwarmService, SwarmServiceArgs, Volume
 from providers.backup import BackupTools, BackupToolsArgs
+from providers.backup.password import RepositoryPassword, RepositoryPasswordArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.model.backup import BackupKeep, BackupSource, BackupStore
@@ -88,6 +90,7 @@ class Backup(pulumi.ComponentResource):
             else args.password
         )
         self._salt = self._secret("file-salt")
+        self._accepted = self._password_step("add", ())
         tools = {
             host.hostname: self._tools(host) for host in {one.hostname: one for one in self._all()}.values()
         }
@@ -99,7 +102,16 @@ class Backup(pulumi.ComponentResource):
         ]
         if self._has_directory and args.store_host.hostname not in {host.hostname for host in args.hosts}:
             self._disk_watch(files, tools[args.store_host.hostname])
+        self._password_step("retire", self.services)
         self.register_outputs({})
+
+    def _password_step(
+        self, step: Literal["add", "retire"], after: Sequence[SwarmService]
+    ) -> pulumi.Resource:
+        ssh = [host.ssh for host in self._args.hosts]
+        args = RepositoryPasswordArgs(ssh=ssh, step=step, password=self.password, place=self._place())
+        options = pulumi.ResourceOptions(parent=self, depends_on=list(after))
+        return RepositoryPassword(f"{self._name}-{step}-password", args, options)
 
     def _all(self) -> list[ServiceHost]:
         args = self._args
@@ -228,7 +240,7 @@ class Backup(pulumi.ComponentResource):
     def _agent(self, index: int, files: Sequence[SwarmFile], tools: BackupTools) -> SwarmService:
         """The agent beside a member, and the prover that it gives its proofs to."""
         args, host, name = self._args, self._args.hosts[index], agent_name(index)
-        options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools])
+        options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, self._accepted])
         proving = f"backup-proof-{index + 1}"
         SwarmService(proving, self._beside_member(index, proving, files, "prover"), options)
         keep = args.keep

@@ -80,6 +80,7 @@ def _export(settings: Settings, backup: Backup, store_host: str, source_host: st
             "kind": section.to.kind,
             "place": f"{store_host}:{where}" if section.to.kind == "directory" else where,
             "ownPassword": section.password is None,
+            **({"passwordStored": True} if section.password_stored else {}),
             **({"restoreFrom": _place(source, source_host)} if source else {}),
         },
     )

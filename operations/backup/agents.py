@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any
 
+from client.consistency import printable
 from client.hosts import targets
 from client.outputs import Outputs
 from operations.errors import OperationError
@@ -23,12 +24,18 @@ _CHATTER = re.compile(r"\d{4}-\d\d-\d\d +\d+:\d\d:\d\d \d+ \[(Note|Warning)\]")
 #: Seconds for which the server of a job may be silent.
 _LOST_SECONDS = 300.0
 #: The jobs and questions that can read the repository of `backup.restoreFrom`.
-_OF_SOURCE = re.compile(r"backups|plan|fetch|find|extract-\w+")
+_OF_SOURCE = re.compile(r"backups|windows|plan|fetch|find|extract-\w+")
+OUTDATED = "it is of an earlier release; `galera-swarm up` updates it"
+
+
+def _reason(done: Completed) -> str:
+    said = done.stderr.strip()
+    return OUTDATED if said.rpartition("\n")[2].startswith("KeyError") else said or done.reason()
 
 
 def say(text: str) -> None:
     """One line of progress."""
-    print(text, file=sys.stderr, flush=True)
+    print(printable(text), file=sys.stderr, flush=True)
 
 
 @dataclass(kw_only=True)
@@ -61,8 +68,8 @@ class Agent:
         """The answer. Raises OperationError with the agent's reason, SshError if its server is silent."""
         done = self._do("ask", question, *words)
         if not done.ok:
-            message = f"the agent of {self.member} on {self.server}: {done.stderr.strip() or done.reason()}"
-            raise OperationError(message)
+            message = f"the agent of {self.member} on {self.server}: {_reason(done)}"
+            raise OperationError(printable(message))
         return done.stdout.strip()
 
     def run(self, job: str, *words: str, tell: Callable[[str], object] = say) -> None:
@@ -80,7 +87,7 @@ class Agent:
             state, _, text = done.stdout.partition("\n")
             whole = text if state != "running" else text[: text.rfind("\n") + 1]
             heard += len(whole.encode())
-            for line in whole.splitlines():
+            for line in whole.split("\n"):
                 if not line.strip() or _CHATTER.match(line):
                     continue
                 last = line.removeprefix("galera-swarm: ").strip()
@@ -88,10 +95,9 @@ class Agent:
             if state == "0":
                 return
             if state != "running":
-                if last.startswith(f"KeyError: '{job}"):
-                    last = "it is of an earlier release; `galera-swarm up` updates it"
+                last = OUTDATED if last.startswith(f"KeyError: '{job}") else last
                 message = f"the agent of {self.member} failed: {last or done.reason()}"
-                raise OperationError(message)
+                raise OperationError(printable(message))
         message = (
             f"{self.server} no longer answers; the job may still be running there: run the command again"
         )
@@ -104,6 +110,11 @@ class Agent:
             message = f"the agent of {self.member} on {self.server} cannot start the job: {done.reason()}"
             raise OperationError(message)
 
+    def stop(self, job: str) -> None:
+        """Interrupts a job, if its server answers."""
+        with suppress(SshError):
+            self._do("stop", job)
+
     def is_running(self, job: str) -> bool:
         """False if its server does not answer."""
         try:
@@ -112,7 +123,11 @@ class Agent:
             return False
 
     def _do(self, verb: str, name: str, *words: str) -> Completed:
-        source = ["--source"] if self.reads_source and verb != "look" and _OF_SOURCE.fullmatch(name) else []
+        source = (
+            ["--source"]
+            if self.reads_source and verb in ("ask", "start") and _OF_SOURCE.fullmatch(name)
+            else []
+        )
         return ask_agent(self.session, verb, name, *source, *words, service=self.service)
 
 

@@ -4,12 +4,14 @@ import hashlib
 import json
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 
 from client.consistency import printable
 from operations.backup.agents import Agent, say, whose_turn
 from operations.backup.target import planned, target
 from operations.errors import OperationError
+from providers.ssh import SshError
 
 _PART = r"`(?:[^`]|``)+`|[^`.]+"
 _LONGEST_NAME = 64
@@ -58,7 +60,10 @@ def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> N
     """to, backup: as for a whole restore. Raises OperationError."""
     wanted = target(to, backup)
     plan = planned(agents, backup or "-", wanted)
-    say(printable(f"restoring into {request.into}, as of {plan.text}"))
+    say(f"restoring into {request.into}, as of {plan.text}")
+    for one in agents:
+        with suppress(OperationError, SshError):  # a member that is down receives no copy
+            one.ask("space")
     job = f"extract-{hashlib.sha256(request.into.encode()).hexdigest()[:12]}"
     agent = next((one for one in agents if one.is_running(job)), None) or whose_turn(agents)
     agent.run(job, backup or "-", wanted, json.dumps(asdict(request)))

@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 from rich.table import Table
 
-from operations.backup.agents import Agent, ask_any
+from client.consistency import printable
+from operations.backup.agents import OUTDATED, Agent, ask_any, say
 from operations.errors import OperationError
 from providers.patience import size_text
 
@@ -18,6 +19,8 @@ class Stored:
     """One backup. at: the moment that its data is of. until: how far a restore can go on from it.
 
     size: of the data in bytes, 0 if it is not known. proven: when its restore test passed.
+    archived, replayed: how far its log is in the repository, and proven by restore tests.
+    failure: why the log between it and the next backup has failed a test.
     """
 
     id: str
@@ -27,7 +30,10 @@ class Stored:
     gtid: str
     version: str
     until: datetime
+    archived: datetime
     proven: datetime | None = None
+    replayed: datetime | None = None
+    failure: str = ""
 
 
 class Unreplicated(NamedTuple):
@@ -42,13 +48,25 @@ def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
     """None are known while the cluster is down, or its agents are of an earlier release."""
     try:
         return [Unreplicated(*one) for one in json.loads(ask_any(agents, "unreplicated"))]
-    except OperationError:
+    except OperationError as exc:
+        if "did not answer within" in str(exc):
+            say(f"warning: it is not known whether all tables are InnoDB, and so in the backups: {exc}")
         return []
+
+
+def listed(agents: list[Agent]) -> str:
+    """The text for `stored`. Agents of earlier releases know nothing of proven windows."""
+    try:
+        return ask_any(agents, "windows")
+    except OperationError as exc:
+        if OUTDATED not in str(exc):
+            raise
+        return ask_any(agents, "backups")
 
 
 def not_backed_up(tables: Sequence[Unreplicated]) -> str:
     """The warning about them."""
-    names = ", ".join(f"{one.schema}.{one.table} ({one.engine})" for one in tables)
+    names = printable(", ".join(f"{one.schema}.{one.table} ({one.engine})" for one in tables))
     return (
         f"The rows of these tables are not replicated and are in no backup; convert them to InnoDB: {names}."
     )
@@ -69,7 +87,8 @@ def stored(text: str, notes: str = "") -> list[Stored]:
 
 
 def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
-    identity, at, member, size, gtid, version, until = words
+    identity, at, member, size, gtid, version, until, *more = words
+    archived, replayed, failure = more or (until or at, "0", "-")
     return Stored(
         id=identity,
         at=moment(at),
@@ -78,11 +97,14 @@ def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
         gtid=gtid,
         version=version,
         until=moment(until or at),
+        archived=moment(archived),
         proven=proofs.get(identity),
+        replayed=moment(replayed) if int(replayed) else None,
+        failure="" if failure == "-" else failure,
     )
 
 
-def troubles(notes: str) -> list[str]:
+def troubles(notes: str, backups: Sequence[Stored] = ()) -> list[str]:
     """What keeps some moments from being restored (services/backup/backup_agent/notebook.py)."""
     rows = {
         words[0]: (int(words[2]), words[3])
@@ -94,7 +116,12 @@ def troubles(notes: str) -> list[str]:
         return [rows[what][1]] if what in rows and rows[what][0] > rows.get(success, (0,))[0] else []
 
     failed = [f"the last restore test failed: {reason}" for reason in since("unproven", "proof")]
-    return [*failed, *since("gap", "full"), *since("apart", "")]
+    failed += [f"the last restore test did not run: {reason}" for reason in since("untested", "")]
+    failed += [f"the last restore test passed, but {reason}" for reason in since("partial", "")]
+    failed += [
+        f"the window of the backup {one.id} failed its test: {one.failure}" for one in backups if one.failure
+    ]
+    return [printable(text) for text in (*failed, *since("gap", "full"), *since("apart", ""))]
 
 
 def document(
@@ -108,6 +135,9 @@ def document(
                 "id": one.id,
                 "time": one.at.isoformat(),
                 "restorableUntil": one.until.isoformat(),
+                "archivedUntil": one.archived.isoformat(),
+                "provenUntil": one.replayed and one.replayed.isoformat(),
+                "failure": one.failure or None,
                 "member": one.member,
                 "bytes": one.size,
                 "gtid": one.gtid or None,
@@ -137,7 +167,8 @@ def table(backups: Sequence[Stored]) -> Table:
     for title in (
         "BACKUP",
         "TIME (UTC)",
-        "RESTORABLE UNTIL",
+        "ARCHIVED UNTIL",
+        "PROVEN UNTIL",
         "MEMBER",
         "SIZE",
         "POSITION",
@@ -147,7 +178,8 @@ def table(backups: Sequence[Stored]) -> Table:
         lines.add_column(title, no_wrap=True)
     for one in backups:
         lines.add_row(
-            *(one.id, shown(one.at), shown(one.until), one.member, size_text(one.size // 1024)),
-            *(one.gtid or "-", one.version or "-", shown(one.proven) if one.proven else "-"),
+            *(one.id, shown(one.at), shown(one.archived), shown(one.replayed) if one.replayed else "-"),
+            *(one.member, size_text(one.size // 1024), one.gtid or "-", one.version or "-"),
+            "FAILED" if one.failure else shown(one.proven) if one.proven else "-",
         )
     return lines

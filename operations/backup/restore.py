@@ -2,17 +2,20 @@
 
 Until every agent has answered and the data is ready, nothing of the present data is touched. After that the
 present data stays in each volume for a day, and then until a backup has succeeded. Broken off anywhere, the
-same command goes on where it was; without the members that are gone for good, if it is told of them.
+same command goes on where it was; without the members that are gone for good, if it is told of them. Once a
+member has started on the restored data, clients may have written to it. Then the same command is a new
+restore, and only `--resume` finishes the earlier one.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 
 from client.members import members_of
 from client.outputs import Outputs
-from operations.backup.agents import Agent, say
+from operations.backup.agents import Agent, say, whose_turn
 from operations.backup.declared import put_right
 from operations.backup.listing import Unreplicated, not_backed_up, unreplicated
-from operations.backup.target import planned, target
+from operations.backup.target import Plan, planned, target
 from operations.errors import OperationError
 from operations.galera.evidence import Evidence, ask_all
 from operations.planned_work import planned_work
@@ -28,6 +31,8 @@ Confirm = Callable[[str, str], bool]
 
 #: What an agent says of a member that was given the restored data, or is about to be.
 _FIRST = ("first", "begun")
+#: By member: what its agent says of restores (services/backup/backup_agent/restore.py).
+States = Mapping[str, Mapping[str, str]]
 
 
 def restore(
@@ -40,37 +45,40 @@ def restore(
     confirm: Confirm,
     absent: Collection[str] = (),
     disables_events: bool = False,
+    resumes: bool = False,
 ) -> None:
     """Put the whole cluster back to a moment. Raises OperationError; it says what state is left.
 
     to: a moment or a GTID; without one the end of `backup`, or without that the newest moment.
     absent: members that are gone for good, and that nobody waits for.
+    resumes: only finish a restore that was interrupted.
     """
     cluster, uuid = str(outputs["database"]["clusterName"]), str(outputs["database"]["clusterUuid"])
     wanted, everybody = target(to, backup), [agent.member for agent in agents]
     agents = _there(agents, absent)
     states = _states(agents)
-    first = next((agent for agent in agents if states[agent.member]["swapped"] in _FIRST), agents[0])
-    is_late = states[first.member]["swapped"] in _FIRST
-    if is_late:
+    interrupted = next((agent for agent in agents if states[agent.member]["swapped"] in _FIRST), None)
+    if interrupted and (resumes or _is_repeated(states, interrupted.member, wanted, backup)):
         say("resuming a restore that was interrupted after the first member's data was in place")
+        first, behind = interrupted, _behind(states, confirm, cluster)
+    elif resumes:
+        message = "no restore was interrupted after it had replaced data; nothing was changed"
+        raise OperationError(message)
     else:
+        if interrupted:
+            say("an earlier restore was interrupted; this one replaces it, and --resume would finish it")
         plan = planned(list(agents), backup or "-", wanted)
+        first, behind = _unpacker(agents, states, plan), True
         _ask(confirm, cluster, plan.text, unreplicated(list(agents)))
-        for agent in agents:
-            if states[agent.member]["swapped"]:  # by a restore whose first member is gone
-                agent.ask("settle")
+        _settle([agent for agent in agents if states[agent.member]["swapped"]])  # this one takes its place
         first.run("fetch", uuid, plan.backup, wanted, *(["no-events"] if disables_events else []))
-        _check_space(_states(agents), first.member)
-    reached = _states([first])[first.member]["reached"]
+        states = _states(agents)
+        _check_space(states, first.member, int(states[first.member].get("bytes") or 0))
+    reached = states[first.member]["reached"]
     with planned_work(outputs, "restore", stops_database=True):
-        if is_late and all(state["swapped"] in ("first", "other") for state in states.values()):
-            say("every member has already moved its old data aside")
-        else:
+        if behind:
             _swap(outputs, agents, first, uuid)
-        say(
-            "starting every member"
-        )  # who runs goes on, and who is absent begins once there is a server for it
+        say("starting every member")  # an absent one starts once there is a server for it
         scale(_manager(outputs, agents).session, everybody, 1)
         _await_synced(outputs, agents)
     try:
@@ -80,15 +88,46 @@ def restore(
         _settle(agents)
         raise
     _settle(agents)
-    if is_late:
-        say(
-            f"the interrupted restore is finished: {cluster} went back to {reached}; for another"
-            " moment run the command again"
-        )
-    else:
-        say(f"{cluster} is restored; the last transaction in it is {reached}")
-        if disables_events:
-            say("its events are disabled; ALTER EVENT … ENABLE starts one")
+    say(f"{cluster} is restored; the last transaction in it is {reached}")
+    if "no-events" in states[first.member]["from"].split():
+        say("its events are disabled; ALTER EVENT … ENABLE starts one")
+
+
+def _is_repeated(states: States, first: str, wanted: str, backup: str) -> bool:
+    """Whether the interrupted restore had this target, and no member has started on its data."""
+    _, its_backup, its_target = [*states[first]["from"].split(), "", "", ""][:3]
+    is_same = wanted == (states[first].get("asked") or its_target) and its_backup.startswith(backup[:8])
+    return is_same and bool(states[first].get("untouched"))
+
+
+def _behind(states: States, confirm: Confirm, cluster: str) -> bool:
+    """Whether members still have to move their old data aside, for which all of them stop."""
+    behind = [name for name, state in states.items() if state["swapped"] not in ("first", "other")]
+    if any(state["swapped"] == "first" and state.get("serves") for state in states.values()):
+        behind = [name for name in behind if not states[name].get("serves")]  # else it has joined since
+        question = f"All members stop, so that {', '.join(behind)} can receive the restored data."
+        if behind and not confirm(question, cluster):
+            message = "nothing was changed"
+            raise OperationError(message)
+    return bool(behind)
+
+
+def _unpacker(agents: Sequence[Agent], states: States, plan: Plan) -> Agent:
+    """The agent to unpack the backup, preferably not the one that archives. Checks every member's space."""
+    archiver = None
+    with suppress(OperationError):
+        archiver = whose_turn(list(agents))
+
+    def room(agent: Agent) -> int:
+        state = states[agent.member]
+        return int(state.get("free", plan.space)) + (0 if state["swapped"] else int(state.get("bytes") or 0))
+
+    first = min(
+        agents, key=lambda one: (room(one) < plan.space, not states[one.member]["from"], one is archiver)
+    )
+    _check_space(states, first.member, plan.size)
+    _require(first.member, room(first), plan.space)
+    return first
 
 
 def _settle(agents: Sequence[Agent]) -> None:
@@ -96,18 +135,20 @@ def _settle(agents: Sequence[Agent]) -> None:
         agent.ask("settle")
 
 
-def _check_space(states: Mapping[str, Mapping[str, str]], first: str) -> None:
+def _check_space(states: States, first: str, size: int) -> None:
     """The others receive the restored data beside their old one. Agents of earlier releases do not tell."""
-    needed = int(states[first].get("bytes") or 0) * 11 // 10
     for member, state in states.items():
-        if member != first and int(state.get("free", needed)) < needed:
-            message = (
-                f"{member} has {int(state['free']) >> 20} MiB free, and needs {needed >> 20} MiB"
-                " for the restored"
-                " data beside its present data; nothing was changed: free space there and run the"
-                " command again"
-            )
-            raise OperationError(message)
+        if member != first and "free" in state:
+            _require(member, int(state["free"]), size * 11 // 10)
+
+
+def _require(member: str, free: int, needed: int) -> None:
+    if free < needed:
+        message = (
+            f"{member} has {free >> 20} MiB free, and needs {needed >> 20} MiB for the restored data beside"
+            " its present data; nothing was changed: free space there and run the command again"
+        )
+        raise OperationError(message)
 
 
 def _ask(confirm: Confirm, cluster: str, where: str, tables: Sequence[Unreplicated]) -> None:
@@ -192,7 +233,7 @@ def _await_synced(outputs: Outputs, agents: Sequence[Agent]) -> None:
     def give_up(reason: str) -> bool:
         message = (
             f"the restored data is in place, but not all members are Synced: {reason};"
-            " `galera-swarm status` shows their progress, and the command can be run again"
+            " `galera-swarm status` shows their progress, and `galera-swarm restore --resume` waits again"
         )
         raise OperationError(message)
 

@@ -1,7 +1,7 @@
 """DDL statements in the archived binary log (services/backup/backup_agent/search.py)."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -12,6 +12,8 @@ from operations.backup.moments import read_moment
 from operations.errors import OperationError
 
 _SHOWN_LENGTH = 160
+_ROW = "{:19}  {:18}  {:19}  {:12}  {}"
+HEADING = _ROW.format("TIME (UTC)", "GTID", "JUST BEFORE (--to)", "DATABASE", "STATEMENT")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,8 +27,10 @@ class Found:
     before: str | None
 
 
-def search(agents: list[Agent], words: str, since: str = "") -> list[Found]:
-    """The statements with these words, newest first. Raises OperationError."""
+def search(
+    agents: list[Agent], words: str, since: str = "", tell: Callable[[Found], object] = lambda _: None
+) -> list[Found]:
+    """The statements with these words, newest first. tell: gets each at once. Raises OperationError."""
     start, found = int(read_moment(since).timestamp()) if since else 0, []
 
     def hear(line: str) -> None:
@@ -36,12 +40,18 @@ def search(agents: list[Agent], words: str, since: str = "") -> list[Found]:
             if (before := one["before"]) and before.startswith("@"):
                 before = shown(moment(before[1:]))
             found.append(Found(**{**one, "time": moment(one["time"]), "before": before}))
+            tell(found[-1])
         else:
             say(line)
 
     say("searching the archived binary log")
     archive_now(agents)
-    _searcher(agents).run("find", words, str(start), tell=hear)
+    searcher = _searcher(agents)
+    try:
+        searcher.run("find", words, str(start), tell=hear)
+    except (KeyboardInterrupt, BrokenPipeError):
+        searcher.stop("find")
+        raise
     return sorted(found, key=lambda one: (one.time, int(one.gtid.rpartition("-")[2])), reverse=True)
 
 
@@ -59,23 +69,12 @@ def _searcher(agents: list[Agent]) -> Agent:
         raise
 
 
-def lines(found: Sequence[Found]) -> Iterator[str]:
-    """A table for people, whose last column is as long as it has to be."""
-    rows = [("TIME (UTC)", "GTID", "JUST BEFORE (--to)", "DATABASE", "STATEMENT")]
-    for one in found:
-        statement = one.statement[:_SHOWN_LENGTH] + ("…" if len(one.statement) > _SHOWN_LENGTH else "")
-        rows.append(
-            (
-                shown(one.time),
-                one.gtid,
-                one.before or "-",
-                printable(one.database) or "-",
-                printable(statement),
-            )
-        )
-    widths = [max(len(row[column]) for row in rows) for column in range(4)]
-    for row in rows:
-        yield "  ".join([*map(str.ljust, row, widths), row[-1]])
+def line(one: Found) -> str:
+    """A row below HEADING."""
+    statement = one.statement[:_SHOWN_LENGTH] + ("…" if len(one.statement) > _SHOWN_LENGTH else "")
+    return printable(
+        _ROW.format(shown(one.time), one.gtid, one.before or "-", one.database or "-", statement)
+    )
 
 
 def document(found: Sequence[Found]) -> dict[str, object]:

@@ -3,6 +3,7 @@
 import re
 from dataclasses import dataclass
 
+from client.consistency import printable
 from operations.backup.agents import Agent, archive_now, ask_any
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
@@ -13,10 +14,15 @@ _GTID = re.compile(r"\d+-\d+-\d+")
 
 @dataclass(frozen=True, kw_only=True)
 class Plan:
-    """backup: the id of the one to begin with. text: where the data will be, for people."""
+    """backup: the id of the one to begin with. text: where the data will be, for people.
+
+    size: of the backup. space: what the member needs that unpacks it. Both 0 if the agent does not tell.
+    """
 
     backup: str
     text: str
+    size: int = 0
+    space: int = 0
 
 
 def target(to: str, backup: str) -> str:
@@ -32,7 +38,9 @@ def target(to: str, backup: str) -> str:
 
 def planned(agents: list[Agent], backup: str, wanted: str) -> Plan:
     """The way to a target, after archiving the last seconds if it needs them. Raises OperationError."""
-    if wanted != "-" and (said := ask_any(agents, "plan", backup, wanted)).startswith("full"):
+    said = "" if wanted == "-" else ask_any(agents, "plan", backup, wanted)
+    # The present timeline may just have reached a GTID that an ended one has.
+    if said.startswith("full") and not ("\nended " in said and _GTID.fullmatch(wanted)):
         return read_plan(said, wanted)
     archive_now(agents)
     return read_plan(ask_any(agents, "plan", backup, wanted), wanted)
@@ -60,4 +68,8 @@ def read_plan(said: str, wanted: str) -> Plan:
     ended = next((line[1] for line in lines if line[0] == "ended"), "")
     if ended:
         text += f" by the log that ended at {shown(moment(ended))} UTC, before a new GTID timeline began"
-    return Plan(backup=lines[0][1], text=text)
+    for line in lines:
+        if line[0] == "failed":
+            text += f" (WARNING: a restore test of this part of the log has failed: {' '.join(line[1:])})"
+    size, space = next((map(int, line[1:]) for line in lines if line[0] == "space"), (0, 0))
+    return Plan(backup=lines[0][1], text=printable(text), size=size, space=space)

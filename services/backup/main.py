@@ -2,7 +2,7 @@
 
 import sys
 
-if sys.argv[1] in ("start", "look"):
+if sys.argv[1] in ("start", "stop", "look"):
     from backup_agent.jobs import main
 else:
     from backup_agent.commands import main

@@ -106,6 +106,7 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "keep": {"last": 2, "daily": 3, "weekly": 0, "monthly": 1},
         "to": {"kind": "directory", "server": "full-2", "path": "/srv/backups/shop"},
         "password": "tried-in-a-running-stack",
+        "passwordStored": True,
         "image": _DEFAULT.backup.image,
         "storeImage": _DEFAULT.backup.store_image,
         "agentImage": _DEFAULT.backup.agent_image,

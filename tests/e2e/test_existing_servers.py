@@ -25,8 +25,9 @@ from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.image_sources import REGISTRY
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
+from settings.model.backup import Backup, BackupStore
 from settings.model.database import Database
-from tests.e2e.cloud import docker, sandbox
+from tests.e2e.cloud import bring_images, docker, sandbox
 from tests.e2e.ledger import endpoints_of, synced
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
@@ -314,8 +315,14 @@ def test_a_single_server_runs_a_private_image_and_survives_a_reboot(site: Site) 
 @pytest.mark.long
 def test_the_next_up_starts_from_the_kept_data_and_delete_data_deletes_it(site: Site) -> None:
     site.run("down", "--yes")
-    assert "1 of 1 members Synced" in site.run("up")
+    bring_images(Backup().image, Backup().store_image, Backup().agent_image, timeout=2700)
+    site.file.set("backup.enabled", True)
+    screen = site.run("up")
+    assert ("1 of 1 members Synced" in screen, "backup.passwordStored" in screen) == (True, True)
+    site.run("backup")
+    site.on("db-1", f"touch {BackupStore().path}/owners-notes")
     assert site.run("sql", "-e", "SELECT id FROM demo.kept").split()[-1] == "8"
     site.run("down", "--yes", "--delete-data")
+    assert site.on("db-1", f"ls -A {BackupStore().path}").split() == ["owners-notes"]
     assert site.on("db-1", OWNERS_VIEW) == site.before["db-1"]
     assert "galera" not in site.on("db-1", "ls /var/lib/docker/volumes")

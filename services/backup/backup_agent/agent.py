@@ -29,7 +29,7 @@ class Agent:
         """Meanwhile no agent begins to prune. The cluster may be down: then none does anyway."""
         with self.notebook.claim("reading", needed=False):
             with suppress(SqlError):
-                wait_for(lambda: not is_claimed(self.notebook.read(), "tidy"), 120, 1)
+                wait_for(lambda: not is_claimed(self.notebook.read(), "tidy"), 900, 1)
             yield
 
     def whose_turn(self, failures: int = 0) -> str:

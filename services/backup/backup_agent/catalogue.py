@@ -5,6 +5,7 @@ full   name member line [keep]           the stream of mariadb-backup
 end    of at gtid version size [seqno point]   completes the backup with that name
 rows   of gtid                           its tables' row counts and checksums (tables.py)
 logs   line member first last at [seqno point local]   binary log files with transactions first+1 to last
+proof  of until gtid [failed]            how far a restore test got from that backup, and why no further
 
 `end`, `rows` and `logs` have a tag `foreign` if there are foreign domains (gtid.py): where they end in those.
 `logs` hold every foreign transaction between the cluster's transactions `first` and `last`.
@@ -17,6 +18,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, NamedTuple
+from urllib.parse import unquote
 
 from .errors import BackupError
 from .gtid import Gtid, parse_gtid, parse_gtids
@@ -95,7 +97,10 @@ class Log(Entry):
 
 @dataclass(frozen=True, kw_only=True)
 class Part:
-    """A snapshot that belongs to the backup named `of`: kind `end` or `rows`, or a `full` without its end."""
+    """A snapshot that belongs to the backup named `of`: `end`, `rows`, `proof`, or a `full` without its end.
+
+    until, failed: of a proof.
+    """
 
     id: str
     kind: str
@@ -103,6 +108,8 @@ class Part:
     started: int = 0
     gtid: Gtid | None = None
     foreign: tuple[Gtid, ...] = ()
+    until: int = 0
+    failed: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -120,6 +127,11 @@ class Catalogue:
     def rows_of(self, backup: Backup) -> Part | None:
         """The snapshot with the checksums that were taken after a backup."""
         return next((one for one in self.parts if one.kind == "rows" and one.of == backup.name), None)
+
+    def proof_of(self, backup: Backup) -> Part | None:
+        """The latest result of a restore test for the log that follows a backup."""
+        proofs = (one for one in reversed(self.parts) if one.kind == "proof" and one.of == backup.name)
+        return max(proofs, key=lambda one: one.started, default=None)
 
 
 def series(version: str) -> str:
@@ -156,7 +168,7 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
             logs.append(
                 Log(**_common(snapshot, tags), first=int(tags["first"]), last=int(tags["last"]), local=local)
             )
-        elif kind := next((kind for kind in ("full", "end", "rows") if kind in own), None):
+        elif kind := next((kind for kind in ("full", "end", "rows", "proof") if kind in own), None):
             of, started = own.get("of") or own.get("name", ""), datetime.fromisoformat(snapshot["time"])
             parts.append(
                 Part(
@@ -166,6 +178,8 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                     started=int(started.timestamp()),
                     gtid=parse_gtid(own.get("gtid", "")),
                     foreign=parse_gtids(own.get("foreign", "")),
+                    until=int(own.get("until", 0)),
+                    failed=unquote(own.get("failed", "")),
                 )
             )
     return Catalogue(backups=backups, logs=logs, parts=parts)

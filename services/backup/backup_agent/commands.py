@@ -2,6 +2,7 @@
 
 do start JOB [WORD...]      begin a job: take | prove BACKUP | fetch UUID BACKUP TARGET [no-events]
                             | extract-ID BACKUP TARGET REQUEST | find WORDS SINCE
+do stop JOB                 interrupt it
 do look JOB BYTE            its state, and its output from that byte on
 do ask QUESTION [WORD...]   an answer at once
 
@@ -13,18 +14,20 @@ import os
 import shutil
 import sys
 import traceback
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
-from . import daemon, jobs, prover, restore, tables
+from . import daemon, jobs, keys, prover, restore, space, tables, windows
 from .agent import Agent, connect
 from .archive import ARCHIVED, WAKE
 from .config import read_config
 from .errors import BackupError
-from .extract import extract
-from .plan import PlanError, described, parse_target, plan, walk
+from .extract import extract, request_extract
+from .plan import PlanError, described, parse_target, plan
 from .restore_test import run_test
 from .search import search
+from .sql import SqlError
 from .state_copy import keep_state
 from .system import note, now, say, text_of, wait_for
 from .take import take_when_free
@@ -70,19 +73,36 @@ def _serve(agent: Agent, role: str) -> None:
     agent.cluster.write_login()
     if role == "prover":
         say(f"waits for a backup to test beside {config.member}")
-        prover.serve_one(config, lambda wanted, data: _outcome(lambda: run_test(agent, wanted, data)))
+        prover.serve_one(agent, lambda words, data: _outcome(lambda: _in_prover(agent, words, data)))
     elif role == "room":
         daemon.repeat(daemon.RoomWatch(agent).poll)
     else:
         daemon.serve(agent)
 
 
-def _backups(agent: Agent) -> Iterable[str]:
-    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs."""
+def _in_prover(agent: Agent, words: Sequence[str], data: Path) -> None:
+    if words[0] == "prove":
+        run_test(agent, data, words[1])
+    else:
+        extract(connect(agent.config, to_source=words[0] == "extract-source"), data, *words[1:])
+
+
+def _backups(agent: Agent, *, with_proofs: bool = False) -> Iterable[str]:
+    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_proofs: ARCHIVED PROVEN FAILURE too."""
     catalogue = agent.repository.catalogue()
+    reaches = windows.reaches(catalogue)
     for one in catalogue.backups:
-        until = walk(catalogue, one).until
-        yield "\t".join(map(str, (one.short, one.at, one.member, one.size, one.gtid, one.version, until)))
+        archived, restorable, proven, failed = reaches[one.id]
+        fields = (one.short, one.at, one.member, one.size, one.gtid, one.version, restorable or one.at)
+        yield "\t".join(map(str, (*fields, *((archived, proven, failed or "-") if with_proofs else ()))))
+
+
+def _state(agent: Agent) -> list[str]:
+    """`serves`: its member is Synced or a donor."""
+    found = restore.state(agent.config)
+    with suppress(SqlError):
+        found["serves"] = "yes" if agent.cluster.own.status("wsrep_local_state") in ("2", "4") else ""
+    return [f"{name}={value}" for name, value in found.items()]
 
 
 def _plan(agent: Agent, wanted: str, target: str) -> list[str]:
@@ -105,7 +125,7 @@ _JOBS: Mapping[str, Callable[..., object]] = {
     "take": take_when_free,
     "prove": prover.request,
     "fetch": restore.fetch,
-    "extract": extract,
+    "extract": request_extract,
     "find": search,
 }
 _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
@@ -116,11 +136,16 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
         "\t".join(map(str, (what, *row))) for what, row in agent.notebook.read().items()
     ],
     "backups": _backups,
+    "windows": lambda agent: _backups(agent, with_proofs=True),
     "plan": _plan,
     "archive": _archive,
     "keep-state": keep_state,
     "unreplicated": lambda agent: [json.dumps(tables.unreplicated(agent.cluster.own))],
-    "state": lambda agent: [f"{name}={value}" for name, value in restore.state(agent.config).items()],
+    "state": _state,
+    "space": space.publish,
+    "copied": lambda agent, until: agent.notebook.write("copied", str(int(until))),
+    "add-password": keys.add,
+    "retire-password": keys.retire,
     "swap": lambda agent, role, uuid: restore.swap(agent.config, role, uuid),
     "settle": lambda agent: restore.settle(agent.config),
 }

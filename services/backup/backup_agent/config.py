@@ -15,7 +15,7 @@ class Config:
     peers: str
     member_host: str
     schedule: str = "17 3 * 1,2,3,4,5,6,7,8,9,10,11,12 *"
-    verify: str = "47 4 * 1,2,3,4,5,6,7,8,9,10,11,12 0"
+    verify: str = "47 4 * 1,2,3,4,5,6,7,8,9,10,11,12 *"
     keep: str = "3.7.4.6"
     memory_mb: int = 512
     s3_region: str = ""

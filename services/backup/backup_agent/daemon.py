@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from . import health, prover, restore, tables, timeline
+from . import health, plugins, prover, restore, space, tables, timeline
 from .agent import Agent
 from .archive import ARCHIVED, ERRORS, WAKE, Archiver
 from .errors import BackupError
@@ -46,7 +46,7 @@ def serve(agent: Agent) -> None:
         archiver.poll(is_urgent=is_urgent)
         return 0
 
-    loops: list[Callable[[], float]] = [archive]
+    loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent)]
     loops += [RoomWatch(agent).poll] if config.store_dir.is_dir() else []
     loops += [lambda: _write_metrics(agent)] if config.metrics_dir.is_dir() else []
     for loop in loops:
@@ -68,6 +68,18 @@ def repeat(step: Callable[[], float]) -> None:
             traceback.print_exc()
             pause = 60
         time.sleep(pause)
+
+
+def watch_member(agent: Agent) -> float:
+    """Tells the others its free space, and makes a backup due after a change that is not logged."""
+    space.publish(agent)
+    if agent.whose_turn() == agent.config.member:
+        known, found = agent.notebook.read()["unlogged"].text, agent.cluster.own.value(plugins.UNLOGGED)
+        if known != found:
+            if known:
+                agent.notebook.write("due", "plugins or servers have changed, which no binary log records")
+            agent.notebook.write("unlogged", found)
+    return 30
 
 
 def stopped(agent: Agent) -> None:
@@ -124,12 +136,15 @@ class Scheduler:
             self._tidy_again = time.monotonic() + _TIDY_SECONDS
 
     def _start_test(self, notes: Notes) -> None:
-        agent, config = self._agent, self._agent.config
-        if not is_test_due(notes, due=latest_due(now(), config.verify)):
-            return
-        if agent.whose_turn() == config.member and not prover.is_busy(config):
+        if self._is_test_due(notes):
             self._test = threading.Thread(target=self._run_test, daemon=True)
             self._test.start()
+
+    def _is_test_due(self, notes: Notes) -> bool:
+        """Beside this member."""
+        agent, config = self._agent, self._agent.config
+        is_due = is_test_due(notes, due=latest_due(now(), config.verify), now=now())
+        return is_due and agent.whose_turn() == config.member and not prover.is_busy(config)
 
     def _run_test(self) -> None:
         try:
@@ -139,7 +154,8 @@ class Scheduler:
 
     def _has_better_things_to_do(self) -> bool:
         notes = self._agent.notebook.read()
-        return self._is_backup_due(notes) or is_claimed(notes, "job") or is_claimed(notes, "reading")
+        is_in_use = is_claimed(notes, "job") or is_claimed(notes, "reading")
+        return is_in_use or self._is_backup_due(notes) or self._is_test_due(notes)
 
     def _is_backup_due(self, notes: Notes) -> bool:
         config = self._agent.config
@@ -199,8 +215,15 @@ class RoomWatch:
 
 def health_now(agent: Agent) -> list[health.Health]:
     """Only the agent that archives, or did so last, has a line for the log."""
-    config, notes = agent.config, agent.notebook.read()
+    config, restoring = agent.config, restore.health(agent.config)
+    try:
+        notes = agent.notebook.read()
+    except SqlError:
+        if restoring:  # which may be why no member runs
+            return restoring
+        raise
     lines = health.of_backups(notes, now(), schedule=config.schedule, verify=config.verify)
+    lines += [*restoring, *space.health(agent, notes)]
     if archived := text_of(config.spool / ARCHIVED):
         at, _, trouble = archived.partition("\t")
         if not trouble and now() - int(at) >= health.GRACE_LOG:  # restic is still trying

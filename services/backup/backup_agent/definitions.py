@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from .errors import BackupError
+from .exact import exact_defaults, exact_labels
 from .relocation import (
     Name,
     OutsideError,
@@ -17,10 +18,12 @@ from .relocation import (
     sequences_of,
 )
 from .sql import Client, Rows, identifier, literal
+from .system import new_id
 
 _SYSTEM = ("mysql", "sys", "information_schema", "performance_schema")
 _NAMES = """SELECT schema_name, '' FROM information_schema.schemata;
-    SELECT table_schema, table_name FROM information_schema.tables; SELECT db, name FROM mysql.proc"""
+    SELECT table_schema, table_name FROM information_schema.tables; SELECT db, name FROM mysql.proc;
+    SELECT db, name FROM mysql.event"""
 _SECONDS = 600
 
 
@@ -83,8 +86,23 @@ class Copy:
 
 
 def names_in(server: Client) -> Rows:
-    """Each database, and each table, view and routine in it."""
+    """Each database, and each table, view, routine and event in it."""
     return server.query(_NAMES, _SECONDS)
+
+
+def table_definitions(server: Client, names: Sequence[Name]) -> dict[Name, str]:
+    """Exact, with the defaults of TIMESTAMP columns in UTC."""
+    session, end = "SET SESSION wsrep_sync_wait = 15, sql_quote_show_create = 1", f"$${new_id()}$$"
+
+    def ask(statement: str) -> list[str]:
+        return [row[0] for row in server.query(f"DELIMITER {end}\n{statement}\n{end}\n", _SECONDS)]
+
+    statements = "".join(f"SHOW CREATE TABLE {name};\n" for name in names)
+    shown = list(server.stream(f"{session};\n{statements}"))
+    return {
+        name: exact_labels(exact_defaults(row[1], str(name), ask), str(name), ask)
+        for name, row in zip(names, shown, strict=True)
+    }
 
 
 class Reader:
@@ -168,8 +186,7 @@ class Reader:
         return list(self._server.stream(f"SET SESSION sql_quote_show_create = 1;\n{statements}"))
 
     def _tables(self, names: Sequence[Name]) -> dict[Name, str]:
-        shown = self._shown([("TABLE", name) for name in names])
-        return {name: row[1] for name, row in zip(names, shown, strict=True)}
+        return table_definitions(self._server, names)
 
     def _add_table(self, copy: Copy, name: Name, text: str, facts: list[str], restored: set[Name]) -> None:
         kind, _, size, rows = facts
@@ -219,7 +236,8 @@ class Reader:
                     raise OutsideError(message)
                 text = relocate(disabled_event(original, mode) if kind == "EVENT" else original, mode, scope)
             except OutsideError as exc:
-                copy.left_out.append((Definition(kind=kind.lower(), name=name, original=original), str(exc)))
+                left_out = Definition(kind=kind.lower(), name=name, original=original, settings=settings)
+                copy.left_out.append((left_out, str(exc)))
             else:
                 copy.programs.append(
                     Definition(kind=kind.lower(), name=name, original=original, text=text, settings=settings)

@@ -2,19 +2,35 @@
 
 import re
 
-_PASSWORD = re.compile(
-    r"""((?:IDENTIFIED|PASSWORD)\b[\w =(]*)(['"])(?:\\.|\2\2|(?!\2).)*\2?""", re.IGNORECASE
+_BLANK = r"(?:\s|/\*.*?\*/|(?:\#|--\s)[^\n]*+)"
+#: What follows is cut off: the end of a password cannot be told without the session's sql_mode.
+_CREDENTIAL = re.compile(
+    rf"""(\bIDENTIFIED{_BLANK}++(?:BY|VIA|WITH)\b | \bSET{_BLANK}++PASSWORD(?={_BLANK}*+(?:=|FOR\b))
+    | (?:PASSWORD|PASSWD|\bPWD)(?={_BLANK}*+(?:=|\(?{_BLANK}*+['"]))).*""",
+    re.IGNORECASE | re.DOTALL | re.VERBOSE,
 )
-_LOGIN_IN_URL = re.compile(r"://[^/@\s]+@")
+_LOGIN_IN_URL = re.compile(r"""://(?:[^/@\s:]*:(?!\d+/)[^'"\n]*|[^/@\s]+)@""")
 
 
 class BackupError(Exception):
     """A failure whose message is one sentence for the operator."""
 
 
+class BrokenError(BackupError):
+    """What the repository holds does not give the cluster's data back. Another try would not help."""
+
+
+class UnreadableError(BrokenError):
+    """The repository does not give a snapshot back whole."""
+
+
+class NoSpaceError(BackupError):
+    """A member's volume is too small for the work."""
+
+
 def without_secrets(text: str) -> str:
-    """The text without passwords in SQL statements and URLs."""
-    return _LOGIN_IN_URL.sub("://***@", _PASSWORD.sub(r"\1'***'", text))
+    """The text on one line, up to the first password of an SQL statement, and without logins in URLs."""
+    return " ".join(_LOGIN_IN_URL.sub("://***@", _CREDENTIAL.sub(r"\1 ***", text)).split())
 
 
 def last_errors(output: str, count: int = 3) -> str:

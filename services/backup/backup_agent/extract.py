@@ -6,64 +6,100 @@ database, so whatever a killed restore leaves is known to be ours, and the next 
 
 import hashlib
 import re
-import shutil
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from pathlib import Path
 
-from . import prover
+from . import prover, space, tables
 from .agent import Agent
+from .catalogue import Part
 from .definitions import Copy, Definition, Reader, Request, Table, names_in, read_request
 from .errors import BackupError, printable
-from .loader import Loader
-from .plan import NEWEST, parse_target, plan, when
+from .loader import DifferenceError, Loader, script
+from .plan import NEWEST, parse_target, plan
 from .rebuild import rebuild
 from .relocation import Name
-from .sql import Client, SqlError, identifier, literal
+from .repository import SourceRepository
+from .sql import Client, Rows, SqlError, identifier, literal
 from .system import say, wait_for
 
 LEFT_OUT = "galera_swarm_left_out"
 _UNFINISHED, _FINISHED = "galera-swarm: unfinished restore", "galera-swarm: restored to "
-#: Of the volume, which is a serving member's.
-_SPARE_BYTES = 256 << 20
 #: Errors of the connection or the cluster, which say nothing about the statement.
 _TRANSIENT = re.compile(r"ERROR (2\d\d\d|1040|1047|1053|1205|1213|1290|1317|1927)\b")
 
 
-def extract(agent: Agent, wanted: str, to: str, text: str) -> None:
-    """wanted, to: as for `plan`. text: the request."""
+def request_extract(agent: Agent, *words: str) -> bool:
+    """Has the prover do it, so that its memory is not taken from the archive or a backup."""
+    job = "extract-source" if isinstance(agent.repository, SourceRepository) else "extract"
+    with prover.volume_for_restore(agent.config):
+        status = prover.delegate(agent.config, [job, *words])
+    if not status.isdecimal():
+        raise BackupError(prover.failure(agent.config, status))
+    return status == "0"
+
+
+def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
+    """data: where to unpack. wanted, to: as for `plan`. text: the request."""
     ignores_case = agent.cluster.anywhere("SELECT @@lower_case_table_names")[0][0] != "0"
     request, target = read_request(text, ignores_case=ignores_case), parse_target(to)
-    # A backup ID matters only where the target does not say which data is wanted.
-    asked = f"{type(agent.repository).__name__} {wanted if target.is_backup else ''} {to} {request}"
-    mark = f"({hashlib.sha256(asked.encode()).hexdigest()[:8]})"
-    comment = _comment_of(agent, request.into)
-    if comment and comment.startswith(_FINISHED) and comment.endswith(mark) and target != NEWEST:
-        say(printable(f"{identifier(request.into)} already holds this restore"))
+    asked, into = f"{type(agent.repository).__name__} {wanted} {to} {request}", identifier(request.into)
+    wait_for(agent.whose_turn, 60, 1)  # a backup desyncs a lone member for a moment
+    comment, present = _comment_of(agent, request.into), names_in(Loader(agent.cluster, request.into).writer)
+    if comment and comment.endswith(_mark(asked, request.into, present)) and target != NEWEST:
+        say(printable(f"{into} already holds this restore, as of {_held(comment)}"))
         return
-    _refuse_existing(request.into, comment)
-    with prover.volume_for_restore(agent.config), prover.scratch_directory(agent.config) as scratch:
-        with agent.reading():
-            catalogue = agent.repository.catalogue()
-            route = plan(catalogue, wanted, target)
-            rebuilt = rebuild(agent, catalogue, route, scratch / "data", spare=_SPARE_BYTES)
-            rebuilt.replay.roll(route.logs, target)
-        moment = f"{when(target.moment)}, " if target.moment is not None else ""
-        reached = f"{moment}GTID {rebuilt.replay.reached}"
-        with rebuilt.server.running() as source:
-            wait_for(agent.whose_turn, 60, 1)  # a backup desyncs a lone member for a moment
-            loader = Loader(agent.cluster, request.into)
-            copy = Reader(source, request, names_in(loader.writer), ignores_case=ignores_case).copy()
-            _check_space(agent, sum(table.size for table in copy.tables))
-            _begin(agent, loader, request, copy)
-            try:
-                _fill(agent, loader, source, request, copy)
-            except BackupError as exc:
-                message = f"{exc}; {identifier(request.into)} is incomplete: run the command again"
-                raise BackupError(printable(message)) from exc
-            finished = f"{_FINISHED}{reached} {mark}"
-            loader.run(f"ALTER DATABASE {identifier(request.into)} {copy.options} COMMENT '{finished}'")
-    say(printable(f"{identifier(request.into)} is complete, as of {reached}"))
+    _refuse_existing(request.into, comment, present)
+    with agent.reading():
+        catalogue = agent.repository.catalogue()
+        route = plan(catalogue, wanted, target)
+        _check_request(agent, request, catalogue.rows_of(route.backup), present)
+        rebuilt = rebuild(agent, catalogue, route, data, spare=space.SPARE_BYTES)
+        rebuilt.replay.roll(route.logs, target)
+    reached = f"GTID {rebuilt.replay.ending}"
+    with rebuilt.server.running() as source:
+        wait_for(agent.whose_turn, 60, 1)
+        loader = Loader(agent.cluster, request.into)
+        copy = Reader(source, request, names_in(loader.writer), ignores_case=ignores_case).copy()
+        space.check_all(agent, 2 * sum(table.size for table in copy.tables), "the copy with its binary log")
+        _begin(agent, loader, request, copy)
+        try:
+            _fill(agent, loader, source, request, copy)
+        except BackupError as exc:
+            is_final = isinstance(exc, DifferenceError) or _is_refusal(exc)
+            advice = "do not use it" if is_final else "run the command again"
+            message = f"{exc}; {into} is incomplete: {advice}"
+            raise BackupError(printable(message)) from exc
+        finished = f"{_FINISHED}{reached} {_mark(asked, request.into, names_in(loader.writer))}"
+        loader.run(f"ALTER DATABASE {into} {copy.options} COMMENT '{finished}'")
+    say(printable(f"{into} is complete, as of {reached}"))
+
+
+def _mark(asked: str, into: str, present: Rows) -> str:
+    """Ends the comment of a finished copy. It fits only while the copy has all of its objects."""
+    names = sorted(name for database, name in present if database == into)
+    return f"({hashlib.sha256(f'{asked} {names}'.encode()).hexdigest()[:8]})"
+
+
+def _held(comment: str) -> str:
+    return comment.removeprefix(_FINISHED).rpartition(" ")[0] if comment.startswith(_FINISHED) else ""
+
+
+def _is_refusal(exc: BackupError) -> bool:
+    return isinstance(exc, SqlError) and "ERROR 1" in str(exc) and not _TRANSIENT.search(str(exc))
+
+
+def _check_request(agent: Agent, request: Request, rows: Part | None, present: Rows) -> None:
+    """What the backup's list of tables tells before it is unpacked."""
+    sizes = tables.sizes(agent.repository.read("dump", rows.id, "/rows")) if rows else {}
+    known = {*sizes, *((database, "") for database, _ in sizes), *map(tuple, present)}
+    for name in request.tables or [Name(request.database, "")]:
+        if sizes and name not in known:
+            shown = name if name.name else identifier(name.database)
+            say(printable(f"warning: neither the backup nor the cluster has {shown}; is it misspelt?"))
+    wanted = (size for name, size in sizes.items() if name[0] == request.database or name in request.tables)
+    space.check_all(agent, 2 * sum(wanted), "the copy with its binary log")
 
 
 def _comment_of(agent: Agent, database: str) -> str | None:
@@ -76,9 +112,11 @@ def _comment_of(agent: Agent, database: str) -> str | None:
     return next((comment for name, comment in rows if name == database), None)
 
 
-def _refuse_existing(database: str, comment: str | None) -> None:
-    if comment is not None and comment != _UNFINISHED:
-        held = comment.removeprefix(_FINISHED).rpartition(" ")[0] if comment.startswith(_FINISHED) else ""
+def _refuse_existing(database: str, comment: str | None, present: Rows) -> None:
+    """A copy whose tables have all been moved out may be replaced."""
+    held = _held(comment or "")
+    is_emptied = held and {name for one, name in present if one == database} <= {"", LEFT_OUT}
+    if comment not in (None, _UNFINISHED) and not is_emptied:
         message = (
             f"the database {identifier(database)} exists{held and f', with a finished restore to {held}'};"
             " nothing was changed: choose another name for --into"
@@ -86,31 +124,26 @@ def _refuse_existing(database: str, comment: str | None) -> None:
         raise BackupError(printable(message))
 
 
-def _check_space(agent: Agent, size: int) -> None:
-    """size: of what is still to be loaded, which also goes into the binary log."""
-    needed, free = 2 * size + _SPARE_BYTES, shutil.disk_usage(agent.config.data_dir).free
-    if free < needed:
-        message = (
-            f"the copy needs {needed >> 20} MiB on each member, and {agent.config.member} has {free >> 20}"
-        )
-        raise BackupError(message)
-
-
 def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
     """Creates the database, in the place of an unfinished one that nobody has added anything to."""
     into, comment = identifier(request.into), _comment_of(agent, request.into)
-    _refuse_existing(request.into, comment)
+    present = names_in(loader.writer)
+    _refuse_existing(request.into, comment, present)
     if comment is not None:
         ours = {"", LEFT_OUT, *(one.name.name for one in copy.tables)}
         ours |= {one.name.name for one in copy.programs}
-        there = {name for database, name in names_in(loader.writer) if database == request.into}
+        there = {name for database, name in present if database == request.into}
         if others := sorted(there - ours):
             message = (
                 f"{into} is an unfinished restore, but has {identifier(others[0])}, which is not part of this"
                 " one; nothing was changed: drop that database, or choose another name for --into"
             )
             raise BackupError(printable(message))
-        say(printable(f"replaces the unfinished restore in {into}"))
+        say(
+            printable(
+                f"replaces the {'unfinished' if comment == _UNFINISHED else 'emptied'} restore in {into}"
+            )
+        )
         loader.writer.query(f"DROP DATABASE {into}", None)
     loader.writer.query(f"CREATE DATABASE {into} {copy.options} COMMENT '{_UNFINISHED}'", None)
 
@@ -118,15 +151,12 @@ def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
 def _fill(agent: Agent, loader: Loader, source: Client, request: Request, copy: Copy) -> None:
     """Triggers come after the rows, which they would otherwise change."""
     for number, table in enumerate(copy.tables, start=1):
-        loader.run(table.text)
+        loader.create_table(table)
         if table.is_sequence:
             loader.copy_sequence(source, table.name)
             outcome = "sequence restored"
         else:
-            rows, has_history = loader.copy_rows(source, table, _progress(agent, table))
-            outcome = f"{rows} rows restored and verified"
-            if table.is_versioned:
-                outcome += ", with history" if has_history else ", WITHOUT history, which cannot be inserted"
+            outcome = loader.copy_rows(source, table, _progress(agent, table))
         say(printable(f"[{number}/{len(copy.tables)}] {table.name}: {outcome}"))
     left_out = [*copy.left_out, *_create_programs(loader, copy.programs)]
     if any(one.kind == "event" for one in copy.programs):
@@ -140,8 +170,8 @@ def _progress(agent: Agent, table: Table) -> Callable[[int], None]:
 
     def progress(rows: int) -> None:
         nonlocal told
-        _check_space(agent, 0)
         if time.monotonic() - told > 10:
+            space.check_all(agent, 0, "the rest of the copy")
             say(printable(f"{table.name}: {rows} of about {max(rows, table.rows)} rows"))
             told = time.monotonic()
 
@@ -180,11 +210,14 @@ def _disable_events(agent: Agent, database: str) -> None:
 def _record(loader: Loader, database: str, left_out: Sequence[tuple[Definition, str]]) -> None:
     statements = [
         f"CREATE OR REPLACE TABLE {LEFT_OUT} (id INT PRIMARY KEY, object TEXT, reason TEXT, "
-        "definition LONGTEXT) ENGINE = InnoDB CHARACTER SET utf8mb4;\n"
+        "definition LONGTEXT, script LONGTEXT) ENGINE = InnoDB CHARACTER SET utf8mb4;\n"
     ]
     for number, (one, reason) in enumerate(left_out, start=1):
         say(printable(f"LEFT OUT: {one.kind} {one.name}: {reason}"))
-        values = ", ".join(map(literal, (f"{one.kind} {one.name}", reason, one.original)))
+        # The foreign keys held at that moment. With checks, adding one copies the table and blocks writes.
+        unchecked = "SET NAMES utf8mb4, foreign_key_checks = 0, check_constraint_checks = 0"
+        back = f"USE {identifier(one.name.database)};\n{unchecked};\n{script(one.original, one.settings)}"
+        values = ", ".join(map(literal, (f"{one.kind} {one.name}", reason, one.original, back)))
         statements.append(f"INSERT INTO {LEFT_OUT} VALUES ({number}, {values});\n")
     loader.run("".join(statements))
     say(printable(f"the definitions of what was left out are in {Name(database, LEFT_OUT)}"))

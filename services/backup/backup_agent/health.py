@@ -9,10 +9,15 @@ from .schedule import Notes, latest_due
 GRACE_BACKUP, GRACE_TEST, GRACE_LOG = 21600, 86400, 120
 #: Seconds for which the notebook's row `room` holds.
 _ROOM_HOLDS = 900
+#: Seconds after which the second copy counts as old.
+_GRACE_COPY = 2 * 86400
 
 
 class Health(NamedTuple):
-    """what: backup, proof (the restore test) or log. at: 0 for never. state: good, none, late or failed."""
+    """what: backup, proof (the restore test), log, copy, restore or space. at: 0 for never.
+
+    state: good, none, late or failed; or warning, which fails nothing.
+    """
 
     what: str
     at: int
@@ -38,10 +43,16 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     full, passed, failed = notes["full"].at, notes["proof"].at, notes["unproven"]
     trouble = notes["failure"].text.partition(" ")[2] or room_left(notes, now)[1]
     test = Health("proof", passed, state(passed, latest_due(now - GRACE_TEST, verify)))
-    return [
-        Health("backup", full, state(full, latest_due(now - GRACE_BACKUP, schedule)), trouble),
-        test._replace(state="failed", trouble=failed.text) if failed.at > passed else test,
-    ]
+    if failed.at > passed:
+        test = test._replace(state="failed", trouble=failed.text)
+    elif warning := notes["untested"].text or notes["partial"].text:
+        test = test._replace(state="late" if test.state == "late" else "warning", trouble=warning)
+    lines = [Health("backup", full, state(full, latest_due(now - GRACE_BACKUP, schedule)), trouble), test]
+    if "copied" in notes:
+        copy = Health("copy", int(notes["copied"].text), "good")
+        old = copy._replace(state="warning", trouble="`galera-swarm backup-copy` has not succeeded since")
+        lines.append(old if now - copy.at > _GRACE_COPY else copy)
+    return lines
 
 
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
@@ -60,6 +71,7 @@ def metrics(lines: Sequence[Health]) -> str:
         "time_seconds": [one.at for one in known],
         "late": [int(one.state == "late") for one in known],
         "failed": [int(one.state == "failed") for one in known],
+        "warning": [int(one.state == "warning") for one in known],
     }
     return "".join(
         f'galera_swarm_backup_{name}{{what="{one.what}"}} {value}\n'

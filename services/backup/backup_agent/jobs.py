@@ -16,11 +16,13 @@ _DO = Path(__file__).parents[1] / "do"
 
 
 def main() -> int:
-    """`do start` and `do look`."""
+    """`do start`, `do stop` and `do look`."""
     verb, name, *words = sys.argv[1:]
     job = place_of(read_config(os.environ), name)
     if verb == "start":
         start(job, words)
+    elif verb == "stop":
+        _signal(job, signal.SIGINT)  # so that it releases its claims
     else:
         sys.stdout.buffer.write(look(job, int(words[0])))
     return 0
@@ -40,8 +42,7 @@ def start(job: Path, words: Sequence[str]) -> None:
         if _is_running(job):
             if text_of(job / "words") == " ".join(words):
                 return
-            with suppress(ProcessLookupError):
-                os.killpg(int(text_of(job / "pid")), signal.SIGKILL)
+            _signal(job, signal.SIGKILL)
             wait_for(lambda: not _is_running(job), 30)
         remove(job)
         job.mkdir()
@@ -53,6 +54,12 @@ def start(job: Path, words: Sequence[str]) -> None:
                 [_DO, "run", job.name, *words], stdin=alive, stdout=out, stderr=out, start_new_session=True
             )
         note(job / "pid", str(process.pid))
+
+
+def _signal(job: Path, number: int) -> None:
+    if _is_running(job):
+        with suppress(ProcessLookupError):
+            os.killpg(int(text_of(job / "pid")), number)
 
 
 def _is_running(job: Path) -> bool:

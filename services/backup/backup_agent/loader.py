@@ -5,13 +5,15 @@ no member falls far enough behind for flow control to pause the others for long.
 it rounds FLOAT values, and a row that doubles in size as text exceeds max_allowed_packet.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from .definitions import Definition, Table
+from .definitions import Definition, Table, table_definitions
 from .errors import BackupError
-from .relocation import Name
+from .exact import row_order
+from .relocation import Name, tokens
 from .schedule import candidates
 from .sql import Client, Cluster, SqlError, identifier, literal
 from .system import new_id
@@ -29,6 +31,23 @@ _LOADING = (
     "SET SESSION sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', foreign_key_checks = 0,"
     " check_constraint_checks = 0;\n"
 )
+
+
+class DifferenceError(BackupError):
+    """The copy is not what the backup has."""
+
+
+def script(statement: str, settings: Mapping[str, str]) -> str:
+    """For the command-line client: a statement that may contain semicolons, with these session settings."""
+    end = f"$${new_id()}$$"
+    session = "".join(f"SET SESSION {name} = {literal(value)};\n" for name, value in settings.items())
+    return f"{session}DELIMITER {end}\n{statement}\n{end}\nDELIMITER ;\n"
+
+
+def _lines(definition: str) -> dict[tuple[str, ...], str]:
+    """Each line by its tokens. The order of keys, commas, comments and the next ID do not count."""
+    lines = re.sub(r" AUTO_INCREMENT=\d+", "", definition).split("\n")
+    return {tuple(one.value for one in tokens(line) if one.value != ","): line.strip() for line in lines}
 
 
 @dataclass(frozen=True)
@@ -124,25 +143,45 @@ class Loader:
 
     def create(self, program: Definition) -> None:
         """Raises SqlError with the server's reason."""
-        settings = ", ".join(f"{name} = {literal(value)}" for name, value in program.settings.items())
-        end = f"$${new_id()}$$"
-        self.run(f"SET SESSION {settings};\nDELIMITER {end}\n{program.text}\n{end}\n")
+        self.run(script(program.text, program.settings))
+
+    def create_table(self, table: Table) -> None:
+        """Raises BackupError unless every member that answers then has the same definition.
+
+        Galera does not pass this session's time zone on, so the statement itself has to set it.
+        """
+        copy = Name(self._database, table.name.name)
+        self.run(f"SET STATEMENT time_zone = '+00:00', explicit_defaults_for_timestamp = 1 FOR {table.text}")
+        for member in () if table.is_sequence else (self.writer, *self._others):
+            if member is self.writer or member.is_synced():
+                found = table_definitions(member, [copy])[copy]
+                if lines := _lines(table.text).keys() ^ _lines(found).keys():
+                    shown = " / ".join((_lines(table.text) | _lines(found))[one] for one in sorted(lines)[:2])
+                    message = (
+                        f"{copy} has another definition on {_name_of(member)} than in the backup: {shown}"
+                    )
+                    raise DifferenceError(message)
 
     def copy_sequence(self, source: Client, sequence: Name) -> None:
         """It goes on after the last value that can have been handed out."""
         ((value, cycles),) = source.query(f"SELECT next_not_cached_value, cycle_count FROM {sequence}")
         self.run(f"DO SETVAL({identifier(sequence.name)}, {int(value)}, 0, {int(cycles)})")
 
-    def copy_rows(self, source: Client, table: Table, progress: Callable[[int], None]) -> tuple[int, bool]:
-        """How many there are, and whether with their history. Raises BackupError unless they arrive whole."""
-        columns, period = _columns(source, table)
+    def copy_rows(self, source: Client, table: Table, progress: Callable[[int], None]) -> str:
+        """Returns the outcome for people. Raises BackupError unless the rows arrive whole."""
+        columns, period, generated = _columns(source, table)
         has_history = bool(period) and self.takes_history
         columns += period if has_history else []
         every = " FOR SYSTEM_TIME ALL" if has_history else ""
         before = "SET SESSION system_versioning_insert_history = 1;\n" if has_history else ""
         names = ",".join(identifier(one.name) for one in columns)
-        select = f"SELECT {', '.join(one.as_literal for one in columns)} FROM {table.name}{every}"
-        rows = source.stream(f"SET SESSION net_write_timeout = {_LONG_SECONDS}; {select}")
+        # Generated columns may depend on the zone. One with daylight saving time would confuse two hours.
+        is_fixed = generated and self.variables["time_zone"][0] in "+-"
+        zone = f"SET SESSION time_zone = {literal(self.variables['time_zone'])};\n" if is_fixed else ""
+        before += zone
+        values = ", ".join(one.as_literal for one in columns) or "''"
+        select = f"SELECT {values} FROM {table.name}{every}{row_order(one.name for one in columns)}"
+        rows = source.stream(f"{zone}SET SESSION net_write_timeout = {_LONG_SECONDS}; {select}")
         head = f"INSERT INTO {identifier(table.name.name)} ({names}) VALUES "
         pending, done = list[str](), 0
         for statement, count in inserts(head, rows, int(self.variables["max_allowed_packet"])):
@@ -154,23 +193,29 @@ class Loader:
                 progress(done)
         if pending:
             self.run("".join([before, *pending]))
-        self._compare(source, table.name, columns, every)
-        return done, has_history
+        outcome = f"{done} rows restored and verified"
+        if table.is_versioned:
+            outcome += ", with history" if has_history else ", WITHOUT history, which cannot be inserted"
+        if not self._compare(source, table.name, (columns, generated), every):
+            outcome += "; stored generated columns were computed again, and have OTHER VALUES"
+        return outcome
 
-    def _compare(self, source: Client, table: Name, columns: Sequence[Column], every: str) -> None:
-        values = ", ".join(f"IFNULL(CRC32({one.exact}), '')" for one in columns)
-        select = f"SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', {values}))) FROM"
+    def _compare(self, source: Client, table: Name, groups: Sequence[Sequence[Column]], every: str) -> bool:
+        """Raises DifferenceError if the first group of columns differs. Whether the second is the same."""
+        values = ("".join(f", IFNULL(CRC32({one.exact}), '')" for one in group) or ", ''" for group in groups)
+        select = "SELECT COUNT(*)" + "".join(f", SUM(CRC32(CONCAT_WS(','{one})))" for one in values) + " FROM"
         copy = Name(self._database, table.name)
-        ((rows, checksum),) = source.query(f"{select} {table}{every}", None)
+        ((rows, checksum, generated),) = source.query(f"{select} {table}{every}", None)
         (found,) = self._cluster.anywhere(
             f"SET SESSION wsrep_sync_wait = 1; {select} {copy}{every}", _LONG_SECONDS
         )
-        if found != [rows, checksum]:
+        if found[:2] != [rows, checksum]:
             message = (
                 f"{copy} differs from the backup: it has {found[0]} rows with checksum {found[1]} instead of"
                 f" {rows} with {checksum}; did a client write to it?"
             )
-            raise BackupError(message)
+            raise DifferenceError(message)
+        return found[2] == generated
 
 
 def _name_of(member: Client) -> str:
@@ -179,10 +224,10 @@ def _name_of(member: Client) -> str:
     return "-"
 
 
-def _columns(source: Client, table: Table) -> tuple[list[Column], list[Column]]:
-    """Those that are not generated, and those of its history. Transaction IDs mean nothing elsewhere."""
+def _columns(source: Client, table: Table) -> tuple[list[Column], list[Column], list[Column]]:
+    """Plain, history and stored generated columns. Transaction IDs mean nothing elsewhere."""
     found = source.query(
-        "SELECT table_schema, table_name, column_name, data_type, is_generated, generation_expression"
+        "SELECT table_schema, table_name, column_name, data_type, is_generated, generation_expression, extra"
         f" FROM information_schema.columns WHERE table_schema = {literal(table.name.database)}"
         f" AND table_name = {literal(table.name.name)} ORDER BY ordinal_position",
         None,
@@ -192,4 +237,5 @@ def _columns(source: Client, table: Table) -> tuple[list[Column], list[Column]]:
     if table.is_versioned and not period:
         period = [Column("row_start", "timestamp"), Column("row_end", "timestamp")]
     stored = [Column(*row[:2]) for row in own if row[2] == "NEVER"]
-    return stored, [one for one in period if one.kind == "timestamp"]
+    generated = [Column(*row[:2]) for row in own if "STORED" in row[4] and Column(*row[:2]) not in period]
+    return stored, [one for one in period if one.kind == "timestamp"], generated

@@ -15,8 +15,15 @@ room      the repository's disk is nearly full: PERCENT REASON
 nologs    this member cannot archive: REASON
 proof     the last restore test passed: BACKUP and details
 unproven  it failed: REASON
+untested  it could not run for lack of space: REASON
+partial   the last one that passed compared only some tables: REASON
+due       a backup is due at once: REASON
+unlogged  a checksum of what the binary log does not record (plugins.py)
+copied    `backup-copy` has copied everything until: TIME
+free-ID   free space in a member's volume: BYTES
 checked   the part of the repository that was read last
 job, store, tidy, reading   claims: a backup, `restic init`, restic's exclusive lock, a restore or its test
+reading-ID   the claim of each further reader
 """
 
 import threading
@@ -33,8 +40,9 @@ TABLE = "mysql.galera_swarm_backup"
 #: Seconds without a renewal after which a claim is void.
 LIFETIMES = {"job": 180, "store": 180, "reading": 180, "tidy": 60}
 _RENEWAL = 10
+_READERS = "what LIKE 'reading-%'"
 #: Rows that describe the stack and its repository, and not the data: a restore leaves them as they are.
-_OF_THE_STACK = ("born", "place", "proof", "unproven", "checked")
+_OF_THE_STACK = ("born", "place", "proof", "unproven", "partial", "checked", "copied")
 
 
 class TakenError(BackupError):
@@ -43,7 +51,7 @@ class TakenError(BackupError):
 
 def replacing(what: str, note: Note) -> str:
     """The statement that writes a row."""
-    text = " ".join(without_secrets(note.text).split())[:400]
+    text = without_secrets(note.text)[:400]
     return f"REPLACE INTO {TABLE} VALUES ('{what}', {literal(note.member)}, {note.at}, {literal(text)});\n"
 
 
@@ -64,10 +72,20 @@ def after_restore(member: str, present: Mapping[str, Note]) -> str:
     """The statements for restored data, which begins a timeline. present: the running cluster's
     rows, if any.
     """
-    void = [*LIFETIMES, "failure", "gap", "missing", "nologs", "apart", *(_OF_THE_STACK if present else ())]
+    void = [
+        *LIFETIMES,
+        "failure",
+        "gap",
+        "missing",
+        "nologs",
+        "apart",
+        "unlogged",
+        *(_OF_THE_STACK if present else ()),
+    ]
     return "".join(
         [
             *(_creating(member), deleting(*void), replacing("line", Note(member, now(), new_id()))),
+            f"DELETE FROM {TABLE} WHERE {_READERS};\n",
             *(replacing(what, note) for what, note in present.items() if what in _OF_THE_STACK),
         ]
     )
@@ -75,7 +93,8 @@ def after_restore(member: str, present: Mapping[str, Note]) -> str:
 
 def is_claimed(notes: Notes, what: str) -> bool:
     """Whether somebody is at it."""
-    return notes[what].at >= now() - LIFETIMES[what]
+    since = now() - LIFETIMES[what]
+    return any(key.partition("-")[0] == what and note.at >= since for key, note in notes.items())
 
 
 class Notebook:
@@ -109,14 +128,16 @@ class Notebook:
     def release_all(self) -> None:
         """The claims of this member's agent, whose container starts or ends."""
         keys, ours = ", ".join(map(repr, LIFETIMES)), literal(f"{self._member}/%")
-        self._cluster.anywhere(f"DELETE FROM {TABLE} WHERE what IN ({keys}) AND member LIKE {ours}", 3)
+        claims = f"(what IN ({keys}) OR {_READERS})"
+        self._cluster.anywhere(f"DELETE FROM {TABLE} WHERE {claims} AND member LIKE {ours}", 3)
 
     def _renew(self, what: str, holder: str) -> str:
         """Who holds the claim now."""
+        lifetime = LIFETIMES[what.partition("-")[0]]
         return self._cluster.anywhere(
             f"""INSERT INTO {TABLE} VALUES ('{what}', {literal(holder)}, UNIX_TIMESTAMP(), '')
             ON DUPLICATE KEY UPDATE
-                member = IF(at < UNIX_TIMESTAMP() - {LIFETIMES[what]}, VALUES(member), member),
+                member = IF(at < UNIX_TIMESTAMP() - {lifetime}, VALUES(member), member),
                 at = IF(member = VALUES(member), UNIX_TIMESTAMP(), at);
             SELECT member FROM {TABLE} WHERE what = '{what}'"""
         )[0][0]
@@ -125,9 +146,11 @@ class Notebook:
     def claim(self, what: str, *, needed: bool = True) -> Iterator[Callable[[], bool]]:
         """Holds a claim for the block; yields what tells whether it is still ours for certain.
 
-        Raises TakenError, unless it is not `needed`: then it is taken as soon as it can be.
+        Raises TakenError, unless it is not `needed`: then it is shared, and taken as soon as it can be.
         """
         holder, over, renewed = f"{self._member}/{new_id()}", threading.Event(), time.monotonic()
+
+        lifetime = LIFETIMES[what]
 
         def keep() -> None:
             nonlocal renewed
@@ -140,10 +163,13 @@ class Notebook:
         with suppress(*(() if needed else (SqlError,))):
             if (other := self._renew(what, holder)) != holder and needed:
                 raise TakenError(other.partition("/")[0])
+            if other != holder:
+                what = f"{what}-{new_id()}"
+                self._renew(what, holder)
         keeper = threading.Thread(target=keep, daemon=True)
         keeper.start()
         try:
-            yield lambda: time.monotonic() - renewed < LIFETIMES[what] * 2 / 3
+            yield lambda: time.monotonic() - renewed < lifetime * 2 / 3
         finally:
             over.set()
             keeper.join()

@@ -9,7 +9,7 @@ from .gtid import Gtid, Position, number_in, parse_gtid, position_of
 
 #: A member logs another one's transaction when it applies it, so it may be in a log of this many seconds
 #: later.
-_APPLY_LAG = 60
+APPLY_LAG = 60
 
 
 class PlanError(BackupError):
@@ -109,13 +109,15 @@ def walk(catalogue: Catalogue, backup: Backup, target: Target = NEWEST) -> Route
 
 def _is_there(target: Target, position: Position, until: int) -> bool:
     if target.moment is not None:
-        return until >= target.moment + _APPLY_LAG
+        return until >= target.moment + APPLY_LAG
     return target.is_backup or target.is_within(position)
 
 
 def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
     """wanted: the start of a backup's ID, or `-` for the newest one that leads to the target."""
     backups = _candidates(catalogue, wanted, target)
+    if wanted == "-" and target.gtid:
+        _refuse_ambiguous(catalogue, backups, target, target.gtid)
     if (
         wanted == "-" and target == NEWEST
     ):  # while members number differently, an older backup may lead further
@@ -128,6 +130,31 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
             return route
         faults.append(fault)
     raise PlanError(faults[0])
+
+
+def _refuse_ambiguous(catalogue: Catalogue, backups: list[Backup], target: Target, gtid: Gtid) -> None:
+    """A restored cluster uses numbers again. So may one that has lost its last transactions in a crash."""
+    logs = [
+        log for log in catalogue.logs if log.domain == gtid.domain and log.first < gtid.number <= log.last
+    ]
+    having = sorted([*logs, *(one for one in backups if one.gtid == gtid)], key=lambda one: one.at)
+    lines = {one.line: one.at for one in reversed(having)}
+    if len(lines) < 2:
+        return
+    choices = []
+    for line, at in sorted(lines.items(), key=lambda item: item[1]):
+        leading = (one for one in backups if one.line == line)
+        backup = next((one for one in leading if not shortfall(walk(catalogue, one, target), target)), None)
+        choices.append(
+            f"--backup {backup.short} for the one between {when(backup.at)} and {when(at)}"
+            if backup
+            else f"no backup leads to the one before {when(at)}"
+        )
+    message = (
+        f"{gtid} is ambiguous, because GTIDs were used again after a restore or a crash."
+        f" Name a time, or add a backup: {'; '.join(choices)}"
+    )
+    raise PlanError(message)
 
 
 def _candidates(catalogue: Catalogue, wanted: str, target: Target) -> list[Backup]:
@@ -188,6 +215,11 @@ def shortfall(route: Route, target: Target) -> str:
     return ""
 
 
+def space_needed(route: Route) -> int:
+    """Bytes: the data, its redo log, and a snapshot of logs with the relay log that it becomes."""
+    return route.backup.size * 11 // 10 + (96 << 20) + 2 * max((log.size for log in route.logs), default=0)
+
+
 def described(catalogue: Catalogue, route: Route) -> list[str]:
     """The answer to `ask plan`, which operations/backup/target.py reads."""
     backup, entries = route.backup, [*catalogue.backups, *catalogue.logs]
@@ -196,4 +228,10 @@ def described(catalogue: Catalogue, route: Route) -> list[str]:
         lines.append(f"ended {max(one.at for one in entries if one.line == backup.line)}")
     if is_per_member(backup.line):
         lines.append(f"counted {backup.member}")
-    return [*lines, f"until {route.until} {route.reached}"]
+    lines += [
+        f"failed {proof.failed}"
+        for one in catalogue.backups
+        if one.line == backup.line and backup.at <= one.at < route.until and route.logs
+        if (proof := catalogue.proof_of(one)) and proof.failed and (proof.until or one == backup)
+    ]
+    return [*lines, f"space {backup.size} {space_needed(route)}", f"until {route.until} {route.reached}"]

@@ -1,27 +1,33 @@
 """A restore test runs in a container of its own, the prover, which ends after it; the swarm starts a new one.
 
-So a test that takes all of its memory ends neither a backup nor the archive. Agent and prover share a
-directory for each test in the member's volume:
-  wish    which backup; the prover takes it away     out, status  what it prints, and how it ended
+A partial restore runs there too. So a job that takes all of its memory ends neither a backup nor the
+archive. Agent and prover share a directory for each job in the member's volume:
+  wish    the job as JSON; the prover takes it away  out, status  what it prints, and how it ended
   asking  locked while the agent waits for the end   working      locked as long as the prover lives
 """
 
+import json
 import os
+import shutil
 import signal
 import sys
-import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from .agent import Agent
 from .config import Config
 from .errors import BackupError
+from .space import SPARE_BYTES
 from .sql import SqlError
 from .system import is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of, wait_for
+from .throttle import Throttle
 
+#: Of the volume. Nobody has asked for a test, and a member whose disk is full ends.
+TEST_SPARE_BYTES = 1 << 30
 _START_SECONDS = 90
+_SLICE_SECONDS = 0.1
 #: Locks in the spool. The volume may have room for only one more copy of the data, and a restore comes first.
 _VOLUME, _RESTORING = "volume.lock", "restoring.lock"
 
@@ -32,7 +38,7 @@ def _tests(config: Config) -> Path:
 
 def is_busy(config: Config) -> bool:
     """Whether a test or a restore is under way beside this member."""
-    return is_locked(config.spool / _VOLUME) or (config.keep_dir / "restore").exists()
+    return is_locked(config.spool / _VOLUME) or (config.keep_dir / "restore" / "data").exists()
 
 
 @contextmanager
@@ -66,77 +72,107 @@ def scratch_directory(config: Config) -> Iterator[Path]:
 
 def request(agent: Agent, wanted: str) -> bool:
     """Has the prover test a backup, and prints what it prints. Whether the test has passed."""
-    config, tests = agent.config, _tests(agent.config)
+    config = agent.config
     if is_locked(config.spool / _VOLUME):
         say(f"waits for the restore or restore test that is running beside {config.member}")
-    with locked(config.spool / _VOLUME), ExitStack() as stack:
-        draft, test = tests / ".new", tests / new_id()
-        remove(draft)
-        draft.mkdir(parents=True)
-        for directory in (config.backup_dir, tests, draft):
-            directory.chmod(0o711)
-        for name in ("out", "working"):
-            (draft / name).touch()
-        stack.enter_context(locked(draft / "asking"))  # the prover removes what nobody waits for
-        note(draft / "wish", wanted)
+    with locked(config.spool / _VOLUME):
+        status = delegate(config, ["prove", wanted], lambda: is_locked(config.spool / _RESTORING))
+    if status.isdecimal():
+        return status == "0"
+    if status != "stopped":
+        with suppress(SqlError):
+            agent.notebook.write("untested" if status == "full" else "unproven", failure(config, status))
+    raise BackupError(failure(config, status))
+
+
+def failure(config: Config, status: str) -> str:
+    """Why a job ended without an exit status."""
+    return {
+        "absent": f"no container for restore tests and partial restores runs beside {config.member}:"
+        " `galera-swarm status` names its service",
+        "stopped": "the job was ended by a restore, or because its container was stopped",
+        "full": f"the job was ended because the volume of {config.member} was nearly full",
+    }.get(
+        status,
+        f"its container ended early: if it lacked memory, raise backup.memoryMb (now {config.memory_mb})",
+    )
+
+
+def delegate(config: Config, words: Sequence[str], is_displaced: Callable[[], bool] = lambda: False) -> str:
+    """Has the prover run a job, and prints its output. Returns its exit status, or a word for `failure`."""
+    tests = _tests(config)
+    draft, test = tests / ".new", tests / new_id()
+    remove(draft)
+    draft.mkdir(parents=True)
+    for directory in (config.backup_dir, tests, draft):
+        directory.chmod(0o711)
+    for name in ("out", "working"):
+        (draft / name).touch()
+    with locked(draft / "asking"):  # the prover removes what nobody waits for
+        note(draft / "wish", json.dumps(words))
         draft.rename(test)
         try:
-            return _follow(agent, test)
+            return _follow(test, is_displaced)
         finally:
             if (test / "status").exists() or not is_locked(test / "working"):
                 remove(test)
 
 
-def _follow(agent: Agent, test: Path) -> bool:
-    config = agent.config
-
-    def is_displaced() -> bool:
-        return is_locked(config.spool / _RESTORING)
-
-    failure = (
-        f"no container for restore tests runs beside {config.member}: `galera-swarm status` names its service"
-    )
-    if wait_for(lambda: not (test / "wish").exists() or is_displaced(), _START_SECONDS):
-        failure = (
-            "the restore test's container ended early: if it lacked memory, raise backup.memoryMb (now"
-            f" {config.memory_mb})"
-        )
-        with (test / "out").open(errors="replace") as out:
-            while not (test / "status").exists() and is_locked(test / "working") and not is_displaced():
-                print(out.read(), end="", flush=True)
-                time.sleep(0.3)
+def _follow(test: Path, is_displaced: Callable[[], bool]) -> str:
+    if not wait_for(lambda: not (test / "wish").exists() or is_displaced(), _START_SECONDS):
+        return "absent"
+    with (test / "out").open(errors="replace") as out:
+        while not (test / "status").exists() and is_locked(test / "working") and not is_displaced():
             print(out.read(), end="", flush=True)
-    if (status := text_of(test / "status")).isdecimal():
-        return status == "0"
-    if status or is_displaced():
-        failure = "the restore test was ended by a restore, or because its container was stopped"
-    else:
-        with suppress(SqlError):
-            agent.notebook.write("unproven", failure)
-    raise BackupError(failure)
+            time.sleep(0.3)
+        print(out.read(), end="", flush=True)
+    return text_of(test / "status") or ("stopped" if is_displaced() else "lost")
 
 
-def serve_one(config: Config, run: Callable[[str, Path], int]) -> None:
-    """In the prover: waits for a wish, and runs that test for as long as the agent waits for it."""
-    while not (test := _next_wish(config)):
+def serve_one(agent: Agent, run: Callable[[Sequence[str], Path], int]) -> None:
+    """In the prover: waits for a wish, and runs that job for as long as the agent waits for it."""
+    while not (test := _next_wish(agent.config)):
         time.sleep(0.5)
-    with locked(test / "working"), (test / "out").open("a") as out:
-        wanted = text_of(test / "wish")
+    with locked(test / "working"):
+        wish = text_of(test / "wish")
+        words = json.loads(wish) if wish.startswith("[") else ["prove", wish]  # an earlier release's agent
         (test / "wish").unlink()
-        for stream in (sys.stdout, sys.stderr):
-            os.dup2(out.fileno(), stream.fileno())
-        signal.signal(signal.SIGTERM, lambda *_: _stop(test))
-        worker = threading.Thread(
-            target=lambda: note(test / "status", str(run(wanted, test / "data"))), daemon=True
-        )
-        worker.start()
-        wait_for(lambda: not worker.is_alive() or not is_locked(test / "asking"), float("inf"))
+        if not (worker := os.fork()):
+            try:
+                os.setpgid(0, 0)
+                with (test / "out").open("a") as out:
+                    for stream in (sys.stdout, sys.stderr):
+                        os.dup2(out.fileno(), stream.fileno())
+                note(test / "status", str(run(words, test / "data")))
+            finally:
+                os._exit(0)
+        os.setpgid(worker, worker)
+        signal.signal(signal.SIGTERM, lambda *_: _end(test, worker, "stopped"))
+        _end(test, worker, _supervise(agent, test, worker, is_test=words[0] == "prove"))
 
 
-def _stop(test: Path) -> None:
-    """An update of the stack is no failure of the test."""
-    if not (test / "status").exists():
-        note(test / "status", "stopped")
+def _supervise(agent: Agent, test: Path, worker: int, *, is_test: bool) -> str:
+    """Until the job ends or has to. Returns the status for a job that has written none."""
+    throttle, spare = Throttle(agent.cluster.own), TEST_SPARE_BYTES if is_test else SPARE_BYTES
+    while not os.waitpid(worker, os.WNOHANG)[0] and is_locked(test / "asking"):
+        if (test / "data").exists() and shutil.disk_usage(test).free < spare:
+            return "full"
+        time.sleep(_SLICE_SECONDS)
+        if is_test and (share := throttle.share()) < 1:
+            os.killpg(worker, signal.SIGSTOP)
+            time.sleep(_SLICE_SECONDS * (1 / share - 1))
+            os.killpg(worker, signal.SIGCONT)
+    return "lost"
+
+
+def _end(test: Path, worker: int, status: str) -> None:
+    """An update of the stack, with the status `stopped`, is no failure of the job."""
+    with suppress(ProcessLookupError):
+        os.killpg(worker, signal.SIGKILL)
+    with suppress(OSError):  # the agent has removed the directory
+        if not (test / "status").exists():
+            remove(test / "data")
+            note(test / "status", status)
     os._exit(0)
 
 

@@ -7,15 +7,14 @@ from pathlib import Path
 from . import stream
 from .agent import Agent
 from .catalogue import Backup, Catalogue, series
-from .errors import BackupError
-from .plan import Route, when
+from .errors import BackupError, NoSpaceError, UnreadableError
+from .plan import Route, space_needed, when
 from .replay import Replay
 from .server import Server
 from .system import output_of, remove, say, server_version
 
 #: mariadb-backup's own notes, and the binary log that it copies for an SST.
 _LEFTOVERS = ("xtrabackup_*", "mariadb_backup_*", "backup-my.cnf", "*.[0-9][0-9][0-9][0-9][0-9][0-9]*")
-_REDO_BYTES = 96 << 20
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -24,11 +23,6 @@ class Rebuilt:
 
     server: Server
     replay: Replay
-
-
-def space_needed(route: Route) -> int:
-    """Bytes: the data, and one snapshot of logs with the relay log that one of its files becomes."""
-    return route.backup.size * 11 // 10 + _REDO_BYTES + 2 * max((log.size for log in route.logs), default=0)
 
 
 def check_version(backup: Backup) -> None:
@@ -54,14 +48,14 @@ def rebuild(agent: Agent, catalogue: Catalogue, route: Route, data: Path, *, spa
             f"the backup and its logs need {needed >> 20} MiB in the volume of {config.member}, which has"
             f" {free >> 20} MiB free"
         )
-        raise BackupError(message)
+        raise NoSpaceError(message)
     data.mkdir(mode=0o700)
     say(f"unpacks the backup {backup.short}")
     try:
         stream.unpack(agent, backup, data, lambda size: say(f"{size >> 20} of {backup.size >> 20} MiB"))
-    except stream.UnreadableError as exc:
+    except UnreadableError as exc:
         message = f"the backup {backup.short} cannot be read; {alternative(catalogue, backup)}: {exc}"
-        raise BackupError(message) from exc
+        raise UnreadableError(message) from exc
     say("prepares the data")
     stream.prepare(data, config.memory_mb)
     remove(*(path for pattern in _LEFTOVERS for path in data.glob(pattern) if path.is_file()))

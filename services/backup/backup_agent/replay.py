@@ -7,15 +7,15 @@ text, which the client alters, and holds all rows of a statement in memory three
 
 import shutil
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from . import binlog
+from . import binlog, plugins
 from .agent import Agent
 from .catalogue import Backup, Log
-from .errors import BackupError, without_secrets
+from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, without_secrets
 from .gtid import Gtid, Position, parse_position
-from .plan import Target, walk
+from .plan import Target, walk, when
 from .selection import Selection
 from .server import Server
 from .sql import Client
@@ -49,6 +49,15 @@ class Replay:
         self._agent, self._server, self._backup, self._work = agent, server, backup, work
         self._domain = backup.gtid.domain
         self._selection = Selection(backup.gtid, backup.foreign)
+        self.applied = (backup.gtid, backup.at)
+        """The cluster's last transaction that is known to be in the data, and its time; also on error."""
+
+    @property
+    def ending(self) -> str:
+        """The last transaction in the data and its time, for people."""
+        if at := self._selection.time:
+            return f"{self.reached} of {when(at)}"
+        return f"{self.reached}, the end of the backup of {when(self._backup.at)}"
 
     @property
     def reached(self) -> Gtid:
@@ -83,6 +92,9 @@ class Replay:
                 f"the transaction {wanted} was not reached: the archived binary log was replayed up to"
                 f" {self.position.get(wanted.domain, self.reached)} and does not have it"
             )
+            raise BrokenError(message)
+        if (gtid := target.gtid) and (found := self.reached) != gtid and found[::2] == gtid[::2]:
+            message = f"there is no transaction {gtid}: the one with that number is {found}"
             raise BackupError(message)
 
     def _fetched(self, log: Log) -> bool:
@@ -94,14 +106,16 @@ class Replay:
             if log not in self._agent.repository.catalogue().logs:
                 return False
             message = f"the archived binary log {log.short} cannot be read: {exc}"
-            raise BackupError(message) from exc
+            raise UnreadableError(message) from exc
         return True
 
     def _apply(self, log: Log) -> None:
         start, relays = self._selection.reached, list[Path]()
+        times: dict[int, int] = {}
         for path in binlog.files_in(self._work / "logs"):
             with binlog.opened(path) as data:
-                if spans := self._selection.select(data, log.local):
+                if spans := self._selection.select(data, log.local, int(path.stat().st_mtime)):
+                    times[self._selection.reached.number] = self._selection.time
                     relays.append(self._work / f"relay.{len(relays) + 1:06}")
                     binlog.write_relay_log(data, spans, relays[-1])
             path.unlink()
@@ -116,11 +130,17 @@ class Replay:
         files_at = {
             name: self._work / file for name, file in {**places, "master_info_file": "master.info"}.items()
         }
-        with self._server.running({**_OPTIONS, **files_at}) as client:
-            self._replicate(client, [path.name for path in relays], start)
+        with self._server.running({**_OPTIONS, **files_at}) as client, plugins.authentication(client):
+            self._replicate(client, [path.name for path in relays], start, times)
+        self.applied = (self._selection.reached, max(self.applied[1], self._selection.time))
 
-    def _replicate(self, client: Client, relays: Sequence[str], start: Gtid) -> None:
-        """The thread is through once it has gone on to the empty relay log that the server adds."""
+    def _replicate(
+        self, client: Client, relays: Sequence[str], start: Gtid, times: Mapping[int, int]
+    ) -> None:
+        """The thread is through once it has gone on to the empty relay log that the server adds.
+
+        times: of each file's last transaction, by its number.
+        """
         own = parse_position(client.value("SELECT @@gtid_slave_pos")).get(self._domain)
         client.query(
             "CHANGE MASTER TO master_host = 'none.invalid', master_use_gtid = no, relay_log_file ="
@@ -133,20 +153,25 @@ class Replay:
             status, (gtids,) = client.query("SHOW SLAVE STATUS; SELECT @@gtid_slave_pos", None)
             position = parse_position(gtids)
             applied = position[self._domain] if position.get(self._domain) != own else start
-            if status[_SQL_RUNNING] != "Yes":
+            if status[_SQL_RUNNING] != "Yes" and (library := plugins.install_missing(client, status[_ERROR])):
+                say(f"installs the plugin {library}, which the cluster used")
+                client.query("START SLAVE SQL_THREAD", 60)
+            elif status[_SQL_RUNNING] != "Yes":
+                passed = [at for number, at in times.items() if number <= applied.number]
+                self.applied = (applied, max([self.applied[1], *passed]))
                 reason = without_secrets(status[_ERROR])[:300] or "the replication thread has stopped"
                 message = (
                     f"the archived binary log cannot be replayed past {applied}, the last GTID to"
                     f" restore to: {reason}"
                 )
-                raise BackupError(message)
+                raise BrokenError(message)
             if status[_RELAY_FILE] not in relays:
                 break
             if shutil.disk_usage(self._work).free < _FREE_BYTES:
                 message = (
                     f"the volume of {self._agent.config.member} is nearly full, at {applied} of the replay"
                 )
-                raise BackupError(message)
+                raise NoSpaceError(message)
             if time.monotonic() - told > 15:
                 say(f"has replayed up to {applied}")
                 told = time.monotonic()

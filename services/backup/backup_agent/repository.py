@@ -20,7 +20,7 @@ from typing import Any, TypeVar
 from .catalogue import Catalogue, read_catalogue
 from .config import Config
 from .errors import BackupError
-from .notebook import Notebook, TakenError
+from .notebook import Notebook, TakenError, is_claimed
 from .restic import LOCKED, MISSING, Restic, ResticError
 from .system import say, text_of
 
@@ -99,10 +99,10 @@ class Repository:
         """The start of a `restic backup`."""
         return ["backup", "--json", f"--host={self._config.cluster}", f"--tag={','.join(tags)}"]
 
-    def save_text(self, name: str, text: str, tags: Sequence[str]) -> None:
+    def save_text(self, name: str, text: str, tags: Sequence[str], seconds: float = float("inf")) -> None:
         """A snapshot of one small file."""
         words = [*self.backup_words(tags), "--stdin", f"--stdin-filename={name}"]
-        self.unblocked(lambda: self.restic.run(*words, stdin=text.encode()))
+        self.unblocked(lambda: self.restic.run(*words, stdin=text.encode(), seconds=seconds))
 
     def save_files(self, files: Sequence[Path], tags: Sequence[str], parent: str, errors: Path) -> str:
         """The ID of a snapshot with all of them. restic would also keep one that lacks a file."""
@@ -116,7 +116,7 @@ class Repository:
         summary = summary_of(output)
         if summary.get("total_files_processed") == len(files):
             return str(summary["snapshot_id"])
-        self.exclusively("forget", str(summary["snapshot_id"]))
+        self.exclusively("forget", str(summary["snapshot_id"]), harms_readers=False)
         message = "binary log files disappeared while they were archived"
         raise BackupError(message)
 
@@ -134,12 +134,16 @@ class Repository:
                     continue
             time.sleep(3)
 
-    def exclusively(self, *words: str, seconds: float = _LOCK_SECONDS) -> str:
+    def exclusively(self, *words: str, seconds: float = _LOCK_SECONDS, harms_readers: bool = True) -> str:
         """The output of a command that needs the repository for itself, which it waits that long for."""
         deadline = time.monotonic() + seconds
         while True:
             try:
                 with self._notebook.claim("tidy") as is_ours:
+                    # Only now: a reader claims first and then waits for `tidy`, so one sees the other.
+                    if harms_readers and is_claimed(self._notebook.read(), "reading"):
+                        message = "a restore, a restore test or a search is reading the repository"
+                        raise ResticError(message, LOCKED)
                     try:
                         return self.restic.run(*words, while_=is_ours)[0]
                     except ResticError as exc:

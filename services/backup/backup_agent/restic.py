@@ -11,10 +11,12 @@ from typing import IO, Any
 
 from .config import Config
 from .errors import BackupError, last_errors, without_secrets
-from .system import killed_for_memory, text_of
+from .system import bytes_read, killed_for_memory, text_of
 
 #: restic's exit statuses ("Scripting" in its manual), and ours for one that was ended for taking too long.
 MISSING, LOCKED, WRONG_PASSWORD, TIMED_OUT = 10, 11, 12, 124
+#: What counts as progress: more than the answers to a few failed requests.
+_PROGRESS_BYTES = 32 << 10
 
 
 class ResticError(BackupError):
@@ -70,8 +72,9 @@ class Restic:
         while_: Callable[[], bool] = lambda: True,
         errors: Path | None = None,
     ) -> tuple[str, str]:
-        """Its output and its warnings. Raises ResticError. errors: a file in which others can
-        follow those.
+        """Its output and its warnings. Raises ResticError.
+
+        seconds: for which it may make no progress. errors: a file in which others can follow the warnings.
         """
         with (
             tempfile.TemporaryFile() as given,
@@ -80,9 +83,8 @@ class Restic:
         ):
             given.write(stdin)
             given.seek(0)
-            deadline = time.monotonic() + seconds
             process = self.start(words, stdin=given, stdout=out, stderr=err)
-            status = _await(process, lambda: time.monotonic() < deadline and while_())
+            status = _await(process, seconds, while_)
             output, warnings = _read(out), _read(err)
         if status:
             raise self.fault(status, warnings, output)
@@ -131,8 +133,11 @@ def end(process: "subprocess.Popen[bytes]") -> None:
         process.wait()
 
 
-def _await(process: "subprocess.Popen[bytes]", may_go_on: Callable[[], bool]) -> int:
-    while may_go_on():
+def _await(process: "subprocess.Popen[bytes]", seconds: float, may_go_on: Callable[[], bool]) -> int:
+    read, moved = 0, time.monotonic()
+    while time.monotonic() - moved < seconds and may_go_on():
+        if (more := bytes_read(process.pid)) >= read + _PROGRESS_BYTES:
+            read, moved = more, time.monotonic()
         try:
             return process.wait(1)
         except subprocess.TimeoutExpired:

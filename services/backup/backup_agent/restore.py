@@ -4,6 +4,7 @@ stands.
 In the volume's .galera-swarm:
   restore/data     complete restored data       restore/from     which backup and target, for which cluster
   restore/reached  its last transaction         restore/bytes    its size
+  restore/asked    the target as it was asked for
   restore/aside    when the old data went aside restore/swapped  how this member has made room: first | other
   before-restore/TIME   the old data, for a day at least
 """
@@ -12,11 +13,12 @@ import os
 import shutil
 from contextlib import suppress
 
-from . import prover
+from . import prover, space
 from .agent import Agent
 from .config import Config
 from .errors import BackupError
 from .gtid import without
+from .health import Health
 from .notebook import after_restore
 from .plan import NEWEST, parse_target, plan, when
 from .rebuild import Rebuilt, rebuild
@@ -50,6 +52,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
         if (place / "data").is_dir() and text_of(place / "from") == _with_role(origin, is_read_only(agent)):
             say("the data is here already")
             (place / "from").touch()
+            note(place / "asked", to)
             return
         remove(
             place / "from", place / "data", place / "reached"
@@ -60,6 +63,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
         try:
             rebuilt = rebuild(agent, catalogue, route, draft)
             rebuilt.replay.roll(route.logs, target)
+            say(f"the last transaction in the data is {rebuilt.replay.ending}")
             say("gives the data the accounts of this stack")
             read_only = is_read_only(agent)
             statements = _adoption(agent, rebuilt, route.backup.gtid.domain)
@@ -73,7 +77,8 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
             shutil.chown(draft / "grastate.dat", "mysql", "mysql")
             output_of("sync", "--file-system", draft)
             note(place / "bytes", str(sum(path.stat().st_size for path in draft.rglob("*"))))
-            note(place / "reached", str(rebuilt.replay.reached), durably=True)
+            note(place / "reached", rebuilt.replay.ending, durably=True)
+            note(place / "asked", to, durably=True)
             note(place / "from", _with_role(origin, read_only), durably=True)
             draft.rename(place / "data")
         finally:
@@ -112,6 +117,7 @@ def swap(config: Config, role: str, uuid: str) -> None:
             return
         place.mkdir(exist_ok=True)
         if not (place / "aside").exists():
+            remove(keep / "newborn")  # of an earlier restore, on which the member never started
             note(place / "aside", str(now()), durably=True)
         aside = keep / "before-restore" / text_of(place / "aside")
         (aside / "notes").mkdir(parents=True, exist_ok=True)
@@ -133,10 +139,21 @@ def swap(config: Config, role: str, uuid: str) -> None:
 def state(config: Config) -> dict[str, object]:
     """What a restore has left so far. swapped is `begun` once the restored data has left its place."""
     place = config.keep_dir / "restore"
-    found = {name: text_of(place / name) for name in ("from", "swapped", "reached", "bytes")}
+    found = {name: text_of(place / name) for name in ("from", "swapped", "reached", "bytes", "asked")}
     if not found["swapped"] and (place / "aside").exists() and (config.keep_dir / "newborn").is_dir():
         found["swapped"] = "begun"
-    return {**found, "free": shutil.disk_usage(config.data_dir).free}
+    found["untouched"] = "yes" if (config.keep_dir / "newborn").is_dir() else ""
+    return {**found, "free": space.free_for_restore(config)}
+
+
+def health(config: Config) -> list[Health]:
+    """A warning from when the restored data is ready until the command has finished."""
+    place = config.keep_dir / "restore"
+    if at := text_of(place / "aside"):
+        text = "a restore is running or was interrupted; `galera-swarm restore --resume` finishes it"
+        return [Health("restore", int(at), "warning", text)]
+    text = "a restore has prepared its data and replaced nothing yet; if it was interrupted, run it again"
+    return [Health("restore", 0, "warning", text)] if (place / "data").is_dir() else []
 
 
 def settle(config: Config) -> None:
@@ -152,7 +169,7 @@ def remove_leftovers(config: Config, last_backup: int) -> None:
         if now() - made > _ASIDE_SECONDS:
             say("removes the data of a restore that was not finished within a day")
             settle(config)
-    if place.exists() or not aside.is_dir():
+    if not aside.is_dir() or (place.exists() and not (place / "swapped").exists()):
         return
     for path in aside.iterdir():
         if path.name.isdecimal() and last_backup > int(path.name) + _ASIDE_SECONDS:

@@ -1,46 +1,151 @@
-"""The restore test: a backup is restored where nobody sees it, and rolled forward through the whole archive.
+"""The restore test: backups are restored where nobody sees them, and rolled forward.
 
-On the way its tables are compared with the checksums that were taken in the cluster after the backup. At the
-end every table is checked, and restic reads a part of the repository, each time the next one.
+First come the windows that no test has replayed yet (windows.py): an older backup is rolled forward to each
+later one, and compared with that one's checksums. Then the newest backup is compared with its own and rolled
+forward through the rest of the archive. At the end every table is checked, and restic reads a part of the
+repository, each time the next one.
 """
 
 import time
 from contextlib import suppress
 from pathlib import Path
+from urllib.parse import quote
 
-from . import tables
+from . import space, tables, windows
 from .agent import Agent
-from .catalogue import Backup, Catalogue
-from .errors import BackupError
+from .catalogue import Backup, Catalogue, series
+from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, without_secrets
 from .gaps import gaps
+from .gtid import Gtid
 from .notebook import is_claimed
 from .plan import NEWEST, Target, plan, shortfall, walk, when
-from .rebuild import rebuild
+from .prover import TEST_SPARE_BYTES
+from .rebuild import Rebuilt, rebuild
+from .schedule import Notes
 from .sql import SqlError
-from .system import now, say, wait_for
+from .system import now, remove, say, server_version, wait_for
 
-#: Of the volume. Nobody has asked for a test, and a member whose disk is full ends.
-_SPARE_BYTES = 1 << 30
 #: For the transaction at which rows were counted to be archived, and for gaps to be filled.
 _ARCHIVE_SECONDS = 180
+#: A test that fails this soon after another one causes no backup: they could alternate for ever.
+_REPEATED_SECONDS = 43200
 _PARTS = 8
 
 
-def run_test(agent: Agent, wanted: str, data: Path) -> None:
+def run_test(agent: Agent, data: Path, wanted: str) -> None:
     """Notes the result for `status`, unless it is about an older backup that the operator has named."""
     with agent.reading():
-        counts, about = wanted == "-", ""
+        counts, test = wanted == "-", None
         try:
             catalogue, backup = _awaited(agent, wanted)
-            counts, about = backup == catalogue.backups[-1], f"{backup.short} of {when(backup.at)}"
-            passed = f"{about}, {_tested(agent, catalogue, backup, data)}; {_read_part(agent)}"
+            counts, test = backup == catalogue.backups[-1], _Test(agent, catalogue, data)
+            passed = f"{test.run(backup, with_windows=wanted == '-')}; {_read_part(agent)}"
         except (BackupError, OSError) as exc:
             if counts:
-                _note(agent, "unproven", f"{about}: {exc}" if about else str(exc))
+                _note(agent, "untested" if isinstance(exc, NoSpaceError) else "unproven", str(exc))
+            if counts and test and test.needs_backup:
+                _note(agent, "due", str(exc))
             raise
-        say(f"the restore test has passed: {passed}")
+        omission = "; ".join(dict.fromkeys(test.omissions))
+        say(f"the restore test has passed: {passed}{omission and f'; but {omission}'}")
+        with suppress(SqlError):
+            agent.notebook.delete("untested", *(["partial"] if counts else []))
         if counts:
+            if omission:
+                _note(agent, "partial", omission)
             _note(agent, "proof", passed, instead_of="unproven")
+    remove(data)
+    try:
+        space.check_all(agent, backup.size * 11 // 10, "a restore")
+    except (NoSpaceError, SqlError) as exc:
+        say(f"warning: {exc}")
+
+
+class _Test:
+    """Stores a proof for each window, also for the one in which it fails."""
+
+    def __init__(self, agent: Agent, catalogue: Catalogue, data: Path) -> None:
+        self._agent, self._catalogue, self._data = agent, catalogue, data
+        self._notes = Notes()
+        with suppress(SqlError):
+            self._notes = agent.notebook.read()
+        self.omissions: list[str] = []
+        self.needs_backup = False
+
+    def run(self, backup: Backup, *, with_windows: bool) -> str:
+        """Tests a backup and its window, after all open windows before it. Returns what was done."""
+        catalogue, rebuilt, expected, failures = self._catalogue, None, None, list[str]()
+        for one in filter(self._is_due, catalogue.backups[:-1] if with_windows else ()):
+            try:
+                rebuilt, _ = self._window(one, rebuilt if one == expected else None, checks=False)
+                expected = windows.successor(catalogue, one)
+            except BrokenError as exc:
+                failures.insert(0, str(exc))
+        try:
+            passed = self._window(backup, None, checks=True)[1]
+        except BrokenError as exc:
+            failures.insert(0, str(exc))
+        if failures:
+            raise BackupError("; ".join(failures))
+        return passed
+
+    def _is_due(self, backup: Backup) -> bool:
+        """Only this stack's backups, and only those that this release of MariaDB can open."""
+        is_ours = backup.at >= self._notes["born"].at and series(backup.version) == series(server_version())
+        return is_ours and windows.is_open(self._catalogue, backup)
+
+    def _window(self, backup: Backup, rebuilt: Rebuilt | None, *, checks: bool) -> tuple[Rebuilt, str]:
+        """rebuilt: data that is at this backup's checksums already."""
+        catalogue, about = self._catalogue, f"{backup.short} of {when(backup.at)}"
+        following = windows.successor(catalogue, backup)
+        end = windows.checksummed(catalogue, following) if following else NEWEST
+        route, compared = walk(catalogue, backup, end), ""
+        good = (backup.gtid, backup.at if rebuilt else 0)
+        try:
+            if rebuilt is None:
+                rebuilt = rebuild(self._agent, catalogue, route, self._data, spare=TEST_SPARE_BYTES)
+                if checks or not catalogue.proof_of(backup):
+                    rebuilt.replay.roll(route.logs, windows.checksummed(catalogue, backup))
+                    compared = self._compare(rebuilt, backup)
+            good = (backup.gtid, backup.at)
+            try:
+                rebuilt.replay.roll(route.logs, end)
+            except BrokenError:
+                good = rebuilt.replay.applied
+                raise
+            if following:
+                self._compare(rebuilt, following)
+            if checks:
+                say("checks every table")
+                with rebuilt.server.running() as client:
+                    compared = f"{tables.check_all(client)} tables checked, {compared}"
+        except BrokenError as exc:
+            self._store(backup, *good, failed=str(exc))
+            is_repeated = self._notes["unproven"].at > now() - _REPEATED_SECONDS
+            self.needs_backup |= not is_repeated and not isinstance(exc, UnreadableError)
+            message = f"{about}: {exc}"
+            raise BrokenError(message) from exc
+        self._store(backup, rebuilt.replay.applied[0], following.at if following else route.until)
+        return rebuilt, f"{about}, replayed to {rebuilt.replay.reached}, {compared}"
+
+    def _compare(self, rebuilt: Rebuilt, backup: Backup) -> str:
+        rows = self._catalogue.rows_of(backup)
+        if rows is None:
+            self.omissions.append(f"no checksums were taken after the backup {backup.short}")
+            return "no rows compared"
+        say(f"compares the tables with the checksums of {backup.short}, at {rebuilt.replay.reached}")
+        with rebuilt.server.running() as client:
+            found = tables.compare(client, self._agent.repository.read("dump", rows.id, "/rows"))
+        self.omissions += [found.omission] if found.omission else []
+        return f"rows of {found.compared} compared"
+
+    def _store(self, backup: Backup, gtid: Gtid, until: int, failed: str = "") -> None:
+        tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}"]
+        tags += [f"failed={quote(without_secrets(failed)[:400], errors='replace')}"] if failed else []
+        try:
+            self._agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)
+        except BackupError as exc:
+            say(f"the result could not be stored in the repository, so it will be tested again: {exc}")
 
 
 def _note(agent: Agent, what: str, text: str, instead_of: str = "") -> None:
@@ -78,34 +183,13 @@ def _awaited(agent: Agent, wanted: str) -> tuple[Catalogue, Backup]:
 
 
 def _lacking(catalogue: Catalogue, backup: Backup) -> str:
-    rows = catalogue.rows_of(backup)
-    counted = Target(gtid=rows.gtid, foreign=rows.foreign) if rows else NEWEST
+    counted = windows.checksummed(catalogue, backup)
     if fault := shortfall(walk(catalogue, backup, counted), counted):
         return fault
     later = [gap for gap in gaps(catalogue, backup.line, now()) if gap.until > backup.gtid.number]
     if later and backup == catalogue.backups[-1]:
         return f"{later[0]} are missing from the archived binary log, so no later moment can be restored"
     return ""
-
-
-def _tested(agent: Agent, catalogue: Catalogue, backup: Backup, data: Path) -> str:
-    route, rows = walk(catalogue, backup), catalogue.rows_of(backup)
-    rebuilt = rebuild(agent, catalogue, route, data, spare=_SPARE_BYTES)
-    compared = "no checksums were taken after this backup"
-    if rows and rows.gtid:
-        rebuilt.replay.roll(route.logs, Target(gtid=rows.gtid, foreign=rows.foreign))
-        say(f"compares the tables with the cluster's at {rebuilt.replay.reached}")
-        with rebuilt.server.running() as client:
-            found = tables.compare(client, agent.repository.read("dump", rows.id, "/rows"))
-        compared = f"rows of {found.compared} compared"
-        if found.skipped:
-            say(f"could not be counted in the cluster: {', '.join(found.skipped)}")
-            compared += f", {len(found.skipped)} could not be counted in the cluster"
-    rebuilt.replay.roll(route.logs, NEWEST)
-    say("checks every table")
-    with rebuilt.server.running() as client:
-        checked = tables.check_all(client)
-    return f"replayed to {rebuilt.replay.reached}, {checked} tables checked, {compared}"
 
 
 def _read_part(agent: Agent) -> str:

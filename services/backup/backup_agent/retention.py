@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Sequence
+from itertools import pairwise
 
 from .catalogue import Backup, Catalogue, Keep, Log, series
 from .plan import Route, walk
@@ -24,6 +25,8 @@ def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_f
     older = {one.id for one in [*inherited, *catalogue.logs] if one.at < since}
     gone -= older - (_expired_by(catalogue, theirs, now) if theirs else set())
     names = {one.name for one in catalogue.backups if one.id not in gone}
+    latest = {proof.id for one in catalogue.backups if (proof := catalogue.proof_of(one))}
+    gone |= {part.id for part in catalogue.parts if part.kind == "proof"} - latest
     return gone | {
         part.id
         for part in catalogue.parts
@@ -34,6 +37,10 @@ def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_f
 def _expired_by(catalogue: Catalogue, keep: Keep, now: int) -> set[str]:
     cutoff = now - max(keep.daily, 1) * _DAY
     kept = _by_calendar(catalogue.backups, keep)
+    # The mark of a failed window stays with its backup, and only the next backup leads beyond the fault.
+    for one, following in pairwise(catalogue.backups):
+        if following.at >= cutoff and (proof := catalogue.proof_of(one)) and proof.failed:
+            kept |= {one.id, following.id}
     for route in _routes_into_window(catalogue, cutoff, frozenset(kept)):
         kept |= {route.backup.id, *(log.id for log in (*route.logs, route.witness) if log)}
     recent = [log for log in catalogue.logs if log.at >= cutoff - _SLACK]
@@ -54,7 +61,11 @@ def _routes_into_window(catalogue: Catalogue, cutoff: int, wanted: frozenset[str
     """From the last backup before the cutoff, and from each later one that stays or that no
     earlier leads to.
     """
-    routes = [route for one in catalogue.backups if (route := walk(catalogue, one)).until >= cutoff]
+    # Where archiving has stood still since before the cutoff, the log into the window may yet come.
+    late = {one.line for one in catalogue.backups[-1:] if one.at > cutoff}
+    late -= {log.line for log in catalogue.logs if log.at >= cutoff}
+    walked = (walk(catalogue, one) for one in catalogue.backups)
+    routes = [route for route in walked if route.until >= cutoff or route.backup.line in late]
     before = {(one.backup.line, series(one.backup.version)): one for one in routes if one.backup.at <= cutoff}
     found = list(before.values())
     for route in routes:

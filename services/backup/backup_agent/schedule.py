@@ -10,6 +10,8 @@ _DAY = 86400
 _SYNCED = 4
 #: Seconds until the next member tries after a failed backup: doubled each time, up to the second number.
 _RETRY = (30, 300)
+#: Seconds until a restore test that lacked space is tried again.
+_SPACE_RETRY = 3600
 
 
 class Note(NamedTuple):
@@ -75,7 +77,7 @@ def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
     _, its_version, its_line = [*full.text.split(), "", "", ""][:3]
     began = notes["line"].at if notes["line"].at > notes["born"].at else 0
     return (
-        full.at < max(due, began, notes["gap"].at, 1)
+        full.at < max(due, began, notes["gap"].at, notes["due"].at, 1)
         or (its_version[:1].isdecimal() and series(its_version) != series(version))
         or its_line not in ("", line)
     )
@@ -87,9 +89,11 @@ def may_retry(notes: Notes, now: int) -> bool:
     return not count or now - notes["failure"].at >= min(_RETRY[0] << min(count - 1, 8), _RETRY[1])
 
 
-def is_test_due(notes: Notes, *, due: int) -> bool:
+def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
     """The first one follows the first backup, and one that failed is repeated after the next backup."""
     passed, failed, full = notes["proof"].at, notes["unproven"].at, notes["full"].at
+    if notes["untested"].at > now - _SPACE_RETRY:
+        return False
     return bool(full) and (max(passed, failed) < max(due, 1) or passed < failed < full)
 
 

@@ -31,12 +31,9 @@ def search(agent: Agent, words: str, since: str) -> None:
                 catalogue = agent.repository.catalogue()
                 continue
             read.append(log)
-            for one in statements(_files_in(scratch / "logs"), log.replays):
-                if (
-                    one.time >= int(since)
-                    and one.matches(words)
-                    and (key := (log.line, one.gtid)) not in seen
-                ):
+            found = statements(_files_in(scratch / "logs"), log.replays)
+            for one in reversed([one for one in found if one.time >= int(since) and one.matches(words)]):
+                if (key := (log.line, one.gtid)) not in seen:
                     waiting[key] = (log, one)
                     if one.previous:
                         seen.add(key)

@@ -2,14 +2,20 @@
 
 All members log the cluster's and foreign transactions in one order. So a foreign transaction is placed by the
 cluster's transaction before it. Its own number only matters between two of those, where files overlap.
+
+A transaction carries its session's time, which `SET timestamp` or another server's clock can make anything.
+One whose time cannot be true is placed by its neighbours, and by when its file was last written.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from . import binlog
-from .errors import BackupError
+from .errors import BackupError, BrokenError
 from .gtid import Gtid, number_in, position_of
-from .plan import NEWEST, Target
+from .plan import APPLY_LAG, NEWEST, Target, when
+
+#: Seconds by which the members' clocks may differ.
+_SKEW = 5
 
 
 class Selection:
@@ -20,6 +26,10 @@ class Selection:
         self.position = position_of([*foreign, gtid])
         self.last = gtid
         """The last selected transaction of any domain."""
+        self.time = 0
+        """When `last` was committed, at the latest; 0 while it is the backup's."""
+        self._latest = self._closed = 0
+        """The latest credible time of a selected transaction, and the end of the files that were read."""
         self._domain, self._target, self._is_stopped = gtid.domain, NEWEST, False
         self._recent = {(one.domain, one.server): one.number for one in foreign}
         """Covers the foreign transactions in the data that follow `reached`."""
@@ -43,19 +53,39 @@ class Selection:
         """It must not lie before what is selected already."""
         self._target, self._is_stopped = target, False
 
-    def select(self, data: binlog.Bytes, local: int | None) -> list[binlog.Span]:
+    def select(self, data: binlog.Bytes, local: int | None, closed: int = 1 << 32) -> list[binlog.Span]:
         """The parts of the next file to replay. Raises BackupError if transactions before it are missing.
 
         local: the domain of what the logging member wrote for itself alone. Where that is unknown, only the
-        cluster's domain is replayed.
+        cluster's domain is replayed. closed: when the file was last written.
         """
         if self.is_done:
             return []
+        moment, spans, unplaced = self._target.moment, list[binlog.Span](), list[binlog.Transaction]()
+        for one in self._new(data, local):
+            if moment is not None and closed > moment and not self._is_credible(one, closed):
+                unplaced.append(one)
+                continue
+            if (moment is None or self._is_credible(one, closed)) and self._is_beyond(one):
+                self._is_stopped = True
+                break
+            while unplaced:
+                self._take(unplaced.pop(0), spans, closed)
+            self._take(one, spans, closed)
+            if self.is_done:
+                break
+        if unplaced and moment is not None:
+            self._stop_before(unplaced, moment)
+        self._closed = max(self._closed, closed)
+        return spans
+
+    def _new(self, data: binlog.Bytes, local: int | None) -> Iterator[binlog.Transaction]:
+        """The file's transactions that are not in the data yet."""
         seen, reached = binlog.head(data, self._domain).before(self._domain) or 0, self.reached.number
         if seen > reached:
             message = f"transactions {reached + 1} to {seen} are missing from the archived binary log"
-            raise BackupError(message)
-        spans: list[binlog.Span] = []
+            raise BrokenError(message)
+        has_begun = False
         for one in binlog.transactions(data):
             domain, server, number = one.gtid
             if domain == self._domain:
@@ -64,24 +94,39 @@ class Selection:
             elif local is None or domain == local:
                 is_new = False
             else:
-                is_new = bool(spans) or (seen >= reached and number > self._recent.get((domain, server), 0))
-            if not is_new:
-                continue
-            if self._is_beyond(one):
-                self._is_stopped = True
-                break
-            self._take(one.gtid)
-            _extend(spans, one.spans)
-            if self.is_done:
-                break
-        return spans
+                is_new = has_begun or (seen >= reached and number > self._recent.get((domain, server), 0))
+            if is_new:
+                has_begun = True
+                yield one
 
-    def _take(self, gtid: Gtid) -> None:
-        self.position[gtid.domain] = self.last = gtid
+    def _is_credible(self, one: binlog.Transaction, closed: int) -> bool:
+        """A replicated transaction is as old as its source says, however late it has arrived."""
+        return one.time <= closed + _SKEW and (
+            one.time >= self._latest - APPLY_LAG or one.gtid.domain != self._domain
+        )
+
+    def _stop_before(self, unplaced: Sequence[binlog.Transaction], moment: int) -> None:
+        """Raises BackupError unless their file was begun after the moment."""
+        if self._closed <= moment:
+            message = (
+                f"{when(moment)} is ambiguous: {unplaced[0].gtid} was committed about then, but its session's"
+                f" time was {when(unplaced[0].time)}. Use --to {self.last} to stop before it, or"
+                f" --to {unplaced[-1].gtid} to include it"
+            )
+            raise BackupError(message)
+        self._is_stopped = True
+
+    def _take(self, one: binlog.Transaction, spans: list[binlog.Span], closed: int) -> None:
+        gtid = self.position[one.gtid.domain] = self.last = one.gtid
+        if self._is_credible(one, closed):
+            self.time = self._latest = max(self._latest, one.time)
+        else:
+            self.time = closed
         if gtid.domain == self._domain:
             self._recent.clear()
         else:
             self._recent[gtid.domain, gtid.server] = gtid.number
+        _extend(spans, one.spans)
 
     def _is_beyond(self, one: binlog.Transaction) -> bool:
         target, (domain, server, number) = self._target, one.gtid

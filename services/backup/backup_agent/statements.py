@@ -14,8 +14,11 @@ from .gtid import Gtid
 _STANDALONE_OR_DDL = 1 | 32
 _QUERY_HEAD = struct.Struct("<8xB2xH")  # lengths of the database's name and of the status variables
 _CHECKSUM_BYTES = 4
-_TRANSACTION = re.compile(r"(BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b")
-_CREDENTIALS = re.compile(r"\b(IDENTIFIED (?:BY|VIA|WITH)|SET PASSWORD)\b.*", re.IGNORECASE)
+#: Transaction control, and what consistency checks run.
+_HIDDEN = re.compile(
+    r"(BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b"
+    r"|(DROP|CREATE) TABLE (IF (NOT )?EXISTS )?`?mysql`?\.`?galera_swarm_check\w+`?( \(| /\*|$)"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,9 +62,8 @@ def statements(files: Iterable[binlog.Bytes], is_replayed: Callable[[int], bool]
             raw = data[name + name_length + 1 : end - checksum]
             if kind == binlog.QUERY_COMPRESSED:  # its first byte tells in how many the length follows
                 raw = zlib.decompress(raw[1 + (raw[0] & 7) :])
-            text = " ".join(_decoded(raw).split())
-            if not _TRANSACTION.match(text):
-                text = without_secrets(_CREDENTIALS.sub(r"\1 ***", text))
+            text = without_secrets(_decoded(raw))
+            if not _HIDDEN.match(text):
                 database = _decoded(data[name : name + name_length])
                 yield Statement(gtid=gtid, time=time, database=database, text=text, previous=previous)
 

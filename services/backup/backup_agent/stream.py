@@ -11,11 +11,11 @@ from typing import IO
 
 from .agent import Agent
 from .catalogue import STREAM, Backup
-from .errors import BackupError, last_errors
+from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, last_errors
 from .frames import Compressor
 from .options import buffer_pool_mb
 from .restic import end
-from .system import killed_for_memory, remove, text_of, wait_for, widen
+from .system import bytes_read, killed_for_memory, remove, text_of, wait_for, widen
 
 _REDO_OVERRUN = re.compile(r"overwritten|wrapped around|Was only able to copy log|innodb_log_file_size")
 
@@ -58,11 +58,6 @@ def _pipe() -> Iterator[tuple[IO[bytes], IO[bytes]]]:
     widen(writing)
     with os.fdopen(reading, "rb") as out, os.fdopen(writing, "wb") as into:
         yield out, into
-
-
-def _bytes_read(process: "subprocess.Popen[bytes]") -> int:
-    match = re.search(r"rchar: (\d+)", text_of(Path(f"/proc/{process.pid}/io")))
-    return int(match[1]) if match else 0
 
 
 def save(
@@ -131,10 +126,6 @@ def _copy_fault(status: int, log: str, memory_mb: int) -> BackupError:
     return BackupError(f"mariadb-backup failed: {last_errors(log, 2)}")
 
 
-class UnreadableError(BackupError):
-    """The repository does not give a backup back whole."""
-
-
 def unpack(agent: Agent, backup: Backup, directory: Path, progress: Callable[[int], None]) -> None:
     """The files of a backup, as mariadb-backup has copied them. progress: is told the bytes now and then."""
     spool = agent.config.spool
@@ -154,12 +145,12 @@ def unpack(agent: Agent, backup: Backup, directory: Path, progress: Callable[[in
         for pipe in (packed_out, packed_in, plain_out, plain_in):
             pipe.close()
         while not wait_for(lambda: extract.poll() is not None, 15, 0.05):
-            progress(_bytes_read(extract))
+            progress(bytes_read(extract.pid))
         wait_for(lambda: restic.poll() is not None and zstd.poll() is not None, 10, 0.02)
     said, restic_said = text_of(spool / "extract.err"), text_of(spool / "dump.err")
     if extract.returncode and re.search(r"space|errno: 28", said, re.IGNORECASE):
         message = f"the volume of {agent.config.member} is full"
-        raise BackupError(message)
+        raise NoSpaceError(message)
     if restic.returncode == -9 or (restic.returncode and (restic_said or not extract.returncode)):
         message = str(agent.repository.restic.fault(restic.returncode, restic_said))
         raise (BackupError if restic.returncode == -9 else UnreadableError)(message)
@@ -183,4 +174,4 @@ def prepare(directory: Path, memory_mb: int) -> None:
         raise killed_for_memory(command[0], memory_mb)
     if done.returncode:
         message = f"mariadb-backup cannot prepare the backup: {last_errors(done.stderr)}"
-        raise BackupError(message)
+        raise BrokenError(message)

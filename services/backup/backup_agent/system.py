@@ -120,6 +120,14 @@ def widen(pipe: int) -> None:
         fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 20)
 
 
+def bytes_read(pid: int) -> int:
+    """By a process so far, from files, pipes and sockets."""
+    with suppress(OSError):
+        if match := re.search(r"rchar: (\d+)", text_of(Path(f"/proc/{pid}/io"))):
+            return int(match[1])
+    return 0
+
+
 def output_of(*command: str | Path) -> str:
     """What a program prints. Raises BackupError if it fails."""
     done = subprocess.run(command, capture_output=True, text=True, errors="surrogateescape", check=False)

@@ -1,16 +1,20 @@
 """Row counts and checksums of all tables at one transaction, which a restore test has to arrive at."""
 
 import json
+import secrets
+import time
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
+from typing import Any
 
-from .errors import BackupError
+from .errors import BackupError, BrokenError
 from .gtid import Position, parse_position
 from .sql import Client, Rows, identifier, literal, read_rows
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
+_OWN = f"FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"
 _TABLES = f"""SELECT table_schema, table_name, table_type, IFNULL(engine, ''), IFNULL(create_time, ''),
-    IFNULL(data_length, 0) FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"""
+    IFNULL(data_length, 0) {_OWN}"""
 _COLUMNS = f"""SELECT table_schema, table_name, column_name, is_generated, data_type,
     IFNULL(generation_expression, '') FROM information_schema.columns
     WHERE BINARY table_schema NOT IN {_SYSTEM} ORDER BY ordinal_position"""
@@ -41,10 +45,25 @@ class Table:
 
 @dataclass(frozen=True, kw_only=True)
 class Comparison:
-    """compared: how many tables have the same rows. skipped: those whose rows the cluster did not tell."""
+    """compared: how many tables have the same rows. skipped: those whose rows the cluster did not tell.
+
+    counted: those of the compared ones that were too large for a checksum.
+    """
 
     compared: int
     skipped: Sequence[str]
+    counted: Sequence[str] = ()
+
+    @property
+    def omission(self) -> str:
+        """What was not compared; empty if everything was."""
+        parts = {"could not be read in the cluster": self.skipped, "only counted": self.counted}
+        if not (details := "; ".join(f"{why}: {_some(one)}" for why, one in parts.items() if one)):
+            return ""
+        return (
+            f"only {self.compared - len(self.counted)} of {self.compared + len(self.skipped)} tables were"
+            f" compared by checksum ({details})"
+        )
 
 
 def _listed(server: Client) -> Rows:
@@ -76,20 +95,26 @@ def _summing(index: int, table: Table) -> str:
     values = ", ".join(f"IFNULL(CRC32({identifier(column)}), '')" for column in table.columns)
     checksum = f"IFNULL(SUM(CRC32(CONCAT_WS(',', {values}))), 0)" if values else "0"
     history = " FOR SYSTEM_TIME ALL" if table.has_history else ""
-    # A DDL statement of the cluster ends the transaction that is in its way.
-    return f"SELECT {index}, @@in_transaction, COUNT(*), {checksum} FROM {table}{history};\n"
+    # A DDL statement of the cluster ends the transaction that is in its way. The savepoint frees the table.
+    return (
+        f"SELECT {index}, @@in_transaction, COUNT(*), {checksum} FROM {table}{history}"
+        " WHERE @@in_transaction; ROLLBACK TO SAVEPOINT unlocked;\n"
+    )
 
 
-def _summed(server: Client, tables: Sequence[Table], *, limited: bool) -> tuple[list[Table], dict[str, str]]:
+def _summed(
+    server: Client, tables: Sequence[Table], seconds: float | None = None
+) -> tuple[list[Table], dict[str, str]]:
     """The tables with what was found in one snapshot, and that snapshot's place in the binary log."""
     statements = [
-        f"SET SESSION max_statement_time = {_TABLE_SECONDS if limited else 0}, wsrep_retry_autocommit = 0;",
+        f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0;",
         "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH"
         " CONSISTENT SNAPSHOT;",
-        "SHOW STATUS LIKE 'binlog_snapshot_%';\n",
+        "SHOW STATUS LIKE 'binlog_snapshot_%'; SAVEPOINT unlocked;\n",
         *(_summing(index, table) for index, table in enumerate(tables) if table.has_rows),
+        "SELECT 'intact', @@in_transaction;\n",
     ]
-    rows = server.query("".join(statements), _ALL_SECONDS if limited else None, force=True)
+    rows = server.query("".join(statements), seconds, force=True)
     found = {
         int(row[0]): f"{row[2]} rows, checksum {row[3]}" for row in rows if len(row) == 4 and row[1] == "1"
     }
@@ -98,28 +123,52 @@ def _summed(server: Client, tables: Sequence[Table], *, limited: bool) -> tuple[
 
 
 def record(member: Client, domain: int) -> tuple[str, Position]:
-    """The tables of a member as JSON, and the position at which they were so."""
+    """The tables of a member as JSON, and the position at which they were so.
+
+    Each time another table comes first, so that the time limit does not always leave the same ones out.
+    """
+    deadline, attempts = time.monotonic() + _ALL_SECONDS, []
     for _ in range(_ATTEMPTS):
         before = _listed(member)
-        tables, place = _summed(
-            member, _described(before, member.query(_COLUMNS, _LIST_SECONDS)), limited=True
-        )
-        after = {tuple(row[:-1]) for row in _listed(member)}
-        unchanged = [table for table, row in zip(tables, before, strict=True) if tuple(row[:-1]) in after]
-        if len(unchanged) == len(tables) == len(after):
+        first = secrets.randbelow(len(before) or 1)
+        before = before[first:] + before[:first]
+        described = _described(before, member.query(_COLUMNS, _LIST_SECONDS))
+        tables, place = _summed(member, described, max(deadline - time.monotonic(), 1))
+        attempts.append((before, tables, place))
+        if place.get("intact") != "0":  # else a DDL statement has ended the transaction
             break
+    before, tables, place = max(attempts, key=lambda one: sum(bool(table.found) for table in one[1]))
+    after = {tuple(row[:-1]) for row in _listed(member)}
+    unchanged = [table for table, row in zip(tables, before, strict=True) if tuple(row[:-1]) in after]
+    changed = {str(Table(schema=row[0], name=row[1])) for row in [*before, *after] if row[3] == "InnoDB"}
     file, offset = place.get("binlog_snapshot_file", ""), int(place.get("binlog_snapshot_position", 0))
     position = parse_position(member.value(f"SELECT BINLOG_GTID_POS({literal(file)}, {offset})", 60))
     if domain not in position:
         message = f"{member.name} does not tell the GTID at which its rows were counted"
         raise BackupError(message)
-    return json.dumps({"format": 1, "tables": [asdict(table) for table in unchanged]}), position
+    document = {
+        "format": 1,
+        "tables": [asdict(table) for table in unchanged],
+        "changed": sorted(changed - set(map(str, unchanged))),
+        "sizes": [[row[0], row[1], int(row[-1])] for row in before],
+    }
+    return json.dumps(document), position
+
+
+def _document(text: str) -> dict[str, Any]:
+    """Empty for the format of 0.2.0."""
+    return dict(json.loads(text)) if text.startswith('{"format"') else {}
+
+
+def sizes(text: str) -> dict[tuple[str, str], int]:
+    """The bytes of each table in what `record` has written; nothing if an earlier release wrote it."""
+    return {(schema, name): size for schema, name, size in _document(text).get("sizes", ())}
 
 
 def _recorded(text: str, there: Sequence[Table]) -> list[Table]:
     """Earlier releases wrote a line with SCHEMA.TABLE and the number of rows for each table."""
-    if text.startswith('{"format"'):
-        return [Table(**one) for one in json.loads(text)["tables"]]
+    if document := _document(text):
+        return [Table(**one) for one in document["tables"]]
     by_name = {f"{table.schema}.{table.name}": table for table in there}
     return [
         replace(by_name.get(row[0], Table(schema="", name=row[0])), found=f"{row[1]} rows, checksum 0")
@@ -134,18 +183,21 @@ def compare(server: Client, text: str) -> Comparison:
     wanted, names = _recorded(text, there), {str(table) for table in there}
     if lacking := [str(table) for table in wanted if str(table) not in names]:
         message = f"the restored data lacks tables that the cluster had: {_some(lacking)}"
-        raise BackupError(message)
+        raise BrokenError(message)
     known = [table for table in wanted if table.found]
     differing = [
         f"{ours} has {ours.found or 'no readable rows'}, and had {theirs.found}"
-        for ours, theirs in zip(_summed(server, known, limited=False)[0], known, strict=True)
+        for ours, theirs in zip(_summed(server, known)[0], known, strict=True)
         if ours.found != theirs.found
     ]
     if differing:
         message = f"restored tables differ from the cluster's: {_some(differing)}"
-        raise BackupError(message)
+        raise BrokenError(message)
+    skipped = [str(one) for one in wanted if one.has_rows and not one.found]
     return Comparison(
-        compared=len(known), skipped=[str(one) for one in wanted if one.has_rows and not one.found]
+        compared=len(known),
+        skipped=[*skipped, *_document(text).get("changed", ())],
+        counted=[str(one) for one in known if not one.columns],
     )
 
 
@@ -159,7 +211,7 @@ def check_all(server: Client) -> int:
     )
     if damaged := damage(server.query(statements, None)):
         message = f"restored tables are damaged: {_some(damaged)}"
-        raise BackupError(message)
+        raise BrokenError(message)
     return len(own)
 
 
@@ -177,16 +229,16 @@ def unreplicated(member: Client) -> Rows:
     backup.
     """
     mode = member.value("SELECT @@wsrep_mode").upper()
-    return [
-        [schema, name, engine]
-        for schema, name, _, engine, _, _ in _listed(member)
-        if engine not in ("", "InnoDB") and f"REPLICATE_{engine.upper()}" not in mode
-    ]
+    # Any further column would make the server open every table.
+    others = member.query(
+        f"SELECT table_schema, table_name, engine {_OWN} AND engine <> 'InnoDB'", _LIST_SECONDS
+    )
+    return sorted(row for row in others if f"REPLICATE_{row[2].upper()}" not in mode)
 
 
 def has_any(member: Client) -> bool:
     """Whether there is a table outside the system's schemas."""
-    return bool(member.query(f"{_TABLES} LIMIT 1", _LIST_SECONDS))
+    return bool(member.query(f"SELECT table_name {_OWN} LIMIT 1", _LIST_SECONDS))
 
 
 def _some(items: Sequence[str]) -> str:

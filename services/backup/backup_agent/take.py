@@ -143,7 +143,8 @@ def _complete(
     say(f"the backup of {agent.config.member} at {gtid or 'an unknown position'} is in the repository")
     noted_line = timeline.noted_as(agent.config, line.name.partition(".")[0])
     version = taken.version.partition("-")[0]
-    agent.notebook.write("full", f"{gtid or '-'} {version or '-'} {noted_line}", instead_of="failure")
+    text = f"{gtid or '-'} {version or '-'} {noted_line} {taken.size}"
+    agent.notebook.write("full", text, instead_of="failure")
 
 
 def _make_room(agent: Agent) -> None:

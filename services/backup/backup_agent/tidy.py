@@ -11,7 +11,7 @@ from .system import now
 
 #: In the spool: a backup has succeeded since the repository was tidied.
 UNTIDY = "untidy"
-#: Seconds for which the archive may have to wait for the lock, and which it gets between two portions.
+#: Seconds for which the archive may have to wait for the lock, unless a run without repacking is slow, too.
 _PORTION_SECONDS = 30
 _IDS_AT_ONCE = 500
 
@@ -33,23 +33,31 @@ def tidy(
     ids = sorted(gone, key={part.id for part in catalogue.parts}.__contains__)
     for start in range(0, len(ids), _IDS_AT_ONCE):
         repository.exclusively("forget", *ids[start : start + _IDS_AT_ONCE], seconds=patience)
-    portion = 0 if before_backup else 256
-    while True:
+
+    def prune(mib: int) -> tuple[str, float]:
         began = time.monotonic()
-        said = repository.exclusively("prune", f"--max-repack-size={portion}M", seconds=patience)
+        said = repository.exclusively("prune", f"--max-repack-size={mib}M", seconds=patience)
+        return said, time.monotonic() - began
+
+    portion, fixed = 0 if before_backup else 256, None
+    while True:
+        said, took = prune(portion)
         if before_backup or not has_more_to_prune(said):
             return True
-        portion = next_portion(portion, time.monotonic() - began)
-        time.sleep(_PORTION_SECONDS)
+        time.sleep(max(_PORTION_SECONDS, took))  # the archive has the repository for half of the time
         if must_yield():
             return False
+        if fixed is None:
+            fixed = prune(0)[1] if took > _PORTION_SECONDS / 3 else 0
+        portion = next_portion(portion, took, fixed)
 
 
-def next_portion(mib: int, took: float) -> int:
-    """MiB to repack next."""
-    if took > _PORTION_SECONDS:
+def next_portion(mib: int, took: float, fixed: float = 0) -> int:
+    """MiB to repack next. fixed: the seconds of a run that repacks nothing; repacking gets twice as many."""
+    wanted, repacking = max(_PORTION_SECONDS - fixed, 2 * fixed), took - fixed
+    if repacking > wanted:
         return max(32, mib // 2)
-    return mib * 2 if took < _PORTION_SECONDS / 3 else mib
+    return mib * 2 if repacking < wanted / 2 else mib
 
 
 def has_more_to_prune(said: str) -> bool:

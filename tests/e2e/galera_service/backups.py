@@ -20,6 +20,7 @@ from operations.backup.listing import Stored, stored
 from providers.backup.tools import copy_commands
 from providers.ssh import Completed, Session, Target
 from settings.model.backup import Backup
+from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, SERVICE, Ledger, Members, docker, eventually
 
@@ -157,6 +158,12 @@ class Agents:
         status, _, text = said.partition("\n")
         return status, text
 
+    def succeeds(self, n: int, *job: str) -> str:
+        """What a job said."""
+        status, said = self.run(n, *job)
+        assert status == "0", said
+        return said
+
     def await_stream(self, n: int) -> None:
         """Until mariadb-backup reads the member's data; it needs some seconds for that."""
         begun = "until grep -qsx mariadb-backup /proc/[0-9]*/comm; do sleep 0.1; done"
@@ -184,9 +191,14 @@ class Agents:
     def archived(self, n: int = 1) -> str:
         """The last transaction that a member has now, once it can be restored."""
         gtid = last_gtid(self.members, n)
-        self.until(
-            f"{gtid} is archived", lambda: self.do(1, "ask", "plan", "-", gtid).startswith("full"), 120
-        )
+
+        def is_archived() -> bool:
+            said = self.do(1, "ask", "plan", "-", gtid)
+            if "is ambiguous" in said:  # an earlier timeline has that number too
+                said = self.do(1, "ask", "plan", self.backups(1)[0].id, gtid)
+            return said.startswith("full") and "\nended " not in said
+
+        self.until(f"{gtid} is archived", is_archived, 120)
         return gtid
 
     @contextmanager
@@ -215,7 +227,8 @@ class Agents:
         return self.backups(1)[0].until
 
     def backups(self, n: int) -> list[Stored]:
-        return stored(self.do(n, "ask", "backups"), self.do(n, "ask", "notebook"))
+        question = "windows" if self.services == SERVICE.parent else "backups"
+        return stored(self.do(n, "ask", question), self.do(n, "ask", "notebook"))
 
     def operated(self, *numbers: int) -> list[Agent]:
         """As the program's commands know them, with this machine in the place of their servers."""
@@ -244,6 +257,23 @@ class Agents:
     def close(self) -> None:
         self.remove(*self.started)
         docker("volume", "rm", f"{self.members.prefix}-tools", check=False)
+
+
+@contextmanager
+def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str = "") -> Iterator[Agents]:
+    """Two members of the default image, after their first backup and restore test."""
+    build_image(image := Database().effective_image)
+    members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+    (scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))
+    with contextlib.closing(members), contextlib.closing(Agents(members)) as agents:
+        members.born(1, 2)
+        agents.start(1, 2)
+        try:
+            agents.await_first_test()
+            yield agents
+        finally:
+            for n in (1, 2) if request.session.testsfailed else ():
+                print(docker("logs", agents.name(n), check=False))
 
 
 def last_gtid(members: Members, n: int = 1) -> str:
@@ -287,13 +317,14 @@ def restored(
     backup: str = "",
     uuid: str = "",
     absent: Sequence[str] = (),
+    resumes: bool = False,
 ) -> None:
     """What `make restore` does, on plain containers in the place of a stack."""
-    uuid = uuid or members.uuid(1)
+    uuid, numbers = uuid or members.uuid(1), sorted(agents.started)
 
     def synced(*_: object) -> None:
-        members.begun_anew(1, 2, 3)
-        members.synced(1, 2, 3)
+        members.begun_anew(*numbers)
+        members.synced(*numbers)
 
     monkeypatch.setattr(restore_module, "_await_synced", synced)
     monkeypatch.setattr(restore_module, "put_right", lambda _: None)
@@ -301,8 +332,15 @@ def restored(
         "database": {"clusterName": "t", "clusterUuid": uuid},
         "swarm": {"managers": ["here"], "workers": []},
     }
-    operated = agents.operated(1, 2, 3)
+    operated = agents.operated(*numbers)
     restore_module.restore(
-        outputs, operated, "none", to=to, backup=backup, confirm=lambda *_: True, absent=absent
+        outputs,
+        operated,
+        "none",
+        to=to,
+        backup=backup,
+        confirm=lambda *_: True,
+        absent=absent,
+        resumes=resumes,
     )
     assert members.uuid(2) == uuid

@@ -1,51 +1,40 @@
 """Tables and databases come back beside production, exactly, and nothing in the copy reaches outside it."""
 
+import re
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pymysql
 import pytest
 
 from operations.backup.extract import extract, read_request
 from operations.backup.search import search
 from operations.errors import OperationError
-from settings.model.backup import Backup
-from settings.model.database import Database
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import BESIDE, Agents, last_gtid
-from tests.e2e.galera_service.conftest import closed_at_the_end
+from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.random_sql import Dice, everything, quoted, rows
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 
-OPTIONS = "[mysqld]\nevent_scheduler = ON\n"
+OPTIONS = "[mysqld]\nevent_scheduler = ON\ndefault_time_zone = +02:00\n"
 UNFINISHED = "galera-swarm: unfinished restore"
 
 
 @pytest.fixture(scope="module")
-def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
-    build_image(image := Database().effective_image)
-    made = Members(tmp_path_factory.mktemp("partial"), image=image, entrypoint="/opt/beside", mounts=[BESIDE])
-    (made.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
-    for members in closed_at_the_end(made, request):
-        members.born(1, 2)
-        yield members
-
-
-@pytest.fixture(scope="module")
-def agents(pair: Members) -> Iterator[Agents]:
-    made = Agents(pair)
-    try:
-        made.start(1, 2)
-        made.await_first_test()
-        with pair.connection(1, 120) as connection:
-            for statement in Path(__file__).with_name("shop.sql").read_text().splitlines():
-                rows(connection, statement)
+def agents(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Agents]:
+    with backed_up_pair(tmp_path_factory.mktemp("partial"), request, OPTIONS) as made:
+        with made.members.connection(1, 120) as connection:
+            for name in ("shop.sql", "odd_tables.sql"):
+                for statement in Path(__file__).with_name(name).read_text().splitlines():
+                    rows(connection, statement)
         yield made
-    finally:
-        made.close()
+
+
+@pytest.fixture
+def pair(agents: Agents) -> Members:
+    return agents.members
 
 
 def restore(agents: Agents, into: str, to: str, *, database: str = "", tables: Sequence[str] = ()) -> None:
@@ -144,6 +133,56 @@ def test_dropped_tables_are_found_restored_and_moved_back(pair: Members, agents:
             rows(connection, str(definition))
         rows(connection, "DROP DATABASE back")
     assert content(pair, 2, "shop") == then
+
+
+def test_tables_that_show_create_table_misstates_come_back_exactly(
+    pair: Members, agents: Agents, capsys: pytest.CaptureFixture[str]
+) -> None:
+    names = ("article", "defaults", "labels", "days")
+    restore(agents, "even", last_gtid(pair), tables=[f"odd.{name}" for name in names])
+    assert "OTHER VALUES" not in capsys.readouterr().err
+    assert pair.sql(1, "SELECT * FROM even.days") == pair.sql(1, "SELECT * FROM odd.days")
+    for n in (1, 2):
+        found = []
+        for database in ("odd", "even"):
+            for name in ("defaults", "labels"):
+                pair.sql(n, f"INSERT INTO {database}.{name} (id) VALUES ({10 + n})")
+            selects = (
+                "SELECT id, FTS_DOC_ID FROM {}.article WHERE MATCH (body) AGAINST ('orchard')",
+                "SELECT *, f + 0e0, hidden FROM {}.defaults",
+                "SELECT * FROM {}.labels",
+            )
+            found.append([pair.sql(n, one.format(database)) for one in selects])
+        assert found[0] == found[1]
+
+
+def test_damaged_tables_are_put_back_as_the_manual_prints_it(pair: Members, agents: Agents) -> None:
+    manual = (Path(__file__).parents[3] / "docs/how-to/restore-table.md").read_text()
+    swap, select = re.findall(
+        r"(?s)```sql\n(SET foreign_key_checks.*?)```.*?-e \"(SELECT script.*?)\"", manual
+    )[0]
+    for old, name in {"shop": "odd", "orders": "author", "order_items": "book"}.items():
+        swap, select = swap.replace(old, name), select.replace(old, name)
+    gtid, tables = last_gtid(pair), ["odd.author", "odd.book"]
+    pair.sql(1, "DELETE FROM odd.author WHERE id > 1")
+    restore(agents, "odd_restored", gtid, tables=tables)
+
+    def client(statements: str, *options: str) -> str:
+        login = ("--defaults-file=/dev/shm/galera-swarm/root.cnf", f"--host={pair.name(1)}")
+        return docker("exec", "-i", agents.name(1), "mariadb", *login, *options, stdin=statements)
+
+    client(swap)
+    client(client(select, "-N", "-r"))
+
+    pair.synced(1, 2)
+    pair.sql(2, "SET STATEMENT wsrep_sync_wait = 1 FOR INSERT INTO odd.prize VALUES (2, 2)")
+    pair.sql(2, "INSERT INTO odd.author VALUES (3, ' Cedar ')")
+    assert pair.sql(2, "SELECT name FROM odd.author WHERE id = 3") == (("Cedar\\",),)
+    for orphan in ("prize VALUES (9, 9)", "book VALUES (9, 9, NULL)", "book VALUES (9, 1, 9)"):
+        with pytest.raises(pymysql.IntegrityError):
+            pair.sql(2, f"INSERT INTO odd.{orphan}")
+    restore(agents, "odd_restored", gtid, tables=tables)  # its tables are gone, so it is not done
+    assert pair.sql(1, "SELECT COUNT(*) FROM odd_restored.book") == ((2,),)
 
 
 def test_a_dropped_database_of_random_objects_comes_back_under_its_name(

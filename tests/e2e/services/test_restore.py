@@ -132,7 +132,7 @@ def test_back_to_a_transaction_before_a_table_was_dropped_and_a_password_changed
         cluster.ask(cluster.members[0], "DROP TABLE ledger.entries")
         late = set(ledger.acknowledged[until:])
         in_store(outputs)
-        said = make(stack, "restore", TO=gtid, YES="1")
+        said = make(stack, "restore", TO=gtid, BACKUP=newest(outputs).id, YES="1")  # GTIDs were used again
         more_rows(ledger)
     assert f"the last transaction in it is {gtid}" in said
     for endpoint in cluster.endpoints:

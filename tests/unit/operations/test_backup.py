@@ -9,7 +9,7 @@ import pytest
 from operations.backup import declared as accounts
 from operations.backup.agents import Agent
 from operations.backup.declared import declared
-from operations.backup.listing import Unreplicated, document, stored, troubles
+from operations.backup.listing import Unreplicated, document, not_backed_up, stored, troubles
 from operations.backup.target import read_plan, target
 from operations.errors import OperationError
 from providers.galera import GaleraError
@@ -145,6 +145,16 @@ def test_every_account_is_made_that_can_be(monkeypatch: pytest.MonkeyPatch) -> N
     assert made == ["shop"]
 
 
+def test_names_reach_no_terminal_with_their_control_characters() -> None:
+    name = "x\x1b[2J"
+    (marked,) = stored(f"bbbb2222\t5\tgalera-3\t1\t1-1-72\t11.8.9\t6\t9\t6\t{name} differs")
+    texts = [
+        *troubles(f"unproven\tg3\t7\t{name}", [marked]),
+        not_backed_up([Unreplicated("r", name, "Aria")]),
+    ]
+    assert [r"x\x1b[2J" in text for text in texts] == [True] * 3
+
+
 def test_the_list_as_json() -> None:
     notes = (
         "proof\tg3\t1798000900\tbbbb2222 of then\nunproven\tg3\t1798000950\tit"
@@ -160,6 +170,9 @@ def test_the_list_as_json() -> None:
                 "id": "bbbb2222",
                 "time": "2026-12-23T04:26:40+00:00",
                 "restorableUntil": "2026-12-23T04:36:40+00:00",
+                "archivedUntil": "2026-12-23T04:36:40+00:00",
+                "provenUntil": None,
+                "failure": None,
                 "member": "galera-3",
                 "bytes": 2048,
                 "gtid": "1-1-72",

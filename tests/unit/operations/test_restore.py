@@ -79,8 +79,21 @@ class World:
         monkeypatch.setattr(module, "_await_synced", lambda *_: world.done.append("synced"))
         monkeypatch.setattr(module, "put_right", lambda _: world.done.append("accounts"))
 
-    def restore(self, *absent: str, means_it: bool = True) -> None:
-        restore(OUTPUTS, self.agents, "dev", to="", backup="", confirm=lambda *_: means_it, absent=absent)
+    def restore(self, *absent: str, means_it: bool = True, to: str = "", resumes: bool = False) -> None:
+        restore(
+            OUTPUTS,
+            self.agents,
+            "dev",
+            to=to,
+            backup="",
+            confirm=lambda *_: means_it,
+            absent=absent,
+            resumes=resumes,
+        )
+
+    def interrupt(self, first: str, others: str) -> None:
+        self.states = dict.fromkeys(self.states, f"from=\nswapped=other\nreached=\n{others}")
+        self.states["galera-1"] = f"from=x\nswapped=first\nreached=1-1-90\nasked=-\n{first}"
 
 
 SWAPS = [f"swap galera-1 first {UUID}", f"swap galera-2 other {UUID}", f"swap galera-3 other {UUID}"]
@@ -123,7 +136,7 @@ def test_broken_off_in_the_swap_it_is_finished(monkeypatch: pytest.MonkeyPatch) 
     with pytest.raises(OperationError, match="run the command again"):
         world.restore()
     world.broken, world.done = "", []
-    world.states["galera-1"] = "from=x\nswapped=first\nreached=1-1-90\n"
+    world.interrupt("untouched=yes", "swapped=")
     world.restore(means_it=False)
     assert world.done == [STOPPED, *SWAPS, STARTED, *END]
 
@@ -147,16 +160,63 @@ def test_an_account_that_cannot_be_made_does_not_keep_the_restore_open(
 def test_broken_off_behind_the_swap_nobody_stops_again(monkeypatch: pytest.MonkeyPatch) -> None:
     """Clients have been back for long."""
     world = World(monkeypatch)
-    world.states = dict.fromkeys(world.states, "from=x\nswapped=other\nreached=1-1-90\n")
-    world.states["galera-1"] = "from=x\nswapped=first\nreached=1-1-90\n"
-    world.restore()
+    world.interrupt("serves=yes", "serves=yes")
+    world.states["galera-3"] = "from=\nswapped=\nserves=yes"  # it has a new volume by now
+    world.restore(resumes=True)
     assert world.done == [STARTED, *END]
+
+
+@pytest.mark.parametrize(
+    ("first", "to"),
+    [("serves=yes", ""), ("", ""), ("untouched=yes", "1-1-80")],
+    ids=["in use", "crashed since", "another target"],
+)
+def test_an_interrupted_restore_does_not_take_the_place_of_the_next(
+    monkeypatch: pytest.MonkeyPatch, first: str, to: str
+) -> None:
+    world = World(monkeypatch)
+    world.interrupt(first, "")
+    with pytest.raises(OperationError, match="nothing was changed"):
+        world.restore(to=to, means_it=False)
+    assert world.done == []
+    world.restore(to=to)
+    assert world.done == [
+        *END[2:],
+        f"galera-1 fetch {UUID} bbbb2222 {to or '-'}",
+        STOPPED,
+        *SWAPS,
+        STARTED,
+        *END,
+    ]
+
+
+def test_resuming_stops_no_serving_member_without_asking(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = World(monkeypatch)
+    with pytest.raises(OperationError, match="no restore was interrupted"):
+        world.restore(resumes=True)
+    world.interrupt("serves=yes", "swapped=")
+    with pytest.raises(OperationError, match="nothing was changed"):
+        world.restore(resumes=True, means_it=False)
+    assert world.done == []
+
+
+def test_space_is_checked_on_every_member_before_any_work(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = World(monkeypatch)
+    world.answers["plan"] = PLANNED.replace("until", f"space {1000 << 20} {2000 << 20}\nuntil")
+    for member, free in {"galera-1": 1500, "galera-2": 2500, "galera-3": 900}.items():
+        world.states[member] += f"free={free << 20}\n"
+    with pytest.raises(OperationError, match="galera-3 has 900 MiB free, and needs 1100 MiB"):
+        world.restore()
+    assert world.done == []
+    world.states["galera-3"] += f"free={1200 << 20}\n"
+    world.restore()
+    assert world.done[0].startswith("galera-2 fetch"), "only that member has space for the logs too"
 
 
 def test_a_server_that_is_lost_while_all_stand_still_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its service is to start all the same: another server may carry it one day."""
     world = World(monkeypatch)
-    world.states["galera-1"] = "from=x\nswapped=first\nreached=1-1-90\n"
+    world.interrupt("untouched=yes", "swapped=")
     world.broken = "state galera-3"
     with pytest.raises(OperationError, match="--absent galera-3"):
         world.restore()

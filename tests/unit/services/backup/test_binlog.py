@@ -95,3 +95,31 @@ def test_what_cannot_be_replayed_is_refused(tmp_path: Path, content: bytes, word
     (tmp_path / "log").write_bytes(content)
     with pytest.raises(BackupError, match=words), binlog.opened(tmp_path / "log") as data:
         Selection(Gtid(1, 1, 0)).select(data, LOCAL)
+
+
+@pytest.mark.parametrize(
+    ("files", "outcome"),
+    [
+        ({1400: [1100, 99999, 1200], 1700: [1450, 1600]}, "1-1-4 at 1450"),
+        ({1400: [1100, 99999], 1700: [1600]}, "1-1-2 at 1400"),
+        ({1700: [1100, 99999, 1200, 1600]}, "1-1-3 at 1200"),
+        ({1510: [1490], 1700: [5, 1600]}, "1-1-1 at 1490"),
+        ({1510: [1490], 1700: [99999]}, "1-1-1 at 1490"),
+        ({1700: [1490, 1501, 1497]}, "1-1-1 at 1490"),
+        ({1500: [1490, 1501]}, "1-1-1 at 1490"),
+        ({1700: [1490, 99999, 5, 1600]}, "Use --to 1-1-1 to stop before it, or --to 1-1-3 to include it"),
+    ],
+)
+def test_a_timestamp_that_cannot_be_true_does_not_decide(files: dict[int, list[int]], outcome: str) -> None:
+    """files: the times of their transactions, by when they were closed. The target is 1500."""
+    selection, number = Selection(Gtid(1, 1, 0)), 0
+    selection.aim(Target(moment=1500))
+    try:
+        for closed, times in files.items():
+            logged = [transaction(f"1-1-{number + n}", time=time) for n, time in enumerate(times, start=1)]
+            selection.select(log(f"1-1-{number}", logged), LOCAL, closed)
+            number += len(times)
+        said = f"{selection.last} at {selection.time}"
+    except BackupError as exc:
+        said = str(exc)
+    assert said.endswith(outcome)

@@ -58,7 +58,9 @@ def way(store: str, wanted: str, target: str) -> str:
         lines = described(found, plan(found, wanted, parse_target(target)))
     except PlanError as exc:
         return str(exc)
-    return ", ".join([" ".join(lines[0].split()[:2]), *lines[1:]])
+    return ", ".join(
+        [" ".join(lines[0].split()[:2]), *(one for one in lines[1:] if not one.startswith("space"))]
+    )
 
 
 @pytest.mark.parametrize(
@@ -164,3 +166,15 @@ def test_for_a_damaged_backup_the_one_beside_it_is_named() -> None:
     found, alone = catalogue(STORE), catalogue(LATE)
     assert [alternative(found, one).split()[4] for one in found.backups] == ["bb,", "aa,", "bb,"]
     assert alternative(alone, alone.backups[0]) == "there is no other one in the repository"
+
+
+def test_a_gtid_that_two_timelines_have_needs_a_backup() -> None:
+    store = (
+        "aa full at=100 gtid=1-1-100 line=a.1.s\n11 logs at=200 first=100 last=200 line=a.1.s\n"
+        "bb full at=300 gtid=1-1-105 line=b.1.s\n22 logs at=400 first=101 last=300 line=b.1.s"
+    )
+    choices = way(store, "-", "1-1-180")
+    assert ["is ambiguous" in choices, "--backup aa" in choices, "--backup bb" in choices] == [True] * 3
+    assert "no backup leads to the one before" in way(store, "-", "1-1-103")
+    assert way(store, "aa", "1-1-180").startswith("full aa")
+    assert way(store, "-", "1-1-250").startswith("full bb")

@@ -219,3 +219,22 @@ def test_a_job_is_found_again_and_one_with_other_words_takes_its_place(
     (tmp_path / "over").touch()
     assert wait_for(lambda: jobs.look(job, 1) == b"lost\nlate\n", 60)
     assert (tmp_path / "started").read_text() == "early\nlate\n"
+
+
+@pytest.mark.parametrize("claim", ["reading", "reading-0a1b2c3d"])
+def test_nothing_is_pruned_under_a_reader(agent: Agent, program: Program, tmp_path: Path, claim: str) -> None:
+    program("restic", 'echo "$*" >>ran')
+    agent.notebook.write(claim)
+    with pytest.raises(BackupError, match="is reading the repository"):
+        agent.repository.exclusively("prune", seconds=0)
+    assert not (tmp_path / "ran").exists()
+
+
+def test_restic_is_given_up_for_a_lack_of_progress_and_not_for_its_time(
+    agent: Agent, program: Program
+) -> None:
+    program("restic", "for _ in {1..20}; do head -c 100000 /dev/zero >/dev/null; sleep 0.2; done; echo all")
+    assert agent.repository.read("snapshots", seconds=3) == "all\n"
+    program("restic", "exec sleep 60")
+    with pytest.raises(BackupError, match="did not answer in time"):
+        agent.repository.read("snapshots", seconds=1)

@@ -98,12 +98,14 @@ def test_failed_backups_are_repeated_ever_less_often(count: int, pause: int) -> 
         (notes(born=1000, full=1010), True),
         (notes(full=990, proof=950), False),
         (notes(full=990, proof=850), True),
+        (notes(full=990, proof=850, untested=9000), False),
+        (notes(full=990, proof=850, untested=950), True),
         (notes(full=940, proof=850, unproven=950), False),
         (notes(full=990, proof=850, unproven=950), True),
     ],
 )
 def test_when_a_restore_test_is_due(rows: Notes, due: bool) -> None:
-    assert is_test_due(rows, due=900) == due
+    assert is_test_due(rows, due=900, now=9100) == due
 
 
 NOW, DAILY = 10 * DAY + 7 * 3600, expanded("0 0 * * *")

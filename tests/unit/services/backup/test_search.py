@@ -55,8 +55,13 @@ def test_words_match_in_their_order(words: str, is_match: bool) -> None:
 
 @pytest.mark.parametrize(
     ("log", "number", "time", "target"),
-    [(1, 15, 450, "1-1-14"), (0, 15, 150, "@149"), (0, 5, 50, None)],
-    ids=["the present timeline", "the same GTID before a restore", "before the first backup"],
+    [(1, 25, 450, "1-1-24"), (1, 15, 450, "@449"), (0, 15, 150, "@149"), (0, 5, 50, None)],
+    ids=[
+        "the present timeline",
+        "a GTID that was used before",
+        "the same GTID before a restore",
+        "before the first backup",
+    ],
 )
 def test_the_target_leads_into_the_statements_timeline(
     log: int, number: int, time: int, target: str | None

@@ -11,7 +11,7 @@ import pytest
 from services.backup.backup_agent import prover, rebuild, restore
 from services.backup.backup_agent.config import Config
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.plan import walk
+from services.backup.backup_agent.plan import space_needed, walk
 from services.backup.backup_agent.system import is_locked, locked, note, wait_for
 from tests.unit.services.backup.fakes import FakeClock, World
 from tests.unit.services.backup.made import DAY, catalogue
@@ -118,7 +118,7 @@ def test_the_logs_count_towards_the_space_that_is_needed() -> None:
     found = catalogue(
         f"a full line=x.1.s at=1 gtid=1-1-1\nb logs line=x.1.s at=2 first=0 last=9 size={1 << 30}"
     )
-    assert rebuild.space_needed(walk(found, found.backups[0])) > 2 << 30
+    assert space_needed(walk(found, found.backups[0])) > 2 << 30
 
 
 def fake_prover(config: Config, status: str | None, *, until_given_up: bool = False) -> threading.Thread:
@@ -162,7 +162,7 @@ def test_a_prover_that_dies_fails_the_test_and_one_that_is_stopped_does_not(
 
 def test_a_prover_that_does_not_run_is_named(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(prover, "_START_SECONDS", 0)
-    with pytest.raises(BackupError, match="no container for restore tests runs beside galera-1"):
+    with pytest.raises(BackupError, match=r"no container for restore tests .* runs beside galera-1"):
         prover.request(world.agent(1), "-")
 
 

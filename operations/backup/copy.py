@@ -1,0 +1,205 @@
+"""A second copy of the backup repository, pulled by restic on this machine.
+
+Nothing about the target reaches a server, and no program comes from one.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from client.consistency import printable
+from client.hosts import targets
+from client.outputs import Outputs
+from operations.backup import copy_source
+from operations.backup.agents import Agent, archive_now, ask_any, say
+from operations.backup.copy_plan import RECEIPT, Snapshot, catalogue_of, missing, to_copy, to_forget
+from operations.backup.copy_source import Source
+from operations.backup.listing import moment, shown
+from operations.errors import OperationError
+from providers.ssh import SshError, connect
+from services.backup.backup_agent.catalogue import Keep
+from services.backup.backup_agent.errors import BackupError, without_secrets
+from services.backup.backup_agent.plan import walk
+from services.backup.backup_agent.restic import MISSING, WRONG_PASSWORD
+from settings.model.backup import Backup
+
+_PASSWORDS = ("RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND")
+_IDS_AT_ONCE, _ROUNDS = 500, 3
+
+
+class ResticError(OperationError):
+    """status: restic's exit status."""
+
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class Copier:
+    """Runs restic on two repositories. Unless the environment has a password, both have the same."""
+
+    def __init__(self, restic: str, source: Source, password: str, target: str, private: Path) -> None:
+        for name, text in {"source": source.repository, "password": password, "target": target}.items():
+            (private / name).write_text(text)
+        self._restic, self._source, self._private = restic, source, private
+        self._environment = {
+            name: value
+            for name, value in os.environ.items()
+            if not name.startswith(("RESTIC_REPOSITORY", "RESTIC_FROM_"))
+        }
+        if not any(map(os.environ.get, _PASSWORDS)):
+            self._environment["RESTIC_PASSWORD_FILE"] = str(private / "password")
+
+    def _run(self, repository: str, *words: str, joint: bool = False, is_shown: bool = False) -> str:
+        """joint: it also opens the source. is_shown: its progress goes to the terminal."""
+        private, environment = self._private, dict(self._environment)
+        command = [self._restic, f"--repository-file={private / repository}", "--retry-lock=30m", *words]
+        if joint:
+            command += [
+                f"--from-repository-file={private}/source",
+                f"--from-password-file={private}/password",
+            ]
+        if repository == "source":
+            environment |= dict.fromkeys(_PASSWORDS, "") | {"RESTIC_PASSWORD_FILE": str(private / "password")}
+        if joint or repository == "source":
+            command += self._source.options
+            environment |= self._source.environment
+        with (
+            subprocess.Popen(
+                command,
+                env={name: value for name, value in environment.items() if value},
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=(errors := tempfile.TemporaryFile(dir=private)),
+                text=True,
+                errors="replace",
+            ) as process,
+            errors,
+        ):
+            output = ""
+            for line in process.stdout or ():
+                output += line
+                if is_shown and line.startswith(("[", "snapshot")):
+                    say(line.strip())
+            if status := process.wait():
+                errors.seek(0)
+                reason = without_secrets(errors.read().decode(errors="replace"))[-400:]
+                if status == WRONG_PASSWORD and repository == "target":
+                    reason = "the copy has another password; name a file with it in RESTIC_PASSWORD_FILE"
+                raise ResticError(printable(f"`restic {words[0]}` failed: {reason}"), status)
+        return output
+
+    def _snapshots(self, repository: str) -> list[Snapshot]:
+        return list(json.loads(self._run(repository, "snapshots", "--json", "--no-lock")))
+
+    def _target(self) -> list[Snapshot]:
+        try:
+            self._run("target", "unlock")  # only the locks of a run that was killed
+        except ResticError as exc:
+            if exc.status != MISSING:
+                raise
+            say("there is no repository at the target: creating one")
+            self._run("target", "init", "--copy-chunker-params", joint=True)
+        return self._snapshots("target")
+
+    def copy(self, cluster: str, keep: Keep) -> int:
+        """Returns the time up to which the copy can be restored. Raises OperationError."""
+        begun, source = int(time.time()), self._snapshots("source")
+        if not catalogue_of(source, cluster).backups:
+            message = "the stack's repository has no backup; the copy was not changed"
+            raise OperationError(message)
+        copy = self._transfer(source, cluster, keep)
+        say("checking the copy")
+        self._run("target", "check")
+        receipt = (f"--stdin-filename={RECEIPT}", f"--host={cluster}", f"--tag={RECEIPT}={begun}")
+        self._run("target", "backup", *receipt, "--stdin-from-command", "--", "echo", str(begun))
+        if gone := sorted(to_forget(self._snapshots("target"), cluster, keep, begun)):
+            say(f"removing {len(gone)} expired snapshots from the copy")
+            for ids in _portions(gone):
+                self._run("target", "forget", *ids)
+            self._run("target", "prune")
+        catalogue = catalogue_of([one for one in copy if one["id"] not in gone], cluster)
+        return max((walk(catalogue, one).until for one in catalogue.backups), default=0)
+
+    def _transfer(self, source: Sequence[Snapshot], cluster: str, keep: Keep) -> list[Snapshot]:
+        """The target's snapshots afterwards. The newest log may be replaced before restic gets to it."""
+        copy = self._target()
+        for _ in range(_ROUNDS):
+            wanted, refused = to_copy(source, copy, cluster, keep, int(time.time()))
+            if refused:
+                say(
+                    "WARNING: these snapshots are not copied, because they claim to predate the last copy"
+                    f" or to be from the future, as forged ones do: {' '.join(one[:8] for one in refused)}"
+                )
+            say(f"copying {len(wanted)} new snapshots")
+            for ids in _portions(wanted):
+                self._run("target", "copy", *ids, joint=True, is_shown=True)
+            copy = self._snapshots("target")
+            if not any(one["id"] in wanted for one in missing(source, copy, cluster)):
+                return copy
+            source = self._snapshots("source")
+        message = "some snapshots did not arrive in the copy, and nothing was removed there; run it again"
+        raise OperationError(message)
+
+
+def _portions(ids: Sequence[str]) -> Iterator[Sequence[str]]:
+    return (ids[start : start + _IDS_AT_ONCE] for start in range(0, len(ids), _IDS_AT_ONCE))
+
+
+def find_restic(image: str, private: Path) -> str:
+    """This machine's, or else the one in restic's image. Raises OperationError."""
+    if found := shutil.which("restic"):
+        return found
+    if sys.platform == "linux" and shutil.which("docker"):
+        command = ["docker", "run", "--rm", "--network=none", "--entrypoint=/bin/sh", image]
+        with (private / "restic").open("wb") as program:
+            done = subprocess.run([*command, "-c", 'cat "$(command -v restic)"'], stdout=program, check=False)
+        if done.returncode == 0:
+            (private / "restic").chmod(0o700)
+            return str(private / "restic")
+    message = "backup-copy needs restic 0.17 or newer on this machine: https://restic.net"
+    raise OperationError(message)
+
+
+@contextmanager
+def _source(
+    outputs: Outputs, agents: list[Agent], section: Backup, target: str, private: Path
+) -> Iterator[Source]:
+    if outputs["backup"]["kind"] == "s3":
+        yield copy_source.bucket(section.to, target, private)
+        return
+    server = outputs["backup"]["place"].partition(":")[0]
+    agent = next((one for one in agents if one.server == server), agents[0])
+    with (
+        connect(targets(outputs)[server], deadline_seconds=20) as session,
+        copy_source.directory(session, agent.session, agent.service) as source,
+    ):
+        yield source
+
+
+def copy_backups(outputs: Outputs, agents: list[Agent], section: Backup, password: str, target: str) -> None:
+    """section: of the stack's configuration. password: of its repository. Raises OperationError."""
+    with tempfile.TemporaryDirectory() as directory:
+        private = Path(directory)
+        restic = find_restic(section.image, private)
+        archive_now(agents)
+        try:
+            with _source(outputs, agents, section, target, private) as source:
+                copier = Copier(restic, source, password, target, private)
+                until = copier.copy(
+                    str(outputs["database"]["clusterName"]), Keep(**section.keep.model_dump())
+                )
+        except (BackupError, SshError) as exc:
+            raise OperationError(printable(str(exc))) from exc
+    say(f"the copy can be restored up to {shown(moment(str(until)))} UTC")
+    try:
+        ask_any(agents, "copied", str(until))
+    except OperationError as exc:
+        say(f"warning: `galera-swarm status` will not show this copy: {exc}")

@@ -1,0 +1,85 @@
+"""What `backup-copy` copies, and what it removes from the copy. No I/O.
+
+Whoever controls a server can add snapshots with any tags to the first repository, so that retention would
+prefer them to real ones. Therefore the copy takes no backup that claims to be older than the last copy, or
+from the future, and it removes recent logs by their age alone.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import Any
+
+from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
+from services.backup.backup_agent.retention import expired
+
+#: An element of `restic snapshots --json`.
+Snapshot = Mapping[str, Any]
+#: The tag of the snapshot that marks a complete copy. It never comes from the first repository.
+RECEIPT = "copied"
+_DAY, _SLACK = 86400, 3600
+
+
+def _tags(snapshot: Snapshot) -> dict[str, str]:
+    return dict(tag.partition("=")[::2] for tag in snapshot.get("tags") or ())
+
+
+def _time(snapshot: Snapshot) -> float:
+    return datetime.fromisoformat(snapshot["time"]).timestamp()
+
+
+def catalogue_of(snapshots: Sequence[Snapshot], cluster: str) -> Catalogue:
+    """One cluster's backups and logs."""
+    return read_catalogue(json.dumps([one for one in snapshots if one["hostname"] == cluster]))
+
+
+def missing(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str) -> list[Snapshot]:
+    """The cluster's snapshots, and those of Pulumi's state, that the copy lacks."""
+    there = {(one.get("original") or one["id"], one["tree"]) for one in copy}
+    return [
+        one
+        for one in source
+        if (one["hostname"] == cluster or "state" in _tags(one)) and RECEIPT not in _tags(one)
+        if (one.get("original") or one["id"], one["tree"]) not in there
+    ]
+
+
+def to_copy(
+    source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int
+) -> tuple[list[str], list[str]]:
+    """The IDs of what is new and not expired yet, and of what is refused for its date."""
+    receipts = [
+        int(_tags(one)[RECEIPT]) for one in copy if RECEIPT in _tags(one) and one["hostname"] == cluster
+    ]
+    complete = {one.name for one in catalogue_of(copy, cluster).backups}
+    new = missing(source, copy, cluster)
+    gone = to_forget([*copy, *new], cluster, keep, now)
+    refused, names = set[str](), set[str]()
+    for one in new:
+        tags = _tags(one)
+        earliest = 0 if "logs" in tags else max(receipts, default=0) - _SLACK
+        name = tags.get("of") or tags.get("name", "")
+        is_second = name in complete and ("end" in tags or "full" in tags)
+        if is_second or not earliest <= int(tags.get("at", now)) <= now + _SLACK:
+            refused.add(one["id"])
+            names |= {name} - complete - {""}
+    new = [one for one in new if one["id"] not in refused and names.isdisjoint(_tags(one).values())]
+    unwanted = to_forget([*copy, *new], cluster, keep, now)
+    return [one["id"] for one in new if one["id"] not in unwanted], sorted(refused - gone)
+
+
+def to_forget(copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int) -> set[str]:
+    """By the retention policy. Its window ends with the newest snapshot, so a copy never ages away."""
+    catalogue = catalogue_of(copy, cluster)
+    now = min(now, max((one.at for one in [*catalogue.backups, *catalogue.logs]), default=0))
+    cutoff = now - max(keep.daily, 1) * _DAY
+    gone = expired(catalogue, keep, now=now, since=0, running_from=now - _DAY)
+    gone -= {log.id for log in catalogue.logs if log.at >= cutoff - _DAY}
+    latest: dict[tuple[str, ...], Snapshot] = {}
+    for one in sorted(copy, key=_time):
+        if kind := next((kind for kind in ("state", RECEIPT) if kind in _tags(one)), None):
+            key = (kind, one["hostname"], *one["paths"])
+            if (before := latest.get(key)) and (kind == RECEIPT or _time(before) < cutoff):
+                gone.add(before["id"])
+            latest[key] = one
+    return gone

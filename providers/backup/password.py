@@ -1,0 +1,77 @@
+"""Changes the password of the backup repository when `backup.password` changes.
+
+One resource adds the new password before the agents restart with it, and a second removes the old one
+afterwards. So some agent can always open the repository, wherever `up` is interrupted.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar, Literal
+
+import pulumi
+from pulumi.dynamic import CreateResult, Resource, UpdateResult
+
+from providers.arguments import all_but, inputs_of, props_of
+from providers.backup_agent import ask_agent
+from providers.ssh import CommandFailedError, SshError, SshInputs, Target, connect
+from providers.stateless import StatelessProvider, without_provider
+
+_CONNECT_SECONDS = 20.0
+
+
+@dataclass(frozen=True, kw_only=True)
+class RepositoryPasswordArgs:
+    """ssh: to the agents' servers. place: of the repository; a former one keeps its password."""
+
+    ssh: Sequence[SshInputs]
+    step: Literal["add", "retire"]
+    password: pulumi.Input[str]
+    place: pulumi.Input[str]
+
+
+class RepositoryPasswordProvider(StatelessProvider):
+    """The agents create a repository with the password that they have, so only a change needs work."""
+
+    INPUTS: ClassVar = inputs_of(RepositoryPasswordArgs)
+    COMPARED: ClassVar = all_but(INPUTS, "ssh")
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        """Only records the password."""
+        return CreateResult(f"password-{props['step']}", outs=without_provider(props))
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        """Raises SshError unless an agent has done it."""
+        if _olds["place"] == _news["place"] and _olds["password"].strip() != _news["password"].strip():
+            _ask_any(_news, (_news if _news["step"] == "add" else _olds)["password"])
+        return UpdateResult(outs=without_provider(_news))
+
+
+class RepositoryPassword(Resource, module="backup", name="RepositoryPassword"):
+    """One step of a change of the repository's password."""
+
+    def __init__(
+        self, name: str, args: RepositoryPasswordArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        secret = pulumi.ResourceOptions(additional_secret_outputs=["password"])
+        options = pulumi.ResourceOptions.merge(opts, secret)
+        super().__init__(RepositoryPasswordProvider(), name, props_of(args, RepositoryPassword), options)
+
+
+def _ask_any(props: Mapping[str, Any], password: str) -> None:
+    reasons = []
+    for ssh in props["ssh"]:
+        try:
+            with connect(Target.from_inputs(ssh), deadline_seconds=_CONNECT_SECONDS) as server:
+                done = ask_agent(server, "ask", f"{props['step']}-password", stdin=password)
+        except SshError as exc:
+            reasons.append(str(exc))
+            continue
+        if done.ok:
+            return
+        reasons.append(done.reason())
+    what = "add the new password to" if props["step"] == "add" else "remove the old password from"
+    message = (
+        f"no agent could {what} the backup repository ({'; '.join(dict.fromkeys(reasons))}); the old password"
+        " is still valid: run `galera-swarm up` again"
+    )
+    raise CommandFailedError(message)

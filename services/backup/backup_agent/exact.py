@@ -1,0 +1,63 @@
+"""What an exact copy of a table needs beyond SHOW CREATE TABLE. The replication agent has this file too.
+
+MariaDB shows a default or a label of an ENUM or SET with `?` for what utf8mb3 lacks, such as an emoji or a
+byte that is no character, and a FLOAT's default with six digits.
+"""
+
+import re
+from collections.abc import Callable, Iterable
+
+#: Runs one statement on the table's server, and returns the first value of each of its results' rows.
+Ask = Callable[[str], list[str]]
+
+_DOCUMENT_ID = "FTS_DOC_ID"
+_STRING = r"'(?:[^'\\]|\\.|'')*+'"
+_COLUMN = r"^  (?P<name>`(?:[^`]|``)++`) "
+_LABELS = re.compile(rf"{_COLUMN}(?P<kind>enum|set)\((?P<value>(?:{_STRING},?)++)", re.MULTILINE)
+_DEFAULT = re.compile(
+    rf"{_COLUMN}(?P<kind>(?:var)?(?:char|binary)|enum|set|float)(?:\((?:{_STRING}|[^')])*+\))?"
+    rf"[^'(\n]*? DEFAULT (?P<value>{_STRING}|-?\d[\d.e+-]*+)",
+    re.MULTILINE,
+)
+_DOUBTFUL = re.compile(r"[^ ->@-~]")
+
+
+def row_order(columns: Iterable[str]) -> str:
+    """The ORDER BY for loading, if any: a full-text index refuses a document ID below its highest one."""
+    return f" ORDER BY {_DOCUMENT_ID}" if _DOCUMENT_ID in columns else ""
+
+
+def _with(column: re.Match[str], value: str) -> str:
+    return column.string[column.start() : column.start("value")] + value
+
+
+def exact_defaults(definition: str, table: str, ask: Ask) -> str:
+    """A table's definition with the defaults that it really has. table: its quoted name."""
+
+    def exact(column: re.Match[str]) -> str:
+        default = f"DEFAULT({column['name']})"
+        if column["kind"] == "float":
+            value = f"CONCAT({default} + 0e0)"
+        elif _DOUBTFUL.search(column["value"]):
+            value = f"CONCAT('_', CHARSET({default}), ' X''', HEX({default}), '''')"
+        else:
+            return column[0]
+        no_row = f"(SELECT {column['name']} FROM {table} LIMIT 0) AS no_row"
+        return _with(column, ask(f"SELECT {value} FROM (SELECT 1) AS one_row LEFT JOIN {no_row} ON TRUE")[0])
+
+    return _DEFAULT.sub(exact, definition)
+
+
+def exact_labels(definition: str, table: str, ask: Ask) -> str:
+    """The same with the real labels of its ENUM and SET columns."""
+
+    def exact(column: re.Match[str]) -> str:
+        if not _DOUBTFUL.search(column["value"]):
+            return column[0]
+        count = len(re.findall(_STRING, column["value"]))
+        numbers = (index + 1 if column["kind"] == "enum" else 1 << index for index in range(count))
+        steps = "".join(f"SET label = {number}; SELECT HEX(label); " for number in numbers)
+        labels = ask(f"BEGIN NOT ATOMIC DECLARE label TYPE OF {table}.{column['name']}; {steps}END")
+        return _with(column, ",".join(f"X'{label}'" for label in labels))
+
+    return _LABELS.sub(exact, definition)

@@ -1,0 +1,56 @@
+"""Changes the repository's password in two steps, between which the agents restart with the new one.
+
+Passwords arrive on standard input. Both steps can be repeated, and end by trying the password.
+"""
+
+import json
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from .agent import Agent
+from .errors import BackupError
+from .restic import MISSING, WRONG_PASSWORD, ResticError
+from .system import new_id, remove, write_private
+
+
+def add(agent: Agent) -> None:
+    """The given password opens the repository too, if there is a repository."""
+    repository = agent.repository
+    with _given(agent) as password:
+        if _key_of(agent, password) == "":
+            repository.unblocked(
+                lambda: repository.restic.run("key", "add", f"--new-password-file={password}", seconds=60)
+            )
+            if not _key_of(agent, password):
+                message = "the new password does not open the backup repository"
+                raise BackupError(message)
+
+
+def retire(agent: Agent) -> None:
+    """The given password no longer opens the repository. restic refuses to remove the agent's own."""
+    with _given(agent) as password:
+        while key := _key_of(agent, password):
+            agent.repository.exclusively("key", "remove", key, seconds=120, harms_readers=False)
+
+
+@contextmanager
+def _given(agent: Agent) -> Iterator[Path]:
+    path = agent.config.run_dir / f"password-{new_id()}"
+    write_private(path, sys.stdin.read())
+    try:
+        yield path
+    finally:
+        remove(path)
+
+
+def _key_of(agent: Agent, password: Path) -> str | None:
+    """The ID of the key that a password opens; empty if it opens none, and None without a repository."""
+    try:
+        keys = agent.repository.read("key", "list", "--json", f"--password-file={password}", seconds=60)
+    except ResticError as exc:
+        if exc.status not in (MISSING, WRONG_PASSWORD):
+            raise
+        return None if exc.status == MISSING else ""
+    return str(next(one["id"] for one in json.loads(keys) if one["current"]))

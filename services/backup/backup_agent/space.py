@@ -1,0 +1,52 @@
+"""The free space in the members' volumes, which each agent tells the others through the notebook."""
+
+import shutil
+import zlib
+from contextlib import suppress
+
+from .agent import Agent
+from .config import Config
+from .errors import NoSpaceError
+from .health import Health
+from .schedule import Notes
+
+#: What a partial restore leaves free: a member whose disk is full ends.
+SPARE_BYTES = 256 << 20
+
+
+def publish(agent: Agent) -> None:
+    """Only after a change by a tenth, since each write is a transaction of the cluster."""
+    key, free = f"free-{zlib.crc32(agent.config.member.encode()):08x}", free_for_restore(agent.config)
+    if abs(int(agent.notebook.read()[key].text or 0) - free) > free // 10:
+        agent.notebook.write(key, str(free))
+
+
+def free_for_restore(config: Config) -> int:
+    """Bytes, with those of a restore test, which ends when a restore needs them."""
+    scratch = 0
+    with suppress(OSError):  # it has just ended
+        scratch = sum(path.stat().st_size for path in config.backup_dir.glob("proof/*/data/**/*"))
+    return shutil.disk_usage(config.data_dir).free + scratch
+
+
+def check_all(agent: Agent, size: int, what: str) -> None:
+    """Raises NoSpaceError unless every member has that many bytes to spare."""
+    members, needed = {one.name for one in agent.cluster.standings()}, size + SPARE_BYTES
+    own = shutil.disk_usage(agent.config.data_dir).free
+    noted = {
+        one.member: int(one.text) for key, one in agent.notebook.read().items() if key.startswith("free-")
+    }
+    for member, free in (noted | {agent.config.member: own}).items():
+        if member in members and free < needed:
+            message = (
+                f"{what} needs {needed >> 20} MiB on each member, and {member} has {free >> 20} MiB free"
+            )
+            raise NoSpaceError(message)
+
+
+def health(agent: Agent, notes: Notes) -> list[Health]:
+    """A warning if this member could not hold a restore."""
+    needed = int([*notes["full"].text.split()[3:], "0"][0]) * 11 // 10  # earlier releases noted no size
+    free = free_for_restore(agent.config)
+    text = f"a restore needs {needed >> 20} MiB, and {agent.config.member} has {free >> 20} MiB free"
+    return [Health("space", 0, "warning", text)] if free < needed else []

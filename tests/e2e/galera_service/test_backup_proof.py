@@ -1,0 +1,148 @@
+"""Restore tests replay every window of the log, and a restore does what was asked or fails.
+
+Two members of the default image: the first takes the writes, and the second is backed up. The tests run in
+order.
+"""
+
+import re
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from datetime import UTC, datetime
+
+import pymysql
+import pytest
+
+from operations.backup import restore as restore_module
+from operations.backup.target import planned
+from operations.errors import OperationError
+from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid, restored
+from tests.e2e.galera_service.members import Members
+from tests.e2e.galera_service.random_sql import rows
+from tests.e2e.restore_points import restore_point
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+
+@pytest.fixture(scope="module")
+def agents(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Agents]:
+    with backed_up_pair(tmp_path_factory.mktemp("proof"), request) as made:
+        run(made.members, "CREATE DATABASE r", "CREATE TABLE r.t (id INT PRIMARY KEY, v TEXT)")
+        yield made
+
+
+def run(pair: Members, *statements: str, n: int = 1) -> None:
+    with pair.connection(n, 120) as connection:
+        for statement in statements:
+            rows(connection, statement)
+
+
+def test_a_window_is_compared_with_the_next_backup_and_stays_marked_if_it_differs(agents: Agents) -> None:
+    """The log replays without an error, so only the next backup's checksums can tell."""
+    pair = agents.members
+    run(pair, "INSERT INTO r.t VALUES (1, 'logged')")
+    agents.succeeds(2, "take")
+    assert agents.backups(1)[0].replayed is None
+    agents.succeeds(2, "prove", "-")
+    sound, first = agents.backups(1)
+    assert first.replayed is not None
+    assert first.replayed >= sound.at
+
+    for n in (1, 2):
+        run(pair, "SET wsrep_on = OFF, sql_log_bin = OFF", "INSERT INTO r.t VALUES (2, 'unlogged')", n=n)
+    agents.succeeds(2, "take")
+    status, said = agents.run(2, "prove", "-")
+    assert (status, "`r`.`t` has 1 rows" in said) == ("1", True), said
+
+    failed = agents.noted()["unproven"]
+    agents.until("a new backup and its test", lambda: "unproven" not in agents.noted(), 300)
+    assert agents.noted()["full"] > failed
+    newest, *_ = listed = agents.backups(1)
+    (marked,) = [one for one in listed if one.failure]
+    assert (marked.id, marked.until, marked.archived > newest.at) == (sound.id, sound.at, True)
+    assert "has failed" in planned(agents.named(1, 2), sound.id, agents.archived()).text
+
+
+def test_plugins_that_were_installed_after_the_backup_are_replayed(agents: Agents) -> None:
+    pair, before = agents.members, agents.backups(1)[0]
+    run(
+        pair,
+        *("INSTALL SONAME 'auth_ed25519'", "INSTALL SONAME 'ha_blackhole'"),
+        "CREATE USER plain IDENTIFIED BY 'x', curve IDENTIFIED VIA ed25519 USING PASSWORD('x')",
+        *("CREATE TABLE r.sink (i INT) ENGINE = BLACKHOLE", "INSERT INTO r.t VALUES (3, 'after')"),
+    )
+    with agents.fetched(agents.archived(), before.id) as data:
+        assert rows(data, "SELECT v FROM r.t WHERE id = 3") == [("after",)]
+        assert {row[0] for row in rows(data, "SELECT name FROM mysql.plugin")} == {"ed25519", "BLACKHOLE"}
+    agents.until("a backup that nobody asked for", lambda: agents.backups(1)[0].at > before.at, 120)
+    run(pair, "DROP TABLE r.sink")
+
+
+def test_a_false_timestamp_neither_ends_a_restore_nor_extends_it(agents: Agents) -> None:
+    pair = agents.members
+    run(pair, "SET timestamp = UNIX_TIMESTAMP() + 86400", "INSERT INTO r.t VALUES (10, 'future')")
+    run(pair, "INSERT INTO r.t VALUES (11, 'ordinary')")
+    agents.archived()
+    moment = datetime.fromisoformat(restore_point()).replace(tzinfo=UTC)
+    agents.do(2, "ask", "archive")
+    run(pair, "SET timestamp = UNIX_TIMESTAMP() - 86400", "INSERT INTO r.t VALUES (12, 'past')")
+    agents.archived()
+    with agents.fetched(f"@{int(moment.timestamp())}") as data:
+        assert rows(data, "SELECT v FROM r.t WHERE id >= 10") == [("future",), ("ordinary",)]
+        told = re.findall(r"reached=1-1-\d+ of (.*) UTC", agents.do(1, "ask", "state"))
+    assert 0 <= (moment - datetime.fromisoformat(told[0]).replace(tzinfo=UTC)).total_seconds() < 600
+
+
+def test_a_job_that_truncates_one_table_leaves_the_others_checksummed(agents: Agents) -> None:
+    pair, is_over = agents.members, False
+    run(
+        pair,
+        "CREATE TABLE r.a (id INT PRIMARY KEY)",
+        "INSERT INTO r.t SELECT seq, 'x' FROM r.seq_1000_to_200000",
+    )
+
+    def truncate() -> None:
+        while not is_over:
+            with suppress(pymysql.Error):
+                pair.sql(1, "TRUNCATE r.a")
+            time.sleep(0.1)
+
+    with ThreadPoolExecutor() as pool:
+        pool.submit(truncate)
+        try:
+            agents.succeeds(2, "take")
+        finally:
+            is_over = True
+    said = agents.succeeds(2, "prove", "-")
+    health = agents.do(1, "ask", "health")
+    assert "rows of 2 compared" in said or "could not be read in the cluster: `r`.`a`)" in health, (
+        said + health
+    )
+    run(pair, "DELETE FROM r.t WHERE id >= 1000")
+
+
+def test_after_an_interrupted_restore_the_same_command_restores_again(
+    agents: Agents, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pair, backup = agents.members, agents.backups(1)[0].id
+    for number in range(100, 160):
+        pair.sql(1, f"INSERT INTO r.t VALUES ({number}, 'old')")
+    noted = agents.archived()
+    with monkeypatch.context() as interrupted:
+        interrupted.setattr(restore_module, "_settle", lambda _: None)
+        restored(pair, agents, monkeypatch, backup=backup)
+    assert "restore --resume" in agents.do(1, "ask", "health")
+    agents.follow_a_restore()
+    assert int(last_gtid(pair).split("-")[2]) < int(noted.split("-")[2])
+    for number in range(100, 200):
+        pair.sql(1, f"INSERT INTO r.t VALUES ({number}, 'new')")
+
+    with pytest.raises(OperationError, match="is ambiguous") as refusal:
+        planned(agents.named(1, 2), "-", noted)
+    older, _ = re.findall(r"--backup (\w+)", str(refusal.value))
+    assert older == backup
+
+    restored(pair, agents, monkeypatch, backup=backup)
+    assert pair.sql(2, "SELECT COUNT(*) FROM r.t WHERE id BETWEEN 100 AND 200") == ((0,),)
+    assert "restore --resume" not in agents.do(1, "ask", "health")

@@ -1,0 +1,72 @@
+"""What `backup-copy` takes from the first repository and removes from the copy, also if a server lies."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from operations.backup.copy_plan import Snapshot, to_copy, to_forget
+from services.backup.backup_agent.catalogue import Keep
+
+DAY, KEEP = 86400, Keep(1, 2, 0, 0)
+NOW = 10 * DAY + 50000
+
+
+def snapshot(identity: str, tags: str, at: int = NOW, host: str = "galera") -> Snapshot:
+    time = datetime.fromtimestamp(at, UTC).isoformat()
+    return {
+        "id": identity,
+        "tree": identity,
+        "time": time,
+        "hostname": host,
+        "paths": ["/x"],
+        "tags": tags.split(),
+    }
+
+
+def backup(name: str, at: int) -> list[Snapshot]:
+    end = snapshot(f"{name}-end", f"end of={name} at={at} gtid=1-1-{at}", at)
+    return [snapshot(name, f"full name={name} line=x.1.s", at), end]
+
+
+def day(n: int) -> list[Snapshot]:
+    """A backup at midnight, and the log up to it."""
+    log = f"logs line=x.1.s first={(n - 1) * DAY} last={n * DAY} at={n * DAY}"
+    return [*backup(f"b{n}", n * DAY), snapshot(f"l{n}", log, n * DAY)]
+
+
+def copied(*snapshots: Snapshot) -> list[Snapshot]:
+    return [{**one, "id": f"copy-{one['id']}", "original": one["id"]} for one in snapshots]
+
+
+COPY = [*copied(*day(8), *day(9), *day(10)), snapshot("receipt", f"copied={NOW - 60}")]
+
+
+def test_only_what_is_new_ours_and_not_expired_is_copied() -> None:
+    others = [snapshot("theirs", "full name=t", host="other"), snapshot("state", "state", host="laptop")]
+    source = [*day(2), *day(9), *day(10), *backup("new", NOW), *others, snapshot("forged", "copied=1")]
+    assert to_copy(source, COPY, "galera", KEEP, NOW) == (["new", "new-end", "state"], [])
+
+
+@pytest.mark.parametrize(
+    "forged",
+    [
+        backup("backdated", 9 * DAY + 80000),
+        backup("future", 20 * DAY),
+        [snapshot("end", f"end of=b9 at={NOW} gtid=1-1-1")],
+        [snapshot("log", f"logs line=x.1.s first=0 last=99999999 at={20 * DAY}")],
+    ],
+)
+def test_a_snapshot_that_could_displace_real_ones_is_refused(forged: list[Snapshot]) -> None:
+    wanted, refused = to_copy(forged, COPY, "galera", KEEP, NOW)
+    assert (wanted, len(refused)) == ([], 1)
+
+
+def test_a_log_that_claims_to_hold_everything_removes_no_recent_one() -> None:
+    forged = snapshot("all", f"logs line=x.1.s first=0 last=99999999 at={NOW}")
+    assert to_forget([*COPY, forged], "galera", KEEP, NOW) == set()
+
+
+def test_the_copy_follows_the_policy_but_never_ages_away() -> None:
+    states = [snapshot(f"state{n}", "state", n * DAY) for n in (1, 2)]
+    copy = [*day(2), *states, snapshot("older", "copied=5", 5), *COPY]
+    assert to_forget(copy, "galera", KEEP, 100 * DAY) == {"b2", "b2-end", "l2", "state1", "older"}
