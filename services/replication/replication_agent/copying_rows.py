@@ -11,6 +11,7 @@ from pymysql.constants import ER
 
 from .catalog import END_OF_TIME, Column, Table
 from .errors import ReplicationError, SqlError, presentable
+from .exact import row_order
 from .server import Server, identifier
 from .wire import fields, warning_count
 
@@ -28,7 +29,6 @@ _LOADING = (
     " wait_timeout = 31536000"
 )
 _HISTORY = "system_versioning_insert_history"
-_DOCUMENT_ID = "FTS_DOC_ID"
 _OF_A_COLUMN = re.compile(r"[Cc]olumn (?:'(.*)'|`.*`\.`(.*)`) (?:at row|cannot be null)", re.DOTALL)
 
 #: The literals of the short columns, then the bytes of each long one.
@@ -59,7 +59,7 @@ def select_rows(table: Table, member: Server) -> str:
         _instant(one) if is_local and one.kind == "timestamp" else one.as_literal(end) for one in short
     )
     values = [f"CONCAT({literals})" if short else "''", *(identifier(one.name) for one in long)]
-    order = f" ORDER BY {_DOCUMENT_ID}" if needs_order(table) else ""
+    order = row_order(one.name for one in table.columns)
     return f"SELECT {', '.join(values)} FROM {table.every_row}{order}"
 
 
@@ -76,8 +76,8 @@ def _instant(column: Column) -> str:
 
 
 def needs_order(table: Table) -> bool:
-    """Whether its rows have to be loaded one after the other: a full-text index refuses a lower id."""
-    return any(one.name == _DOCUMENT_ID for one in table.columns)
+    """Whether its rows have to be loaded one after the other."""
+    return bool(row_order(one.name for one in table.columns))
 
 
 def check_table(table: Table, member: Server) -> None:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 
 from .catalog import Catalog, Item, Name, read_catalog
 from .errors import ReplicationError, SqlError
+from .exact import exact_defaults
 from .server import Server, identifier
 from .zones import Zones
 
@@ -29,10 +30,6 @@ _CREATING = {
 }
 #: The other members would read the default of a TIMESTAMP column in a time zone of their own.
 _IN_UTC = b"SET STATEMENT time_zone = '+00:00' FOR "
-_DOUBTFUL_DEFAULTS = (
-    "SELECT column_name FROM information_schema.columns WHERE table_schema = %s AND table_name = %s"
-    " AND data_type IN ('char', 'varchar') AND column_default LIKE '''%%?%%'''"
-)
 _DEFINER = re.compile(rb"""\A(CREATE (?:ALGORITHM=\w+ )?)DEFINER=(?:`[^`]*`|"[^"]*"|@)+ """)
 _EVENT_STATUS = re.compile(
     rb"""((?:`[^`]*`|"[^"]*"|'[^']*'|[^`"'])*? ON COMPLETION )"""
@@ -73,8 +70,8 @@ def _read(source: Server, item: Item) -> Definition:
         text = next(value for key, value in shown.items() if key.startswith(("Create ", "SQL Original")))
         if item.kind == "TABLE" and source.is_mysql:
             text = for_mariadb(text)
-        elif item.kind == "TABLE" and b"?" in text:
-            afterwards = _exact_defaults(source, item.name)
+        elif item.kind == "TABLE":
+            text = _with_exact_defaults(source, item.name, text)
     except SqlError as exc:
         message = f"cannot read the definition of {item} ({exc}); repair or drop it on the source"
         raise SqlError(message, exc.code) from exc
@@ -105,16 +102,13 @@ def _sequence_value(source: Server, name: Name) -> list[str]:
     return [f"DO SETVAL({name}, {int(value)}, 0, {int(cycles)})"]
 
 
-def _exact_defaults(source: Server, table: Name) -> list[str]:
-    """MariaDB shows a character outside the Basic Multilingual Plane, such as an emoji, as `?`."""
-    statements = []
-    for (name,) in source.rows(_DOUBTFUL_DEFAULTS, *table):
-        column = identifier(name.decode())
-        default = f"HEX(CONVERT(DEFAULT({column}) USING utf8mb4))"
-        any_row = f"(SELECT 1) AS one_row LEFT JOIN (SELECT {column} FROM {table} LIMIT 0) AS no_row ON TRUE"
-        if digits := source.value(f"SELECT {default} FROM {any_row}"):
-            statements.append(f"ALTER TABLE {table} ALTER {column} SET DEFAULT _utf8mb4 X'{digits.decode()}'")
-    return statements
+def _with_exact_defaults(source: Server, table: Name, text: bytes) -> bytes:
+    def ask(statement: str) -> list[str]:
+        return [row[0].decode() for row in source.rows(statement)]
+
+    return exact_defaults(text.decode(errors="surrogateescape"), str(table), ask).encode(
+        errors="surrogateescape"
+    )
 
 
 def for_mariadb(table: bytes) -> bytes:

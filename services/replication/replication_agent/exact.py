@@ -1,0 +1,1 @@
+../../backup/backup_agent/exact.py
