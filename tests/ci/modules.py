@@ -186,7 +186,7 @@ MODULES = (
     # Stacks with further services.
     Module("services/aerospike", 10, 10, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
-    Module("services/backup_copy", 6, 18, "operations/backup/copy providers/backup/password.py"),
+    Module("services/backup_copy", 6, 19, "operations/backup/copy providers/backup/password.py"),
     Module("services/clone", 5, 18, "components/backup/ commands/backups.py"),
     Module("services/consul", 5, 7, _CONSUL, "services"),
     Module("services/dev_full", 16, 9, "components/stack.py status/ Pulumi.dev-full.yaml"),

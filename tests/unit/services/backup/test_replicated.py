@@ -100,10 +100,11 @@ class History:
         return self.order[: self.backups[route.backup.id]] + later
 
 
-def lived(root: str, patched: pytest.MonkeyPatch, steps: list[str]) -> History:
+def lived(root: str, patched: pytest.MonkeyPatch, steps: list[str], rounds: int = 20) -> History:
+    """rounds: of archiving afterwards. An SST of a member that seems idle is noticed after five minutes."""
     patched.setattr(archive, "_MOST_FILES", 3)
     history = History(Path(root), FakeClock(patched))
-    for step in ["backup", *steps, *["archive"] * 8]:
+    for step in ["backup", *steps, *["archive"] * rounds]:
         history.step(step)
     return history
 
@@ -124,6 +125,7 @@ def test_while_a_member_has_its_log_every_backup_leads_to_the_present(steps: lis
 
 @given(st.lists(st.sampled_from([*STEPS, "all sst"]), max_size=30))
 @example(["0", "archive", "0", "all sst", "0", "own"])
+@example(["archive", "archive", "0", "sst"])
 def test_whatever_is_lost_a_restore_is_exact_or_refused(steps: list[str]) -> None:
     with tempfile.TemporaryDirectory() as root, pytest.MonkeyPatch.context() as patched:
         history = lived(root, patched, [step for step in steps if step != "backup" or "all sst" not in steps])
@@ -140,7 +142,7 @@ def test_whatever_is_lost_a_restore_is_exact_or_refused(steps: list[str]) -> Non
 
 def test_an_idle_cluster_with_a_foreign_domain_is_not_archived_every_time(tmp_path: Path) -> None:
     with pytest.MonkeyPatch.context() as patched:
-        history = lived(str(tmp_path), patched, ["0"])
+        history = lived(str(tmp_path), patched, ["0"], rounds=8)
         assert [str(one) for one in history.order] == ["0-70-503", "1-1-101", "1-1-102"]
 
 
@@ -150,7 +152,7 @@ def test_the_archive_goes_on_while_the_cluster_takes_no_writes(tmp_path: Path) -
         raise SqlError(message)
 
     with pytest.MonkeyPatch.context() as patched:
-        history = lived(str(tmp_path), patched, ["0"])
+        history = lived(str(tmp_path), patched, ["0"], rounds=8)
         patched.setattr(history.world, "replicate", blocked)
         for step in ("0", "backup", "0", "archive"):
             history.step(step)
