@@ -122,7 +122,7 @@ MODULES = (
     ),
     Module("galera_service/backup_faults", 12, 3, f"{_AGENT} providers/galera/backup_first.py"),
     Module("galera_service/backup_history", 3, 19, _AGENT),
-    Module("galera_service/backup_proof", 6, 20, f"{_AGENT} operations/backup/restore.py"),
+    Module("galera_service/backup_proof", 4, 11, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
@@ -186,7 +186,7 @@ MODULES = (
     # Stacks with further services.
     Module("services/aerospike", 10, 10, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
-    Module("services/backup_copy", 6, 19, "operations/backup/copy providers/backup/password.py"),
+    Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
     Module("services/clone", 5, 18, "components/backup/ commands/backups.py"),
     Module("services/consul", 5, 7, _CONSUL, "services"),
     Module("services/dev_full", 16, 9, "components/stack.py status/ Pulumi.dev-full.yaml"),
