@@ -94,6 +94,6 @@ def _went_back(source: Server, found: Position, applied: Position) -> StopError:
     return StopError(
         f"{source.name} went back to position {str(found) or 'zero'}, but the cluster has applied {applied}."
         " The source has lost transactions, as after a power cut without sync_binlog=1, or was restored"
-        " or reset",
+        " from a backup, or reset",
         fix="Save from the cluster what you need of them",
     )
