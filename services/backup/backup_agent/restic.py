@@ -11,7 +11,7 @@ from typing import IO, Any
 
 from .config import Config
 from .errors import BackupError, last_errors, without_secrets
-from .system import bytes_read, killed_for_memory, text_of
+from .system import bytes_read, cores, killed_for_memory, text_of
 
 #: restic's exit statuses ("Scripting" in its manual), and ours for one that was ended for taking too long.
 MISSING, LOCKED, WRONG_PASSWORD, TIMED_OUT = 10, 11, 12, 124
@@ -59,7 +59,7 @@ class Restic:
         environment = {
             "AWS_SHARED_CREDENTIALS_FILE": str(self._secret("s3")),
             "GOMEMLIMIT": f"{config.memory_mb // 2}MiB",
-            "GOMAXPROCS": str(min(len(os.sched_getaffinity(0)), max(2, config.memory_mb // 128))),
+            "GOMAXPROCS": str(min(cores(), max(2, config.memory_mb // 128))),
             "RESTIC_PROGRESS_FPS": "0.1",
         }
         return subprocess.Popen([*command, *words], env={**os.environ, **environment}, **streams)
