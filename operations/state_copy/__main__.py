@@ -1,6 +1,7 @@
 """`python -m operations.state_copy store|listed STACK`, for the driver, which runs without our packages.
 
-`store [--everywhere]` renews the copy. `listed` prints the existing servers of the stack file as JSON.
+`store [--everywhere] [--keep-stack-file]` renews the copy.
+`listed` prints the existing servers of the stack file as JSON.
 """
 
 import json
@@ -16,7 +17,7 @@ def main(action: str, stack: str, *options: str) -> int:
         if action == "store":
             from operations.state_copy.store import store
 
-            store(stack, everywhere="--everywhere" in options)
+            store(stack, everywhere="--everywhere" in options, keep_stack_file="--keep-stack-file" in options)
         else:
             from operations.state_copy.first_contact import listed
 

@@ -6,15 +6,17 @@ import re
 from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
+import yaml  # type: ignore[import-untyped]
 from cryptography.fernet import Fernet, InvalidToken
 
 from operations.errors import OperationError
 from providers.ssh import Session
+from settings import engine_yaml
 from tools.driver.lineage import Version, parse_version
 from tools.driver.server_lock import COPY_DIRECTORY
 
 #: `cloud.apiKey` in a stack file. It opens the whole account, so it stays off the servers.
-API_KEY = re.compile(r"""(?<=apiKey:)\s*(?:\{[^}]*\}|secure:\s*\S+)|(?<=apiKey":)\s*\{[^}]*\}""")
+API_KEY = re.compile(r"""(?<=apiKey:)(?:\s|#.*\n)*(?:\{[^}]*\}|secure:\s*\S+)|(?<=apiKey":)\s*\{[^}]*\}""")
 NO_API_KEY = ' ""'
 
 
@@ -39,6 +41,23 @@ class Bundle:
     def text(self) -> str:
         """Not encrypted: restic does that in the backup repository."""
         return json.dumps({**asdict(self), "version": self.version.text})
+
+
+def without_api_key(stack_file: str) -> str:
+    """Raises OperationError if an encrypted `cloud.apiKey` is written in a way that cannot be removed."""
+    text = API_KEY.sub(NO_API_KEY, stack_file)
+    try:
+        sections = engine_yaml.load(text)["config"].values()
+        remains = any(isinstance(one, dict) and isinstance(one.get("apiKey"), dict) for one in sections)
+    except (yaml.YAMLError, AttributeError, KeyError, TypeError):
+        remains = text != stack_file
+    if remains:
+        message = (
+            "cloud.apiKey cannot be left out of the copy as it is written; write it as"
+            " `apiKey: {secure: …}` on one line, or set SL_API_KEY instead"
+        )
+        raise OperationError(message)
+    return text
 
 
 def parse_bundle(text: str | bytes) -> Bundle:

@@ -34,7 +34,7 @@ def restore_secrets(stack: EngineStack, bundle: Bundle) -> None:
 
 def rebuild(name: str, bundle: Bundle) -> None:
     """The stack file and the state. It can be repeated. Raises OperationError or ToolError."""
-    _restore_stack_file(EngineStack.open(name), bundle)
+    restore_stack_file(EngineStack.open(name), bundle)
     stack = EngineStack.open(name)  # with the stack file, the backend may be another
     if stack.in_checkout:
         _put(DIRECTORY / f"Pulumi.{name}.yaml", bundle.encryption, keep=False)
@@ -52,8 +52,25 @@ def rebuild(name: str, bundle: Bundle) -> None:
         raise OperationError(message)
 
 
-def _restore_stack_file(stack: EngineStack, bundle: Bundle) -> None:
+def restore_stack_file(stack: EngineStack, bundle: Bundle) -> None:
     """As it was deployed: with an older one, the next `up` would undo a colleague's change."""
+    file, (own, deployed) = stack_config(stack.name), _stack_files(stack, bundle)
+    if own == deployed:
+        return
+    if own:
+        print(f"{file.name} differed from the deployed file; yours is now {_keep(file.name, own)}")
+    file.touch()
+    save(stack.name, deployed)
+
+
+def has_deployed_file(stack: EngineStack, bundle: Bundle) -> bool:
+    """Whether the project's stack file is that of the copy."""
+    own, deployed = _stack_files(stack, bundle)
+    return own == deployed
+
+
+def _stack_files(stack: EngineStack, bundle: Bundle) -> tuple[str, str]:
+    """The project's stack file, and that of the copy with the project's API key."""
     file, deployed = stack_config(stack.name), bundle.stack_file
     own = text_of(file) if file.exists() else ""
     if not stack.in_checkout:
@@ -61,12 +78,7 @@ def _restore_stack_file(stack: EngineStack, bundle: Bundle) -> None:
     if (api_key := API_KEY.search(own)) and encryption_of(own) == encryption_of(deployed):
         deployed = deployed.replace(f"apiKey:{NO_API_KEY}", f"apiKey:{api_key[0]}")
         deployed = deployed.replace(f'apiKey":{NO_API_KEY}', f'apiKey":{api_key[0]}')
-    if own == deployed:
-        return
-    if own:
-        print(f"{file.name} differed from the deployed file; yours is now {_keep(file.name, own)}")
-    file.touch()
-    save(stack.name, deployed)
+    return own, deployed
 
 
 def _put(file: Path, text: str, *, keep: bool = True) -> None:

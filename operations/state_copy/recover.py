@@ -5,14 +5,15 @@ import hashlib
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from operations.errors import OperationError
 from operations.state_copy.bundle import Bundle, parse_bundle, read_bundle, read_version
 from operations.state_copy.first_contact import candidates
 from operations.state_copy.reach import enter, enter_all
-from operations.state_copy.rebuild import rebuild, restore_secrets
+from operations.state_copy.rebuild import has_deployed_file, rebuild, restore_secrets, restore_stack_file
+from operations.state_copy.store import generated_key
 from providers.ssh import SshError, presented_host_key
 from tools.checkout import PROJECT
 from tools.driver.engine_run import EngineStack
@@ -109,12 +110,15 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
     bundle, local = found.bundle, local_state(stack)
     copied = LocalState(stack.name, bundle.state["deployment"], stack.environment)
     is_same = local.fingerprint == copied.fingerprint
-    is_current = bool(servers_of(local.deployment)) and not local.is_outdated_by(found.latest)
+    has_servers = bool(servers_of(local.deployment))
+    is_current = has_servers and not local.is_outdated_by(found.latest)
     print(f"{found.source} has the state of stack {stack.name}, stored by {bundle.version}")
-    if servers_of(local.deployment) and not is_same and not is_current and local.changed > copied.changed:
-        message = f"your state was changed later than this copy, at {local.changed}, and is not overwritten"
+    if has_servers and not is_same and not is_current and not local.is_included_in(bundle.version):
+        _restore_lost_secrets(stack, local, bundle)
+        message = "your state has changes that this copy lacks, and is not overwritten"
         raise ToolError(message, "see “Two states have diverged” in docs/runbooks/deployment.md")
     if is_current and not is_same and not local.backend:
+        _restore_lost_secrets(stack, local, bundle)
         message = "your state is newer than this copy, and is not overwritten"
         raise ToolError(message, f"galera-swarm up --stack {stack.name}, which renews the copy")
     if found.latest.at > bundle.version.at and not is_current:
@@ -126,9 +130,25 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
         message = "nothing was changed"
         raise OperationError(message)
     restore_secrets(stack, bundle)
+    if is_same:
+        restore_stack_file(stack, bundle)
+    elif is_current and not has_deployed_file(stack, bundle):
+        print(
+            "warning: your stack file differs from that of the copy, and stays because the state has changed"
+            f" since; before `up`, read: galera-swarm preview --stack {stack.name}",
+            file=sys.stderr,
+        )
     if is_same or is_current:
         print("your state is up to date, and its passphrase and keys are in place")
     else:
         rebuild(stack.name, bundle)
         print(f"the state is recovered; to check it: galera-swarm preview --stack {stack.name}")
     local.remember(found.latest.fingerprint)
+
+
+def _restore_lost_secrets(stack: EngineStack, local: LocalState, bundle: Bundle) -> None:
+    """For a state that stays. An existing SSH key stays too: it may be newer than that of the copy."""
+    copied = LocalState(stack.name, bundle.state["deployment"], stack.environment)
+    if local.deployment.get("secrets_providers") == copied.deployment.get("secrets_providers"):
+        key = generated_key(copied)
+        restore_secrets(stack, replace(bundle, ssh_key="") if key and key.exists() else bundle)

@@ -2,7 +2,7 @@
 
 import json
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -11,10 +11,10 @@ from client.stack import DeployedStack
 from operations.errors import OperationError
 from operations.state_copy import account
 from operations.state_copy.bundle import (
-    API_KEY,
-    NO_API_KEY,
     Bundle,
+    read_bundle,
     read_version,
+    without_api_key,
     write_bundle,
     write_version,
 )
@@ -33,10 +33,11 @@ from tools.environment import passphrase_of
 from tools.errors import ToolError
 
 
-def store(name: str, *, everywhere: bool) -> None:
+def store(name: str, *, everywhere: bool, keep_stack_file: bool) -> None:
     """Raises OperationError or ToolError if no server has got the copy; other failures are warnings.
 
     everywhere: also in the backup repository, and with the recovery keys.
+    keep_stack_file: the run has not deployed the project's stack file, so that of the last copy stays.
     """
     stack = EngineStack.open(name)
     exported = json.loads(stack.ask("stack", "export", "--stack", name))
@@ -52,6 +53,10 @@ def store(name: str, *, everywhere: bool) -> None:
                 del servers[server]
         refuse_outdated(state, latest := newest(versions))
         bundle = _bundle(stack, state, exported, _next_version(state, latest))
+        own_file = bundle.stack_file
+        if keep_stack_file:
+            bundle = _with_deployed_file(bundle, servers.values())
+        digest = state.stack_file if bundle.stack_file == own_file else ""
         state.remember(state.fingerprint)
         for server, session in list(servers.items()):
             try:
@@ -66,7 +71,7 @@ def store(name: str, *, everywhere: bool) -> None:
         if everywhere and all([_authorize(stack, state, servers), _back_up(state, bundle, servers)]):
             for session in servers.values():
                 with suppress(SshError):  # the next `up` stores the copy again
-                    write_version(session, replace(bundle.version, stack_file=state.stack_file))
+                    write_version(session, replace(bundle.version, stack_file=digest))
     print(f"the state is copied to {', '.join(sorted(servers))}")
 
 
@@ -94,11 +99,23 @@ def _bundle(stack: EngineStack, state: LocalState, exported: dict[str, object], 
         stack=stack.name.rpartition("/")[2],
         version=version,
         state=exported,
-        stack_file=API_KEY.sub(NO_API_KEY, text),
+        stack_file=without_api_key(text),
         encryption=encryption_of(text_of(effective_config(stack.name)) if stack.in_checkout else text),
         passphrase=passphrase_of(stack.environment) if has_passphrase else "",
         ssh_key=key_file.read_text() if key_file and key_file.exists() else "",
     )
+
+
+def _with_deployed_file(bundle: Bundle, servers: Iterable[Session]) -> Bundle:
+    """With the stack file of the newest copy, unless its secrets are encrypted in another way."""
+    copies = []
+    for session in servers:
+        with suppress(SshError, OperationError):
+            copies.append(read_bundle(session))
+    last = max(copies, key=lambda one: one.version.order, default=bundle)
+    if (last.version.born, last.encryption) == (bundle.version.born, bundle.encryption):
+        return replace(bundle, stack_file=last.stack_file)
+    return bundle
 
 
 def generated_key(state: LocalState) -> Path | None:

@@ -66,6 +66,7 @@ def locked(stack: EngineStack, purpose: str) -> Iterator[Locked]:
         versions = [parse_version(one.text) for one in lock.held] if known else []
         if known and not lock.held:
             _refuse_without_access(stack.name, lock)
+            lock.late_check = lambda texts: refuse_outdated(state, newest(map(parse_version, texts)))
         if state.is_outdated_by(latest := newest(versions)):
             state = local_state(stack)  # the last holder may have ended just now
             refuse_outdated(state, latest)
@@ -136,14 +137,18 @@ def _finish(stack: EngineStack, held: Locked, purpose: str, *, succeeded: bool) 
         renew_logins(exported["deployment"])
         pulumi(stack.environment, "stack", "import", "--stack", stack.name, stdin=json.dumps(exported))
         state = local_state(stack)
+    has_moved = state.fingerprint != held.state.fingerprint
     if is_deployed:
         is_due = not held.versions or not all(map(state.is_copied_as, held.versions))
-    else:  # a stack file that was refused, or not used, must not replace the deployed one
-        has_changed = held.is_announced or state.fingerprint != held.state.fingerprint
-        is_due = has_changed and (purpose == "up" or any(held.versions))
+    else:
+        is_due = (held.is_announced or has_moved) and (purpose == "up" or any(held.versions))
     if not is_due or not servers_of(state.deployment) or _holds_a_personal_key(state):
         return
-    status = supervise(python(_COPIER, "store", stack.name, *["--everywhere"] * succeeded), stack.environment)
+    # A stack file that was refused, or not used, must not replace the deployed one.
+    is_file_used = is_deployed or (purpose == "up" and has_moved)
+    options = ["--everywhere"] * succeeded + ["--keep-stack-file"] * (not is_file_used)
+    held.lock.late_check = None  # the copier checks for itself, and its version is no colleague's
+    status = supervise(python(_COPIER, "store", stack.name, *options), stack.environment)
     held.state, held.versions = state, []  # for the next `up` of a rotation
     if status != 0 and succeeded:
         message = f"`{purpose}` has finished, but no server has a copy of the new state; the reason is above"

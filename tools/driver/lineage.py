@@ -115,19 +115,15 @@ class LocalState:
         )
 
     @property
-    def changed(self) -> str:
-        """When a resource was last created or updated."""
-        return max((str(one.get("modified") or "") for one in self._managed), default="")
-
-    @property
     def written(self) -> float:
         moment = (self.deployment.get("manifest") or {}).get("time")
         return datetime.fromisoformat(moment).timestamp() if moment else 0.0
 
     @property
     def backend(self) -> str:
-        """As in `Version`. Everybody may have other options in the URL."""
-        return "" if self._history else backend_in_use(self.environment).partition("?")[0].rstrip("/")
+        """As in `Version`. Everybody may have other options and credentials in the URL."""
+        url = "" if self._history else backend_in_use(self.environment).partition("?")[0].rstrip("/")
+        return re.sub(r"(?<=://)[^/]*@", "", url)
 
     @property
     def stack_file(self) -> str:
@@ -150,6 +146,10 @@ class LocalState:
         if self.backend:
             return version.backend != self.backend
         return version.fingerprint not in self._remembered()
+
+    def is_included_in(self, version: Version) -> bool:
+        """Whether that copy descends from this state, or is of a stack that was created later."""
+        return self.born < version.born or self.fingerprint in version.earlier
 
     def remember(self, fingerprint: str) -> None:
         """Note that this state includes everything of that version."""

@@ -15,7 +15,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -134,7 +134,11 @@ class Session:
 
 
 class ServerLock:
-    """A context. Entering raises ToolError if somebody else holds the lock on any server."""
+    """A context. Entering raises ToolError if somebody else holds the lock on any server.
+
+    late_check: for a command that began without the lock. It is given the servers' versions once the lock is
+        taken, and raises ToolError to stop the command.
+    """
 
     def __init__(
         self, stack: str, purpose: str, servers: Sequence[Server], other_keys: Sequence[str]
@@ -147,7 +151,9 @@ class ServerLock:
         self._holder = json.dumps({**holder, "token": secrets.token_hex(8)})
         self._ended = threading.Event()
         self._retaking, self._spared = threading.Lock(), ""
+        self._last_beat = time.time()
         self.is_lost = False
+        self.late_check: Callable[[list[str]], None] | None = None
 
     def __enter__(self) -> "ServerLock":
         try:
@@ -158,6 +164,7 @@ class ServerLock:
         except BaseException:
             self.__exit__()
             raise
+        self._last_beat = time.time()
         for work in (self._beat, self._watch):
             threading.Thread(target=work, daemon=True).start()
         return self
@@ -202,8 +209,15 @@ class ServerLock:
                     return _described(others[0])
         return ""
 
+    @property
+    def _has_expired(self) -> bool:
+        """By the wall clock, which also counts the time that the workstation slept."""
+        return time.time() - self._last_beat > EXPIRY_SECONDS
+
     def _beat(self) -> None:
         while not self._ended.wait(_HEARTBEAT_SECONDS):
+            if not self._has_expired:  # otherwise `_retake` has yet to see the gap
+                self._last_beat = time.time()
             self.send("alive")
 
     def _watch(self) -> None:
@@ -213,13 +227,27 @@ class ServerLock:
     def _retake(self) -> None:
         """After a reboot or an outage. If somebody else has come first meanwhile, this command stops."""
         with self._retaking:
+            if self._has_expired:  # on the servers, though some ssh processes may not have noticed
+                with ThreadPoolExecutor(AT_ONCE) as pool:
+                    list(pool.map(Session.release, self.sessions))
+                self._last_beat = time.time()
             free = [one for one in self.sessions if not one.is_held and not one.is_denied]
             missing, had_none = [one for one in free if one.name != self._spared], not self.held
             holder = self._take(missing) or next(
                 (_described(one.intruder) for one in missing if one.intruder), ""
             )
-        if holder and had_none and not self._ended.is_set():
-            print(f"\nstopping: the lock had expired, and was taken by {holder}", file=sys.stderr)
+        if holder and had_none:
+            self._stop(f"the lock had expired, and was taken by {holder}")
+        elif self.held and (check := self.late_check):
+            self.late_check = None
+            try:
+                check([one.text for one in self.held])
+            except ToolError as exc:
+                self._stop(str(exc))
+
+    def _stop(self, reason: str) -> None:
+        if not self._ended.is_set():
+            print(f"\nstopping: {reason}", file=sys.stderr)
             self.is_lost = True
             os.kill(os.getpid(), signal.SIGTERM)
 

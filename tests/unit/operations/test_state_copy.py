@@ -1,6 +1,7 @@
 """Which state counts as outdated, what `recover-state` may overwrite, and the copy on a server."""
 
 import json
+import textwrap
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -12,11 +13,12 @@ import yaml
 
 from operations.errors import OperationError
 from operations.state_copy import bundle as bundles
-from operations.state_copy import first_contact, recover
-from operations.state_copy.bundle import API_KEY, NO_API_KEY, Bundle
-from operations.state_copy.store import _next_version
+from operations.state_copy import first_contact, rebuild, recover
+from operations.state_copy.bundle import Bundle, without_api_key
+from operations.state_copy.store import _next_version, _with_deployed_file
 from providers.ssh import Login, Session, Target, connect
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
+from tools.checkout import ROOT
 from tools.driver.deployment import renew_logins
 from tools.driver.exclusive import _holds_a_personal_key, refuse_outdated
 from tools.driver.lineage import LocalState, Version, parse_version
@@ -116,19 +118,23 @@ def test_a_version_of_a_later_release_is_refused_and_a_damaged_one_ignored(alice
     ("own", "descends", "outcome"),
     [
         ({"day": 1}, False, "rebuilt"),
+        ({"day": 8}, False, "rebuilt"),  # its latest resource was deleted since
+        ({"day": 9, "born": 1}, False, "rebuilt"),
         ({"day": 9, "born": 5, "servers": False}, False, "rebuilt"),
-        ({"day": 2}, False, "up to date"),
-        ({"day": 3}, True, "is newer than this copy"),
-        ({"day": 3}, False, "was changed later than this copy"),
+        ({"day": 5}, False, "up to date"),
+        ({"day": 6}, True, "is newer than this copy"),
+        ({"day": 3}, False, "has changes that this copy lacks"),
+        ({"day": 6}, False, "has changes that this copy lacks"),
     ],
 )
 def test_recovery_overwrites_only_an_older_state(alice, bob, monkeypatch, capsys, own, descends, outcome):
-    copied, local = state(bob, 2), state(alice, **own)
-    version = stored(copied)
+    copied, local = state(bob, 5, born=2), state(alice, **{"born": 2} | own)
+    version = stored(copied, stored(state(bob, 8, born=2), stored(state(bob, 1, born=2))))
     if descends:
         local.remember(version.fingerprint)
     monkeypatch.setattr(recover, "local_state", lambda _stack: local)
     monkeypatch.setattr(recover, "restore_secrets", lambda *_: None)
+    monkeypatch.setattr(recover, "restore_stack_file", lambda *_: None)
     monkeypatch.setattr(recover, "rebuild", lambda *_: print("rebuilt"))
     stack: Any = SimpleNamespace(name="prod", environment=local.environment)
     try:
@@ -137,6 +143,44 @@ def test_recovery_overwrites_only_an_older_state(alice, bob, monkeypatch, capsys
         print(exc)
     said = capsys.readouterr().out
     assert (outcome in said, "rebuilt" in said) == (True, outcome == "rebuilt")
+
+
+def apply(monkeypatch: pytest.MonkeyPatch, local: LocalState, bundle: Bundle) -> None:
+    monkeypatch.setattr(recover, "local_state", lambda _stack: local)
+    stack: Any = SimpleNamespace(name="prod", environment=local.environment, in_checkout=not local.backend)
+    recover._apply(stack, recover.Found(bundle, bundle.version, "db-1"), lambda _: True)
+
+
+@pytest.mark.parametrize(("day", "expected"), [(2, "deployed"), (3, "own")])
+def test_a_shared_state_gets_its_stack_file_or_a_warning(tmp_path, monkeypatch, capsys, day, expected):
+    file, copied = tmp_path / "Pulumi.prod.yaml", state(S3, 2)
+    file.write_text("own")
+    monkeypatch.setattr(rebuild, "stack_config", lambda _name: file)
+    monkeypatch.setattr(rebuild, "save", lambda _name, text: file.write_text(text))
+    monkeypatch.setattr(rebuild, "_keep", lambda name, _text: name)
+    monkeypatch.setattr(recover, "restore_secrets", lambda *_: None)
+    apply(monkeypatch, state(S3, day), replace(bundle_of(copied, stored(copied)), stack_file="deployed"))
+    assert file.read_text() == expected
+    assert ("your stack file differs" in capsys.readouterr().err) == (expected == "own")
+
+
+@pytest.mark.parametrize(
+    ("provider", "has_key", "keys"),
+    [(None, False, ["größer secret"]), (None, True, [""]), ("kms", False, [])],
+)
+def test_a_newer_state_gets_only_its_lost_secrets(alice, tmp_path, monkeypatch, provider, has_key, keys):
+    copied, local, restored = state(alice, 1), state(alice, 2), []
+    local.deployment["secrets_providers"] = provider
+    monkeypatch.setattr(recover, "generated_key", lambda _state: tmp_path if has_key else tmp_path / "lost")
+    monkeypatch.setattr(recover, "restore_secrets", lambda _stack, bundle: restored.append(bundle.ssh_key))
+    with pytest.raises(ToolError, match="is newer than this copy"):
+        apply(monkeypatch, local, bundle_of(copied, stored(copied)))
+    assert restored == keys
+
+
+def test_a_version_has_no_credentials_of_the_backend() -> None:
+    version = stored(state("postgres://pulumi:hunter@2@db.example/state?sslmode=require", 2))
+    assert version.backend == "postgres://db.example/state"
 
 
 @pytest.fixture
@@ -161,16 +205,39 @@ def test_a_copy_is_encrypted_and_a_missing_or_damaged_one_is_reported(server, tm
         bundles.read_bundle(server)
 
 
+def test_the_deployed_stack_file_stays_unless_its_encryption_is_outdated(server, alice):
+    last = bundle_of(state(alice, 1), stored(state(alice, 1)))
+    new = replace(bundle_of(state(alice, 2), stored(state(alice, 2))), stack_file="half edited")
+    assert _with_deployed_file(new, [server]) == new
+    bundles.write_bundle(server, last)
+    assert _with_deployed_file(new, [server]) == replace(new, stack_file=last.stack_file)
+    assert _with_deployed_file(replace(new, encryption="new salt"), [server]).stack_file == "half edited"
+
+
 @pytest.mark.parametrize(
     "text",
     [
         "cloud:\n  apiKey:\n    secure: v1:abc:d+f/==\n  username: u\n",
+        "cloud:\n  apiKey:  # renewed in May\n    # by Bob\n    secure: v1:abc\n  username: u\n",
         "cloud: {apiKey: {secure: 'v1:abc'}, username: u}\n",
         '{"cloud": {"apiKey": {"secure": "v1:abc"}, "username": "u"}}',
     ],
 )
 def test_the_api_key_is_left_out(text: str) -> None:
-    assert yaml.safe_load(API_KEY.sub(NO_API_KEY, text)) == {"cloud": {"apiKey": "", "username": "u"}}
+    copied = without_api_key("config:\n" + textwrap.indent(text, "  "))
+    assert yaml.safe_load(copied)["config"] == {"cloud": {"apiKey": "", "username": "u"}}
+
+
+@pytest.mark.parametrize("key", ["'apiKey': {secure: v1:abc}", "apiKey:\n      secure: >-\n        v1:abc"])
+def test_an_api_key_that_cannot_be_left_out_is_refused(key: str) -> None:
+    with pytest.raises(OperationError, match="cannot be left out"):
+        without_api_key(f"config:\n  galera-swarm:cloud:\n    {key}\n")
+
+
+@pytest.mark.parametrize("name", ["Pulumi.dev.yaml", "Pulumi.prod.yaml.example"])
+def test_a_stack_file_without_an_encrypted_api_key_is_copied_whole(name: str) -> None:
+    text = (ROOT / name).read_text()
+    assert without_api_key(text) == text
 
 
 @pytest.mark.parametrize(

@@ -135,3 +135,23 @@ def test_a_holder_stops_if_somebody_came_in_between(
             assert lock.is_lost
     finally:
         signal.signal(signal.SIGTERM, before)
+
+
+@pytest.mark.parametrize("has_intruder", [False, True])
+def test_after_a_sleep_a_lingering_session_hides_no_intruder(servers, monkeypatch, has_intruder):
+    monkeypatch.setattr(server_lock, "_HEARTBEAT_SECONDS", 600)
+    signals = []
+    before = signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
+    try:
+        with servers.lock(addresses="ab") as lock:
+            for session in lock.sessions:
+                session.release()
+            lock.sessions[1]._process = subprocess.Popen(["cat"], stdin=subprocess.PIPE, bufsize=0)
+            lock._last_beat -= server_lock.EXPIRY_SECONDS + 1
+            if has_intruder:
+                with servers.lock("down", "ab"):
+                    pass
+            lock._retake()
+            assert (len(lock.held), lock.is_lost, bool(signals)) == (2, has_intruder, has_intruder)
+    finally:
+        signal.signal(signal.SIGTERM, before)
