@@ -8,6 +8,7 @@ from settings import flavors
 from settings.model.replication import ReplicationSource
 from settings.model.section import Section
 from settings.pasted_text import as_written
+from settings.time_zone import system_zone
 
 
 class DatabaseSchema(Section):
@@ -199,6 +200,7 @@ class Database(Section):
             "GALERA_MAX_CONNECTIONS": str(self.max_connections),
             **({"GALERA_GCACHE_MB": str(self.gcache_mb)} if self.gcache_mb else {}),
             **({"GALERA_QUERY_STATISTICS": "on"} if self.query_statistics else {}),
+            **({"TZ": zone} if (zone := system_zone(self.my_cnf)) else {}),
         }
 
     @property

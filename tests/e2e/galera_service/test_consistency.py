@@ -17,6 +17,7 @@ from operations.consistency.comparison import Comparison
 from services.checks.checks_agent.checksums import Item
 from services.checks.checks_agent.verdict import Verdict
 from settings.model.backup import Backup
+from settings.time_zone import system_zone
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.checks import Checks, checked
 from tests.e2e.galera_service.conftest import closed_at_the_end
@@ -159,6 +160,17 @@ def test_a_migration_has_the_same_result_on_all(
 ) -> None:
     app(MIGRATIONS[migration])
     assert_equal(cluster)
+
+
+def test_every_applier_runs_ddl_in_the_configured_time_zone(members: Members) -> None:
+    options = "[mysqld]\ndefault_time_zone = '+02:00'\n"
+    (members.scratch / "user.cnf").write_text(options)
+    members.settings = [f"TZ={system_zone(options)}"]
+    members.born(1, 2)
+    table = "CREATE TABLE z.t{} (id INT PRIMARY KEY, at TIMESTAMP NOT NULL DEFAULT '2020-01-01 12:00:00')"
+    run(members, 1, "; ".join(["CREATE DATABASE z", *map(table.format, range(12))]))
+    verdict = Comparison({f"galera-{n}": functools.partial(session, members, n) for n in (1, 2)}).run()
+    assert (verdict.different, verdict.undecided) == ({}, {})
 
 
 def test_the_creator_of_a_routine_has_the_same_grants_on_all(

@@ -1,0 +1,23 @@
+"""The members' system time zone follows `default_time_zone`."""
+
+import subprocess
+
+import pytest
+
+from settings.model.database import Database
+
+
+@pytest.mark.parametrize(
+    ("line", "offset"),
+    [
+        ("default_time_zone = '+02:00'", "+0200"),
+        ('default-time-zone="-3:30" # Newfoundland', "-0330"),
+        ("default_time_zone = Asia/Tokyo", "+0900"),
+        ("default_time_zone = SYSTEM", None),
+        ("default_time_zone = '+00:00'", None),
+        ("max_connections = 5", None),
+    ],
+)
+def test_the_c_library_finds_the_same_offset(line, offset):
+    zone = Database(myCnf=f"[mysqld]\n{line}\n").environment(128).get("TZ")
+    assert (zone and subprocess.check_output(["date", "+%z"], env={"TZ": zone}, text=True).strip()) == offset
