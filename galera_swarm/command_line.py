@@ -65,6 +65,7 @@ def _run(words: list[str]) -> int:
     if words[:1] == [completion.ASK]:
         print("\n".join(completion.candidates(words[1:], OWN)))
         return 0
+    started_in = os.getcwd()
     if words[:1] == ["-C"] and len(words) > 1:
         os.chdir(words[1])
         words = words[2:]
@@ -76,7 +77,7 @@ def _run(words: list[str]) -> int:
     elif words[0] in OWN:
         _own(_parser().parse_args(words))
     else:
-        _target(words[0], words[1:])
+        _target(words[0], words[1:], started_in)
     return 0
 
 
@@ -121,7 +122,7 @@ def _own(options: argparse.Namespace) -> None:
         print(completion.SCRIPTS[options.shell], end="")
 
 
-def _target(name: str, rest: list[str]) -> None:
+def _target(name: str, rest: list[str], started_in: str) -> None:
     wants_help = "-h" in rest[:2] or "--help" in rest[:2] or rest[-1:] == ["--help"]
     source = _described() if wants_help else pin.source(projects.find(Path.cwd()))
     starter = tree(source)
@@ -129,7 +130,7 @@ def _target(name: str, rest: list[str]) -> None:
     if starter and name not in known:
         project = _project() or source
         projects.refuse_a_half(project)
-        _become([*starter, name, *rest], project, {})
+        _become([*starter, name, *rest], project, {"GALERA_SWARM_STARTED_IN": started_in})
     if name not in known:
         message = f"there is no command {name}"
         raise CommandError(message, "galera-swarm --help")

@@ -52,12 +52,17 @@ class LocalLoad:
 Piece = bytes | Command | LocalLoad
 
 
+def _path(name: bytes) -> Path:
+    """Commands run in the project's directory, but the user means the one in which the command was typed."""
+    return Path(os.environ.get("GALERA_SWARM_STARTED_IN", ""), os.path.expanduser(os.fsdecode(name)))
+
+
 def open_file(path: Path) -> BinaryIO:
     """Raises OperationError."""
     try:
         return path.open("rb")
     except OSError as exc:
-        message = f"cannot read {path} on this machine: {exc.strerror} (in {Path.cwd()})"
+        message = f"cannot read {path} on this machine: {exc.strerror}"
         raise OperationError(message) from exc
 
 
@@ -166,7 +171,7 @@ class Script:
         return [text if name == b"use" else Command(text, text)], end
 
     def _source(self, name: bytes) -> Iterator[Piece]:
-        path = Path(os.path.expanduser(os.fsdecode(name)))
+        path = _path(name)
         if self._is_sandboxed or self._depth >= _DEPTH:
             why = "a dump may not read other files" if self._is_sandboxed else "the files include each other"
             message = f"source {path} is refused: {why}"
@@ -190,7 +195,7 @@ class Script:
         statement, self._load = b"".join(self._load or ()), None
         if found := _LOCAL_FILE.match(statement):
             name = re.sub(rb"(?s)\\(.)|(%s)\2" % found["quote"], rb"\1\2", found["name"])
-            path = Path(os.path.expanduser(os.fsdecode(name)))
+            path = _path(name)
             yield LocalLoad(statement[: found.start("literal")], path, statement[found.end("literal") :])
         elif statement:
             yield statement

@@ -78,3 +78,9 @@ def test_what_is_refused(content, problem, tmp_path, monkeypatch):
     Path("part").write_bytes(content)
     with pytest.raises(OperationError, match=problem):
         pieces(b"source part\n")
+
+
+def test_files_are_found_where_the_command_was_typed(tmp_path, monkeypatch):
+    (tmp_path / "part").write_bytes(b"DO 1")
+    monkeypatch.setenv("GALERA_SWARM_STARTED_IN", str(tmp_path))
+    assert shown(b"source part").startswith(b"DO 1")
