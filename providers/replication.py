@@ -42,6 +42,8 @@ class AgentReport:
     problems: Sequence[str] = ()
     warnings: Sequence[str] = ()
     checked: float = 0
+    protocol: int = 0
+    """The version of the agent's command line; 0.3.0 reports none."""
 
     @property
     def progress(self) -> str:

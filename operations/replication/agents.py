@@ -50,10 +50,15 @@ class Agents:
         return Patience(_TAKEOVER_SECONDS).until(look, who="replication", gives_up=give_up)
 
     def required(self) -> AgentReport:
-        """As `holder`, for commands that need one."""
-        if report := self.holder():
+        """As `holder`, for commands that need an agent of this release."""
+        report = self.holder()
+        if report and report.protocol:
             return report
-        message = "the stack does not replicate from another server: database.replicateFrom is not deployed"
+        message = (
+            "the replication agents are from an earlier release; run `galera-swarm up` first"
+            if report
+            else "the stack does not replicate from another server: database.replicateFrom is not deployed"
+        )
         raise OperationError(message)
 
     def run(self, holder: AgentReport, *arguments: str) -> int:

@@ -3,21 +3,26 @@
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 
-from client.members import SSH_SECONDS, failure_of, in_member, members_of, query_all
+from client.members import SSH_SECONDS, Member, failure_of, in_member, members_of, query_all
 from client.outputs import Outputs
 from operations.errors import OperationError
 from operations.replication.agents import Agents
+from providers.patience import NotYet, Patience
 from providers.replication import AgentReport
-from providers.ssh import connect
+from providers.ssh import Completed, connect
 
 #: Asks the operator about a deed.
 Confirm = Callable[[str], bool]
 
-_MAKE_WRITABLE = """set -o pipefail
+_OPEN_SECONDS = 60
+_CLIENT = """set -o pipefail
 for part in member server; do . "/opt/galera-swarm/$part.sh"; done
 client_config "$run_dir/cutover.cnf" root "$secrets_dir/galera_root_password" || exit
 trap 'rm -f "$run_dir/cutover.cnf"' EXIT
-mariadb --defaults-file="$run_dir/cutover.cnf" -e "BEGIN NOT ATOMIC
+mariadb --defaults-file="$run_dir/cutover.cnf" """
+#: Arguments for that client.
+_READ_BACK = "-N -e 'SELECT @@global.read_only' </dev/null\n"
+_MAKE_WRITABLE = """-e "BEGIN NOT ATOMIC
     DECLARE CONTINUE HANDLER FOR 1146 BEGIN END;
     UPDATE mysql.galera_swarm_replication SET value = 'detached' WHERE name = 'phase';
     DROP TABLE IF EXISTS mysql.galera_swarm_read_only; END" --delimiter=// </dev/null
@@ -73,17 +78,37 @@ def _make_writable(outputs: Outputs, confirm: Confirm) -> int:
         message = "no member accepts queries; see `galera-swarm status`"
         raise OperationError(message)
     member, answer = serving[0]
-    if "read_only" not in answer.facts:
-        print("The cluster accepts writes already.")
-        return 0
-    print("The cluster is read-only and not replicating. It lacks all later writes to its source or standby.")
-    _require(confirm("open this cluster for writes"))
-    with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
-        if failure := failure_of(in_member(session, member.service, _MAKE_WRITABLE, seconds=60)):
+    if "read_only" in answer.facts:
+        print("The cluster is read-only and not replicating. It lacks later writes to its source or standby.")
+        _require(confirm("open this cluster for writes"))
+        if failure := failure_of(_run(member, _MAKE_WRITABLE)):
             message = f"{member.name} could not open the cluster: {failure}"
             raise OperationError(message)
-    print("The cluster accepts writes.")
+    for one, _ in serving:
+        _await_writable(one)
+    print(f"The cluster accepts writes{'' if 'read_only' in answer.facts else ' already'}.")
     return 0
+
+
+def _run(member: Member, arguments: str) -> Completed:
+    with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
+        return in_member(session, member.service, _CLIENT + arguments, seconds=60)
+
+
+def _await_writable(member: Member) -> None:
+    """Each member switches read_only off by itself, a moment after the table is gone."""
+
+    def look() -> NotYet | None:
+        done = _run(member, _READ_BACK)
+        if done.ok and done.stdout.split()[-1:] in (["0"], ["OFF"]):
+            return None
+        return NotYet(failure_of(done) or "read_only is on")
+
+    def give_up(reason: str) -> None:
+        message = f"{member.name} has not confirmed that it accepts writes: {reason}; see `galera-swarm logs`"
+        raise OperationError(message)
+
+    Patience(_OPEN_SECONDS).until(look, who=member.name, gives_up=give_up)
 
 
 def recopy(outputs: Outputs, confirm: Confirm, tables: Sequence[str] = (), *, differing: bool = False) -> int:

@@ -79,8 +79,6 @@ def read_source(source: Server, wanted: Sequence[str]) -> Source:
     """Works with any privileges."""
     is_renamed = source.is_mysql and source.version >= (8, 2)
     status = readable(source, "SHOW BINARY LOG STATUS" if is_renamed else "SHOW MASTER STATUS") or [{}]
-    listing = "SHOW REPLICA STATUS" if is_renamed else "SHOW SLAVE STATUS"
-    upstreams = readable(source, listing if source.is_mysql else "SHOW ALL SLAVES STATUS")
     hours = readable(
         source, "SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'"
     )
@@ -96,11 +94,20 @@ def read_source(source: Server, wanted: Sequence[str]) -> Source:
         logged=[name for name in status[0].get("Binlog_Do_DB", "").split(",") if name],
         unlogged=[name for name in status[0].get("Binlog_Ignore_DB", "").split(",") if name],
         gtids=status[0].get("Executed_Gtid_Set", ""),
-        upstream_ids=[str(one.get("Master_Server_Id", one.get("Source_Server_Id"))) for one in upstreams],
+        upstream_ids=[
+            str(one.get("Master_Server_Id", one.get("Source_Server_Id"))) for one in upstreams(source)
+        ],
         rds_hours=float(hours[0]["value"] or 0) if hours else None,
         has_used_xa=source.status("Com_xa_start") not in ("", "0"),
         has_prepared_xa=bool(readable(source, "XA RECOVER")),
     )
+
+
+def upstreams(server: Server) -> list[dict[str, Any]]:
+    """The status of each connection by which it replicates, running or not."""
+    if not server.is_mysql:
+        return readable(server, "SHOW ALL SLAVES STATUS")
+    return readable(server, "SHOW REPLICA STATUS" if server.version >= (8, 2) else "SHOW SLAVE STATUS")
 
 
 def readable(server: Server, statement: str) -> list[dict[str, Any]]:

@@ -171,8 +171,8 @@ def _topology(source: Source) -> Iterator[Finding]:
         )
     if source.upstream_ids or (is_galera and not source.is_stack):
         yield Finding(
-            "The source receives writes from other servers, which the cutover does not make read-only."
-            " Stop the writes there before the cutover.",
+            "The source receives writes from other servers. The cutover refuses a replica, and a Galera"
+            " cluster with nodes that database.replicateFrom.host does not list: see docs/how-to/migrate.md.",
             is_warning=True,
         )
     if source.has_prepared_xa:
@@ -183,7 +183,8 @@ def _topology(source: Source) -> Iterator[Finding]:
     elif source.has_used_xa:
         yield Finding(
             "Clients of the source have used XA transactions since it started. Galera does not support them,"
-            " and one can stop replication. Change these clients to ordinary transactions.",
+            " and the next one, in any database, stops replication until everything is copied again."
+            " Change these clients to ordinary transactions.",
             is_warning=True,
         )
 

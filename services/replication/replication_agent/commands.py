@@ -46,7 +46,8 @@ def _describe(call: _Call) -> int:
 
 def _cutover(call: _Call) -> int:
     if call.state.phase == "detached" and read_pairs(call.member, READ_ONLY) is None:
-        say("The cutover has been done already: the cluster accepts writes.")
+        say("The cutover has been done already.")
+        report_writable(call.config)
         return 0
     _require_running(call)
     cutover.cut_over(call.config, call.member, call.control, compares=not call.options.skip_check)

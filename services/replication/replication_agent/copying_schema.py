@@ -8,7 +8,7 @@ from .catalog import Catalog, Item, Name, read_catalog
 from .errors import ReplicationError, SqlError
 from .exact import exact_defaults
 from .server import Server, identifier
-from .zones import Zones
+from .zones import ADOPT_ZONE, Zones
 
 _NO_SUCH_TABLE, _UNKNOWN_COLLATION, _EVENT_IN_THE_PAST = 1146, 1273, 1588
 #: For the literals of a program, if the member lacks the collation of MySQL 8's clients (utf8mb4_0900_ai_ci).
@@ -56,7 +56,13 @@ def read_definitions(source: Server, catalog: Catalog, zones: Zones | None = Non
     source.rows("SET SESSION character_set_results = binary, sql_mode = ''")
     for one in definitions:
         if zones and (zone := one.settings.get("time_zone")):
-            one.settings["time_zone"] = zones.on_cluster(zone) or zone
+            one.settings["time_zone"] = zones.on_cluster(zone)
+            if not one.settings["time_zone"]:
+                message = (
+                    f"{one.item} is scheduled in the source machine's time zone, and would run at other times"
+                    f" here. {ADOPT_ZONE}"
+                )
+                raise ReplicationError(message)
     return definitions
 
 

@@ -117,11 +117,12 @@ def _confirm(proof: Proof, last: Position | None, deadline: float) -> None:
 
 def force(config: Config, member: Server, state: State) -> None:
     """Opens the cluster with what it has received. A source that answers is made read-only first."""
-    replica, token = Replica(member), ""
+    replica, token, left_open = Replica(member), "", False
     try:
         with config.source.connect(_SECONDS) as source:
             login = replace(config.source, hosts=_answering(config.source))
-            fence: Fence = state.get("fence") if state.phase == "cutover" else plan_fence(source, login)
+            is_planned = state.phase == "cutover"
+            fence: Fence = state.get("fence") if is_planned else plan_fence(source, login, is_forced=True)
         state.set(phase="cutover", fence=fence)  # so that an agent undoes it if this command is killed
         raise_fence(fence, login, PAUSE_SECONDS)
         with login.connect(_SECONDS) as source:
@@ -129,6 +130,7 @@ def force(config: Config, member: Server, state: State) -> None:
         say(f"The source answers at {', '.join(login.hosts)}, and is now read-only.")
     except ReplicationError as exc:
         say(f"The source was NOT made read-only ({exc}). Keep its clients away from it.")
+        left_open = True
     else:
         try:
             _drain(config, replica, fence, time.monotonic() + PAUSE_SECONDS)
@@ -142,7 +144,7 @@ def force(config: Config, member: Server, state: State) -> None:
     last = replica.applied if replica.is_configured else Position(**state.get("position"))
     if events := state.get("events"):
         restore_events(member, events, state.get("databases"))
-    _decide(member, state, last, token)
+    _decide(member, state, last, token, left_open=left_open)
     finish(member, state)
     report_writable(config)
     report_handover(state)
@@ -212,14 +214,18 @@ def _drain(config: Config, replica: Replica, fence: Fence, deadline: float) -> P
     raise ReplicationError(message)
 
 
-def _decide(member: Server, state: State, last: Position, token: str) -> None:
-    """`position` is from where the old source can follow this cluster without a copy."""
+def _decide(member: Server, state: State, last: Position, token: str, *, left_open: bool = False) -> None:
+    """`position` is from where the old source can follow this cluster without a copy.
+
+    left_open: a forced cutover could not make the source read-only.
+    """
     Replica(member).reset()
     handover = {
         "token": token,
         "position": member.value("SELECT @@gtid_binlog_pos"),
         "last": str(last),
         "history": history_of(member),
+        "left_open": left_open,
     }
     state.set(phase="opening", handover=handover)
 

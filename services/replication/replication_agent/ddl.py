@@ -115,6 +115,9 @@ def _read_rest(reader: _Reader, ddl: Ddl) -> None:
     if ddl.verb not in ("create", "alter"):
         while reader.find(",", "to"):
             ddl.changed.append(reader.name())
+    elif ddl.kind == "event":
+        if reader.find("rename", "do") == "rename" and reader.skip("to"):
+            ddl.changed.append(reader.name())
     elif ddl.kind == "table":
         reader.skip("(")
         if reader.skip("like"):

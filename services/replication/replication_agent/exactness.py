@@ -16,11 +16,16 @@ _WRITE = re.compile(r"(?:insert|replace|update|delete)(?: (?:ignore|into|from))*
 #: Each server computes its own value. Galera passes on the time of a statement only in whole seconds.
 _UNREPEATABLE = re.compile(
     r" (?:(?:rand|uuid\w*|sys_guid|random_bytes|sysdate|user|session_user|system_user|connection_id|version"
-    r"|nextval) \(|(?:current_user|current_role|auto_increment(?! [=\d])|serial|nextval|next value for) "
+    r"|nextval) \(|(?:current_user|current_role|auto_increment(?! [=\d])|nextval|next value for) "
+    r"|serial default value "
     r"|(?:now|curtime|current_time|current_timestamp|localtime|localtimestamp|utc_time|utc_timestamp)"
     r" \( [1-6]|@ )"
 )
-_NO_COLUMN = re.compile(r" add (?:constraint|index|key|unique|primary|foreign|fulltext|spatial|partition) ")
+#: As the type of the first column, or of a further column in a list.
+_SERIAL = re.compile(r"(?:^| , \S+) serial ")
+_NO_COLUMN = re.compile(
+    r" add (?:constraint|check|index|key|unique|primary|foreign|fulltext|spatial|partition) "
+)
 _BEFORE_A_NAME = (
     "add",
     "drop",
@@ -106,7 +111,7 @@ def judge(statement: str, database: str, scope: Scope) -> Ddl | bool:
     if _involves(ddl, scope) and not set(inside) <= scope.skipped:
         cause = "a statement involves a table that is being copied again"
         raise stop(cause, statement, inside)
-    if ddl.is_on_tables and set(inside) <= scope.skipped:
+    if _can_skip(ddl) and set(inside) <= scope.skipped:
         return False
     if problem := _problem(ddl, scope):
         raise stop(problem[0], statement, inside, problem[1])
@@ -125,17 +130,22 @@ def _statement_format(statement: str, scope: Scope, ddl: Ddl | None) -> bool:
     """Triggers and functions can change any table, so only a comparison tells which are affected."""
     if scope.skips_statements:
         return False
-    cause = "the source logged a statement instead of its rows"
+    cause, fix = "the source logged a statement instead of its rows", _ROW_FORMAT
     if ddl is None and next(words(statement)) in ("create", "alter", "drop"):
-        cause = "the source logged a statement of an unknown kind"
+        cause, fix = "the source logged a statement of an unknown kind", ""
     message = f"{cause}: {excerpt(statement)}"
-    raise StopError(message, fix=_ROW_FORMAT, needs_comparison=True)
+    raise StopError(message, fix=fix, needs_comparison=True)
+
+
+def _can_skip(ddl: Ddl) -> bool:
+    """Whether it is left out while its object is copied again. Only these kinds can stop replication."""
+    return ddl.is_on_tables or ddl.kind == "event"
 
 
 def _involves(ddl: Ddl, scope: Scope) -> bool:
     if ddl.kind == "view":
         return bool({one.name.lower() for one in scope.skipped} & set(map(unquoted, ddl.words)))
-    return ddl.is_on_tables and not scope.skipped.isdisjoint(scope.replicated(ddl.changed + ddl.needed))
+    return _can_skip(ddl) and not scope.skipped.isdisjoint(scope.replicated(ddl.changed + ddl.needed))
 
 
 def _code(ddl: Ddl) -> str:
@@ -145,12 +155,12 @@ def _code(ddl: Ddl) -> str:
 
 def _problem(ddl: Ddl, scope: Scope) -> tuple[str, str] | None:
     """The cause, and what to do on the source first."""
-    if ddl.is_maintenance or ddl.kind not in ("table", "sequence", "view"):
+    if ddl.is_maintenance or ddl.kind not in ("table", "sequence", "view", "event"):
         return None
     is_harmless = ddl.verb == "drop" and "exists" in ddl.words[:4]
     if not is_harmless and (outside := [one for one in ddl.changed + ddl.needed if not scope.has(one)]):
         return f"a statement also involves {outside[0]}, which is not replicated", ""
-    if ddl.verb not in ("create", "alter") or ddl.kind == "view":
+    if ddl.verb not in ("create", "alter") or ddl.kind in ("view", "event"):
         return None
     if (engine := _engine(ddl)) not in ("", "innodb", "innobase"):
         cause = f"Galera does not replicate the rows of a table with the engine {engine.upper()}"
@@ -180,13 +190,23 @@ def _engine(ddl: Ddl) -> str:
 
 def _fills_unrepeatably(code: str) -> bool:
     """Whether an ALTER TABLE adds a column whose values differ each time that it runs."""
-    if " add system versioning " in code:
+    if " add system versioning " in code or _has_versioning_option(code):
         return True
     for clause in re.split(r"(?= (?:add|modify|change|alter|drop) )", code):
-        filled = re.sub(r" on update \w+ \( \d \)| after \S+", "", clause) + " "
+        filled = re.sub(r" on update \w+ \( \d \)| after \S+| references \S+( \. \S+)?", "", clause) + " "
         if filled.startswith(" add ") and not _NO_COLUMN.match(filled):
             # The first word is the column's name.
             definition = re.sub(r"^ add (column )?(if not exists )?(\( )?\S+", "", filled)
-            if _UNREPEATABLE.search(definition):
+            if _UNREPEATABLE.search(definition) or _SERIAL.search(definition):
                 return True
     return False
+
+
+def _has_versioning_option(code: str) -> bool:
+    """As an option of the table, WITH SYSTEM VERSIONING means ADD; a column can have these words too."""
+    while (flat := re.sub(r" \([^()]*\)", "", code)) != code:
+        code = flat
+    return any(
+        " with system versioning " in clause and not re.search(" (add|modify|change) ", clause)
+        for clause in code.split(",")
+    )

@@ -4,7 +4,7 @@ import secrets
 from contextlib import ExitStack, suppress
 from typing import NotRequired, TypedDict
 
-from .checks_facts import readable
+from .checks_facts import readable, upstreams
 from .checks_privileges import grant_statement, missing, to_cut_over
 from .errors import ReplicationError, SqlError
 from .grants import read_grants
@@ -32,8 +32,11 @@ class Fence(TypedDict):
     is_managed: NotRequired[bool]
 
 
-def plan_fence(source: Server, login: Login) -> Fence:
-    """Changes nothing. Raises ReplicationError unless every host can be made read-only."""
+def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fence:
+    """Changes nothing. Raises ReplicationError unless every host can be made read-only.
+
+    is_forced: other servers may go on taking writes for the source.
+    """
     if is_stack(source):
         if read_pairs(source, READ_ONLY) is not None:
             message = (
@@ -41,11 +44,15 @@ def plan_fence(source: Server, login: Login) -> Fence:
             )
             raise ReplicationError(message)
         return {"token": secrets.token_hex(8), "before": {}}
-    before = {}
+    before, nodes, size = {}, set[str](), 0
     for host in login.hosts:
         try:
             with login.connect_to(host, _SECONDS) as server:
                 now = {name: server.variables.get(name, wanted) for name, wanted in _SWITCHES.items()}
+                if not is_forced:
+                    _require_no_replica(server)
+                    nodes.add(server.status("wsrep_gcomm_uuid"))
+                    size = max(size, int(server.status("wsrep_cluster_size") or 0))
         except SqlError as exc:
             message = (
                 f"{host} cannot be made read-only ({exc}). Let it accept another connection, or remove it"
@@ -55,6 +62,13 @@ def plan_fence(source: Server, login: Login) -> Fence:
         before[host] = {
             name: value for name, value in now.items() if value not in (_SWITCHES[name], "DISABLED")
         }
+    if size > len(nodes):
+        message = (
+            f"the source is a Galera cluster of {size} nodes, of which only {len(nodes)} would become"
+            " read-only. List each node's own address in database.replicateFrom.host and run"
+            " `galera-swarm up`, or shut down the other nodes and any arbitrator"
+        )
+        raise ReplicationError(message)
     grants = read_grants(str(line) for (line,) in source.rows("SHOW GRANTS"))
     needed = ["SYSTEM_VARIABLES_ADMIN" if source.is_mysql else "READ_ONLY ADMIN"]
     is_managed = bool(missing(needed, grants, ())) and source.version >= (
@@ -68,6 +82,18 @@ def plan_fence(source: Server, login: Login) -> Fence:
         )
         raise ReplicationError(message)
     return {"token": "", "before": before, "is_managed": is_managed}
+
+
+def _require_no_replica(server: Server) -> None:
+    """A replica whose threads have stopped counts too: its primary may have taken writes ever since."""
+    if upstreams(server):
+        word = "REPLICA" if server.is_mysql and server.version >= (8, 2) else "SLAVE"
+        message = (
+            f"{server.name} is a replica, and the cutover cannot make its primary read-only. Stop the writes"
+            f" on that primary, let the replica catch up, and run on the replica: STOP {word};"
+            f" RESET {word} ALL"
+        )
+        raise ReplicationError(message)
 
 
 def raise_fence(fence: Fence, login: Login, seconds: float) -> None:

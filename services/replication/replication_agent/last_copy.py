@@ -1,8 +1,10 @@
 """Keeps a new copy from deleting data that the source cannot give back."""
 
-from collections.abc import Sequence
+import json
+from collections.abc import Mapping, Sequence
 
 from .catalog import read_catalog
+from .checks_facts import upstreams
 from .checks_rules import listed
 from .server import Server, is_stack, user_databases
 from .snapshot import current_position
@@ -26,21 +28,28 @@ def objections(source: Server, member: Server, state: State, wanted: Sequence[st
 
 
 def _is_no_primary(source: Server, member: Server, state: State) -> str:
-    is_writable = read_pairs(member, READ_ONLY) is None
+    theirs = (read_pairs(source, STATE) if is_stack(source) else None) or {}
+    if theirs.get("phase") == "copying" or theirs.get("repair", "null") != "null":
+        return "The source is a stack whose own copy is incomplete"
+    if read_pairs(member, READ_ONLY) is not None:
+        return ""
     if is_stack(source):
-        theirs = read_pairs(source, STATE) or {}
-        if theirs.get("phase") == "copying" or theirs.get("repair", "null") != "null":
-            return "The source is a stack whose own copy is incomplete"
-        if is_writable and read_pairs(source, READ_ONLY) is not None:
+        if read_pairs(source, READ_ONLY) is not None:
             return "The source is a read-only standby and this cluster takes the writes (is --stack right?)"
-    elif is_writable and state.phase == "detached" and _is_as_left(source, state):
-        return "The source has taken no writes since the cutover"
+        may_be_newer = theirs.get("phase") == "detached" and _was_forced(theirs)
+    elif source.variables["read_only"] != "OFF" or upstreams(source):
+        return "The source is read-only or a replica, and this cluster takes the writes"
+    else:
+        handover = state.get("handover", {})
+        may_be_newer = handover.get("left_open", False) and str(current_position(source)) != handover["last"]
+    if state.phase == "detached" and not may_be_newer:
+        return "This cluster has taken the writes since its cutover"
     return ""
 
 
-def _is_as_left(source: Server, state: State) -> bool:
-    last = state.get("handover", {}).get("last")
-    return source.variables["read_only"] != "OFF" or str(current_position(source)) == last
+def _was_forced(state: Mapping[str, str]) -> bool:
+    """By a stack's rows of STATE: whether it took over without a handover from its primary."""
+    return bool(json.loads(state.get("handover", "{}")).get("token") == "")
 
 
 def _has_rows(server: Server, database: str) -> bool:

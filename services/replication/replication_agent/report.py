@@ -34,6 +34,8 @@ class Report:
     warnings: list[str] = field(default_factory=list)
     checked: float = 0
     """When the source was last checked."""
+    protocol: int = 1
+    """The version of the agent's command line (commands.py)."""
 
 
 class LagTrend:

@@ -14,7 +14,7 @@ import zlib
 from .ddl import Ddl
 from .exactness import Scope, judge, stop
 from .statements import decoded
-from .zones import SYSTEM, Zones
+from .zones import ADOPT_ZONE, SYSTEM, Zones
 
 QUERY, LOAD_QUERY, GTID, QUERY_COMPRESSED = 2, 18, 162, 165
 STATEMENTS = (QUERY, LOAD_QUERY, QUERY_COMPRESSED)
@@ -169,6 +169,9 @@ class Rewriter:
         if not (_ZONE_NAME.fullmatch(zone) and is_exact and fits):
             named = "the source machine's time zone" if query.zone == SYSTEM else f"the time zone {zone}"
             cause = f"the members cannot run this statement in {named}"
-            raise stop(cause, statement, self._scope.replicated(ddl.changed))
+            fix = "" if zone else ADOPT_ZONE
+            if self._keeps_lengths:
+                fix = "Give the source's sessions the cluster's default_time_zone by the same name"
+            raise stop(cause, statement, self._scope.replicated(ddl.changed), fix)
         query.set_zone(zone)
         return f"SET STATEMENT time_zone = '{zone}' FOR ".encode() * takes_prefix

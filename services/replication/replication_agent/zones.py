@@ -6,6 +6,11 @@ from datetime import UTC, datetime
 from .server import Server
 
 SYSTEM = "SYSTEM"
+#: For a source machine with daylight saving time, whose zone the servers cannot name.
+ADOPT_ZONE = (
+    "Add default_time_zone='REGION/CITY' to database.myCnf, with the zone that `timedatectl` shows on the"
+    " source, and apply it with `galera-swarm up`"
+)
 _FIRST_YEAR = 2000
 
 

@@ -43,6 +43,13 @@ STOPS = [
     ("ALTER TABLE t ADD (a INT, b DATETIME(6) DEFAULT CURRENT_TIMESTAMP(6))", OWN, "shop.t"),
     ("ALTER TABLE t ADD COLUMN id BIGINT AUTO_INCREMENT PRIMARY KEY", OWN, "shop.t"),
     ("ALTER TABLE t ADD SYSTEM VERSIONING", OWN, "shop.t"),
+    ("ALTER TABLE t WITH SYSTEM VERSIONING", OWN, "shop.t"),
+    ("ALTER TABLE t ADD a DECIMAL(4, 2), WITH SYSTEM VERSIONING", OWN, "shop.t"),
+    ("ALTER TABLE t ADD id SERIAL", OWN, "shop.t"),
+    ("ALTER TABLE t ADD (a INT, id SERIAL)", OWN, "shop.t"),
+    ("ALTER TABLE t ADD id INT SERIAL DEFAULT VALUE", OWN, "shop.t"),
+    ("ALTER EVENT other.e RENAME TO shop.e", OUTSIDE, "shop.e"),
+    ("ALTER DEFINER=`a`@`%` EVENT e ON SCHEDULE EVERY 1 DAY RENAME TO other.e DO DO 1", OUTSIDE, "shop.e"),
     ("ALTER TABLE t IMPORT TABLESPACE", "tablespace", "shop.t"),
 ]
 
@@ -54,6 +61,7 @@ def test_what_stops_replication(statement: str, cause: str, table: str) -> None:
     assert [".".join(one) for one in caught.value.tables] == [table] * bool(table)
     assert caught.value.needs_comparison == (cause in (ROWS, "unknown kind"))
     assert statement in str(caught.value)
+    assert ("binlog_format" in str(caught.value)) == (cause == ROWS)
 
 
 @pytest.mark.parametrize(
@@ -73,6 +81,14 @@ def test_what_stops_replication(statement: str, cause: str, table: str) -> None:
         "ALTER TABLE t ADD a INT, ADD b INT AFTER serial",
         "ALTER TABLE t ADD at TIMESTAMP(6) NULL ON UPDATE NOW(6), ADD b DATETIME DEFAULT NOW()",
         "ALTER TABLE blog.c ADD FOREIGN KEY (p) REFERENCES p (id)",
+        "ALTER TABLE t ADD u INT REFERENCES user(id)",
+        "ALTER TABLE t ADD CHECK (serial > 0)",
+        "ALTER TABLE t ADD k INT AS (serial+1)",
+        "ALTER TABLE t ADD (a INT, serial VARCHAR(20))",
+        "ALTER TABLE t MODIFY a DECIMAL(4, 2) WITH SYSTEM VERSIONING",
+        "ALTER EVENT e RENAME TO blog.e",
+        "ALTER EVENT e DO RENAME TABLE t TO other.t",
+        "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO ALTER TABLE t ENGINE = MyISAM, RENAME TO other.t",
         "RENAME TABLE t TO blog.t",
         "DROP TABLE IF EXISTS a, other.b",
         "CREATE ALGORITHM=UNDEFINED DEFINER=`a`@`%` SQL SECURITY DEFINER VIEW `v` AS SELECT UUID()",
@@ -109,6 +125,8 @@ def test_names_are_folded_as_the_source_does() -> None:
         ("CREATE TRIGGER x BEFORE INSERT ON m FOR EACH ROW DO 1", None),
         ("CREATE INDEX i ON m (a)", None),
         ("UPDATE t SET a = 1", None),
+        ("ALTER EVENT other.e RENAME TO m", None),
+        ("ALTER EVENT m RENAME TO n", "n"),
         ("RENAME TABLE m TO n", "n"),
         ("CREATE TABLE n LIKE m", "n"),
         ("CREATE VIEW n AS SELECT * FROM `m`", "n"),

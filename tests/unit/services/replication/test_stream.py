@@ -134,6 +134,18 @@ def test_ddl_that_cannot_be_repeated_names_its_table(rewriter: Rewriter, given: 
         rewriter.take(given)
 
 
+@pytest.mark.parametrize(
+    ("rewriter", "fix"),
+    [
+        (Rewriter(Scope(), 9, Zones("")), "default_time_zone='REGION/CITY'"),
+        (Rewriter(Scope(), 9, Zones("Europe/Rome"), keeps_lengths=True), "by the same name"),
+    ],
+)
+def test_a_stop_at_a_time_zone_names_the_setting(rewriter: Rewriter, fix: str) -> None:
+    with pytest.raises(StopError, match=fix):
+        rewriter.take(in_zone(b"SYSTEM", EVENT))
+
+
 class FakeSocket:
     def __init__(self, data: bytes = b"", piece: int = 1) -> None:
         self.data, self._piece, self._at = data, piece, 0
