@@ -170,7 +170,7 @@ class Rewriter:
             named = "the source machine's time zone" if query.zone == SYSTEM else f"the time zone {zone}"
             cause = f"the members cannot run this statement in {named}"
             fix = "" if zone else ADOPT_ZONE
-            if self._keeps_lengths:
+            if zone and self._keeps_lengths:
                 fix = "Give the source's sessions the cluster's default_time_zone by the same name"
             raise stop(cause, statement, self._scope.replicated(ddl.changed), fix)
         query.set_zone(zone)

@@ -138,6 +138,7 @@ def test_ddl_that_cannot_be_repeated_names_its_table(rewriter: Rewriter, given: 
     ("rewriter", "fix"),
     [
         (Rewriter(Scope(), 9, Zones("")), "default_time_zone='REGION/CITY'"),
+        (Rewriter(Scope(), 9, Zones(""), keeps_lengths=True), "default_time_zone='REGION/CITY'"),
         (Rewriter(Scope(), 9, Zones("Europe/Rome"), keeps_lengths=True), "by the same name"),
     ],
 )
