@@ -203,8 +203,8 @@ COMMANDS = (
         name="backup-copy",
         summary="Copy new backups into a second repository that the servers cannot reach",
         details="It runs restic on this machine, creates the repository, and applies backup.keep to it.\n"
-        "restic's own environment variables give the repository's keys and, if it is not to be the\n"
-        "stack's, its password.",
+        "restic's own environment variables give the repository's keys and its password,\n"
+        "which is required: for example RESTIC_PASSWORD_FILE.",
         options=(
             option("--to", metavar="REPOSITORY", variable="TO", help="a directory, or a URL of restic"),
         ),

@@ -19,15 +19,24 @@ from client.hosts import targets
 from client.outputs import Outputs
 from operations.backup import copy_source
 from operations.backup.agents import Agent, archive_now, ask_any, say
-from operations.backup.copy_plan import RECEIPT, Snapshot, catalogue_of, missing, to_copy, to_forget
+from operations.backup.copy_plan import (
+    ORIGIN,
+    RECEIPT,
+    Snapshot,
+    catalogue_of,
+    is_foreign,
+    missing,
+    to_copy,
+    to_forget,
+)
 from operations.backup.copy_source import Source
 from operations.backup.listing import moment, shown
 from operations.errors import OperationError
 from providers.ssh import SshError, connect
 from services.backup.backup_agent.catalogue import Keep
 from services.backup.backup_agent.errors import BackupError, without_secrets
-from services.backup.backup_agent.plan import walk
 from services.backup.backup_agent.restic import MISSING, WRONG_PASSWORD
+from services.backup.backup_agent.windows import reaches
 from settings.model.backup import Backup
 
 _PASSWORDS = ("RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND")
@@ -43,7 +52,7 @@ class ResticError(OperationError):
 
 
 class Copier:
-    """Runs restic on two repositories. Unless the environment has a password, both have the same."""
+    """Runs restic on two repositories. password: the source's; the target's is in the environment."""
 
     def __init__(self, restic: str, source: Source, password: str, target: str, private: Path) -> None:
         for name, text in {"source": source.repository, "password": password, "target": target}.items():
@@ -54,8 +63,6 @@ class Copier:
             for name, value in os.environ.items()
             if not name.startswith(("RESTIC_REPOSITORY", "RESTIC_FROM_"))
         }
-        if not any(map(os.environ.get, _PASSWORDS)):
-            self._environment["RESTIC_PASSWORD_FILE"] = str(private / "password")
 
     def _run(self, repository: str, *words: str, joint: bool = False, is_shown: bool = False) -> str:
         """joint: it also opens the source. is_shown: its progress goes to the terminal."""
@@ -115,10 +122,18 @@ class Copier:
         if not catalogue_of(source, cluster).backups:
             message = "the stack's repository has no backup; the copy was not changed"
             raise OperationError(message)
-        copy = self._transfer(source, cluster, keep)
+        origin, copy = json.loads(self._run("source", "cat", "config", "--no-lock"))["id"], self._target()
+        if is_foreign(source, copy, cluster, origin):
+            message = (
+                f"the target holds backups of a cluster named {cluster} from another repository: another"
+                " stack's, or an earlier backup.to. Nothing was changed; keep it, and choose a new --to"
+            )
+            raise OperationError(message)
+        copy = self._transfer(source, copy, cluster, keep)
         say("checking the copy")
-        self._run("target", "check")
-        receipt = (f"--stdin-filename={RECEIPT}", f"--host={cluster}", f"--tag={RECEIPT}={begun}")
+        self._run("target", "check", "--read-data-subset=2%")
+        tags = f"--tag={RECEIPT}={begun},{ORIGIN}={origin}"
+        receipt = (f"--stdin-filename={RECEIPT}", f"--host={cluster}", tags)
         self._run("target", "backup", *receipt, "--stdin-from-command", "--", "echo", str(begun))
         if gone := sorted(to_forget(self._snapshots("target"), cluster, keep, begun)):
             say(f"removing {len(gone)} expired snapshots from the copy")
@@ -126,11 +141,15 @@ class Copier:
                 self._run("target", "forget", *ids)
             self._run("target", "prune")
         catalogue = catalogue_of([one for one in copy if one["id"] not in gone], cluster)
-        return max((walk(catalogue, one).until for one in catalogue.backups), default=0)
+        if until := max((one.restorable for one in reaches(catalogue).values()), default=0):
+            return until
+        message = "the copy has no backup that can be restored; see `galera-swarm backups`"
+        raise OperationError(message)
 
-    def _transfer(self, source: Sequence[Snapshot], cluster: str, keep: Keep) -> list[Snapshot]:
+    def _transfer(
+        self, source: Sequence[Snapshot], copy: list[Snapshot], cluster: str, keep: Keep
+    ) -> list[Snapshot]:
         """The target's snapshots afterwards. The newest log may be replaced before restic gets to it."""
-        copy = self._target()
         for _ in range(_ROUNDS):
             wanted, refused = to_copy(source, copy, cluster, keep, int(time.time()))
             if refused:
@@ -186,6 +205,12 @@ def _source(
 
 def copy_backups(outputs: Outputs, agents: list[Agent], section: Backup, password: str, target: str) -> None:
     """section: of the stack's configuration. password: of its repository. Raises OperationError."""
+    if not any(map(os.environ.get, _PASSWORDS)):
+        message = (
+            "the copy needs a password of its own, which no server knows: name a file with it in"
+            " RESTIC_PASSWORD_FILE, and store it elsewhere too"
+        )
+        raise OperationError(message)
     with tempfile.TemporaryDirectory() as directory:
         private = Path(directory)
         restic = find_restic(section.image, private)

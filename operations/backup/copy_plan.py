@@ -17,6 +17,8 @@ from services.backup.backup_agent.retention import expired
 Snapshot = Mapping[str, Any]
 #: The tag of the snapshot that marks a complete copy. It never comes from the first repository.
 RECEIPT = "copied"
+#: A receipt's tag with the ID of the first repository.
+ORIGIN = "origin"
 _DAY, _SLACK = 86400, 3600
 
 
@@ -44,6 +46,17 @@ def missing(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str) 
     ]
 
 
+def is_foreign(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str, origin: str) -> bool:
+    """Whether the copy has another repository's backups under this cluster's name. origin: the source's ID.
+
+    There is no receipt until a run has finished; until then, the two must have a snapshot in common.
+    """
+    own = [one for one in copy if one["hostname"] == cluster]
+    if origins := {tags[ORIGIN] for tags in map(_tags, own) if RECEIPT in tags and ORIGIN in tags}:
+        return origins != {origin}
+    return bool(own) and missing(source, own, cluster) == missing(source, [], cluster)
+
+
 def to_copy(
     source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int
 ) -> tuple[list[str], list[str]]:
@@ -69,11 +82,15 @@ def to_copy(
 
 
 def to_forget(copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int) -> set[str]:
-    """By the retention policy. Its window ends with the newest snapshot, so a copy never ages away."""
+    """By the retention policy. Its window ends with the newest snapshot, so a copy never ages away.
+
+    Backups that were taken under another policy, as by a stack that was taken over, stay as long as it says.
+    """
     catalogue = catalogue_of(copy, cluster)
     now = min(now, max((one.at for one in [*catalogue.backups, *catalogue.logs]), default=0))
     cutoff = now - max(keep.daily, 1) * _DAY
-    gone = expired(catalogue, keep, now=now, since=0, running_from=now - _DAY)
+    since = max((one.at + 1 for one in catalogue.backups if one.keep not in (None, keep)), default=0)
+    gone = expired(catalogue, keep, now=now, since=since, running_from=now - _DAY)
     gone -= {log.id for log in catalogue.logs if log.at >= cutoff - _DAY}
     latest: dict[tuple[str, ...], Snapshot] = {}
     for one in sorted(copy, key=_time):

@@ -21,6 +21,7 @@ class Stored:
     size: of the data in bytes, 0 if it is not known. proven: when its restore test passed.
     archived, replayed: how far its log is in the repository, and proven by restore tests.
     failure: why the log between it and the next backup has failed a test.
+    is_partial: the test of that log could not compare all tables.
     """
 
     id: str
@@ -34,6 +35,7 @@ class Stored:
     proven: datetime | None = None
     replayed: datetime | None = None
     failure: str = ""
+    is_partial: bool = False
 
 
 class Unreplicated(NamedTuple):
@@ -88,7 +90,7 @@ def stored(text: str, notes: str = "") -> list[Stored]:
 
 def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
     identity, at, member, size, gtid, version, until, *more = words
-    archived, replayed, failure = more or (until or at, "0", "-")
+    archived, replayed, failure, *partial = more or (until or at, "0", "-")
     return Stored(
         id=identity,
         at=moment(at),
@@ -101,6 +103,7 @@ def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
         proven=proofs.get(identity),
         replayed=moment(replayed) if int(replayed) else None,
         failure="" if failure == "-" else failure,
+        is_partial=partial == ["1"],
     )
 
 
@@ -138,6 +141,7 @@ def document(
                 "archivedUntil": one.archived.isoformat(),
                 "provenUntil": one.replayed and one.replayed.isoformat(),
                 "failure": one.failure or None,
+                "partlyCompared": one.is_partial,
                 "member": one.member,
                 "bytes": one.size,
                 "gtid": one.gtid or None,
@@ -177,9 +181,10 @@ def table(backups: Sequence[Stored]) -> Table:
     ):
         lines.add_column(title, no_wrap=True)
     for one in backups:
+        tested = shown(one.proven) if one.proven else "-"
         lines.add_row(
             *(one.id, shown(one.at), shown(one.archived), shown(one.replayed) if one.replayed else "-"),
             *(one.member, size_text(one.size // 1024), one.gtid or "-", one.version or "-"),
-            "FAILED" if one.failure else shown(one.proven) if one.proven else "-",
+            "FAILED" if one.failure else "PARTLY" if one.is_partial else tested,
         )
     return lines

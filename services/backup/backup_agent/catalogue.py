@@ -5,7 +5,7 @@ full   name member line [keep]           the stream of mariadb-backup
 end    of at gtid version size [seqno point]   completes the backup with that name
 rows   of gtid                           its tables' row counts and checksums (tables.py)
 logs   line member first last at [seqno point local]   binary log files with transactions first+1 to last
-proof  of until gtid [failed]            how far a restore test got from that backup, and why no further
+proof  of until gtid [failed retry partial]   how far a restore test got from that backup, and why no further
 
 `end`, `rows` and `logs` have a tag `foreign` if there are foreign domains (gtid.py): where they end in those.
 `logs` hold every foreign transaction between the cluster's transactions `first` and `last`.
@@ -99,7 +99,8 @@ class Log(Entry):
 class Part:
     """A snapshot that belongs to the backup named `of`: `end`, `rows`, `proof`, or a `full` without its end.
 
-    until, failed: of a proof.
+    until, failed: of a proof. is_retried: the failure may pass, as an outage or a lack of memory does.
+    is_partial: the test could not compare all tables.
     """
 
     id: str
@@ -110,6 +111,8 @@ class Part:
     foreign: tuple[Gtid, ...] = ()
     until: int = 0
     failed: str = ""
+    is_retried: bool = False
+    is_partial: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -180,6 +183,8 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                     foreign=parse_gtids(own.get("foreign", "")),
                     until=int(own.get("until", 0)),
                     failed=unquote(own.get("failed", "")),
+                    is_retried="retry" in own,
+                    is_partial="partial" in own,
                 )
             )
     return Catalogue(backups=backups, logs=logs, parts=parts)

@@ -88,13 +88,14 @@ def _in_prover(agent: Agent, words: Sequence[str], data: Path) -> None:
 
 
 def _backups(agent: Agent, *, with_proofs: bool = False) -> Iterable[str]:
-    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_proofs: ARCHIVED PROVEN FAILURE too."""
+    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_proofs: ARCHIVED PROVEN FAILURE PARTIAL too."""
     catalogue = agent.repository.catalogue()
     reaches = windows.reaches(catalogue)
     for one in catalogue.backups:
-        archived, restorable, proven, failed = reaches[one.id]
+        archived, restorable, proven, failed, is_partial = reaches[one.id]
         fields = (one.short, one.at, one.member, one.size, one.gtid, one.version, restorable or one.at)
-        yield "\t".join(map(str, (*fields, *((archived, proven, failed or "-") if with_proofs else ()))))
+        more = (archived, proven, failed or "-", int(is_partial)) if with_proofs else ()
+        yield "\t".join(map(str, (*fields, *more)))
 
 
 def _state(agent: Agent) -> list[str]:

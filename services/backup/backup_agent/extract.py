@@ -48,7 +48,11 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
     wait_for(agent.whose_turn, 60, 1)  # a backup desyncs a lone member for a moment
     comment, present = _comment_of(agent, request.into), names_in(Loader(agent.cluster, request.into).writer)
     if comment and comment.endswith(_mark(asked, request.into, present)) and target != NEWEST:
-        say(printable(f"{into} already holds this restore, as of {_held(comment)}"))
+        message = (
+            f"nothing was restored: an earlier run has filled {into}, as of {_held(comment)}. Its rows were"
+            " not checked again; if they may have changed, drop that database or choose another --into"
+        )
+        say(printable(message))
         return
     _refuse_existing(request.into, comment, present)
     with agent.reading():

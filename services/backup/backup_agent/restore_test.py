@@ -1,9 +1,9 @@
 """The restore test: backups are restored where nobody sees them, and rolled forward.
 
-First come the windows that no test has replayed yet (windows.py): an older backup is rolled forward to each
-later one, and compared with that one's checksums. Then the newest backup is compared with its own and rolled
-forward through the rest of the archive. At the end every table is checked, and restic reads a part of the
-repository, each time the next one.
+First come the windows that no test has replayed yet (windows.py): each older backup is unpacked, rolled
+forward to the next backup, and compared with that one's checksums. Then the newest backup is compared with
+its own and rolled forward through the rest of the archive. At the end every table is checked, and restic
+reads a part of the repository, each time the next one.
 """
 
 import time
@@ -20,7 +20,8 @@ from .gtid import Gtid
 from .notebook import is_claimed
 from .plan import NEWEST, Target, plan, shortfall, walk, when
 from .prover import TEST_SPARE_BYTES
-from .rebuild import Rebuilt, rebuild
+from .rebuild import Rebuilt, check_version, rebuild
+from .restic import ResticError
 from .schedule import Notes
 from .sql import SqlError
 from .system import now, remove, say, server_version, wait_for
@@ -74,17 +75,16 @@ class _Test:
 
     def run(self, backup: Backup, *, with_windows: bool) -> str:
         """Tests a backup and its window, after all open windows before it. Returns what was done."""
-        catalogue, rebuilt, expected, failures = self._catalogue, None, None, list[str]()
-        for one in filter(self._is_due, catalogue.backups[:-1] if with_windows else ()):
+        older = filter(self._is_due, self._catalogue.backups[:-1] if with_windows else ())
+        passed, failures = "", list[str]()
+        for one in [*older, backup]:
             try:
-                rebuilt, _ = self._window(one, rebuilt if one == expected else None, checks=False)
-                expected = windows.successor(catalogue, one)
-            except BrokenError as exc:
+                passed = self._window(one, checks=one == backup)
+            except NoSpaceError:
+                if not failures:
+                    raise
+            except BackupError as exc:
                 failures.insert(0, str(exc))
-        try:
-            passed = self._window(backup, None, checks=True)[1]
-        except BrokenError as exc:
-            failures.insert(0, str(exc))
         if failures:
             raise BackupError("; ".join(failures))
         return passed
@@ -94,23 +94,23 @@ class _Test:
         is_ours = backup.at >= self._notes["born"].at and series(backup.version) == series(server_version())
         return is_ours and windows.is_open(self._catalogue, backup)
 
-    def _window(self, backup: Backup, rebuilt: Rebuilt | None, *, checks: bool) -> tuple[Rebuilt, str]:
-        """rebuilt: data that is at this backup's checksums already."""
+    def _window(self, backup: Backup, *, checks: bool) -> str:
+        """Unpacks the backup even if the last window has led to the same data: restores start from it."""
+        check_version(backup)
         catalogue, about = self._catalogue, f"{backup.short} of {when(backup.at)}"
         following = windows.successor(catalogue, backup)
         end = windows.checksummed(catalogue, following) if following else NEWEST
         route, compared = walk(catalogue, backup, end), ""
-        good = (backup.gtid, backup.at if rebuilt else 0)
+        good, proof, omitted = (backup.gtid, 0), catalogue.proof_of(backup), len(self.omissions)
         try:
-            if rebuilt is None:
-                rebuilt = rebuild(self._agent, catalogue, route, self._data, spare=TEST_SPARE_BYTES)
-                if checks or not catalogue.proof_of(backup):
-                    rebuilt.replay.roll(route.logs, windows.checksummed(catalogue, backup))
-                    compared = self._compare(rebuilt, backup)
+            rebuilt = rebuild(self._agent, catalogue, route, self._data, spare=TEST_SPARE_BYTES)
+            if checks or not proof or proof.failed:
+                rebuilt.replay.roll(route.logs, windows.checksummed(catalogue, backup))
+                compared = self._compare(rebuilt, backup)
             good = (backup.gtid, backup.at)
             try:
                 rebuilt.replay.roll(route.logs, end)
-            except BrokenError:
+            except BackupError:
                 good = rebuilt.replay.applied
                 raise
             if following:
@@ -119,14 +119,20 @@ class _Test:
                 say("checks every table")
                 with rebuilt.server.running() as client:
                     compared = f"{tables.check_all(client)} tables checked, {compared}"
-        except BrokenError as exc:
-            self._store(backup, *good, failed=str(exc))
+        except NoSpaceError:
+            raise
+        except BackupError as exc:
+            is_unread = isinstance(exc, UnreadableError | ResticError)
+            is_final = isinstance(exc, BrokenError) and not is_unread
+            failed = f"failed={quote(without_secrets(str(exc))[:400], errors='replace')}"
+            self._store(backup, *good, failed, *([] if is_final else ["retry"]))
             is_repeated = self._notes["unproven"].at > now() - _REPEATED_SECONDS
-            self.needs_backup |= not is_repeated and not isinstance(exc, UnreadableError)
+            self.needs_backup |= not is_repeated and not is_unread
             message = f"{about}: {exc}"
-            raise BrokenError(message) from exc
-        self._store(backup, rebuilt.replay.applied[0], following.at if following else route.until)
-        return rebuilt, f"{about}, replayed to {rebuilt.replay.reached}, {compared}"
+            raise BackupError(message) from exc
+        marks = ["partial"] if self.omissions[omitted:] else []
+        self._store(backup, rebuilt.replay.applied[0], following.at if following else route.until, *marks)
+        return f"{about}, replayed to {rebuilt.replay.reached}, {compared}"
 
     def _compare(self, rebuilt: Rebuilt, backup: Backup) -> str:
         rows = self._catalogue.rows_of(backup)
@@ -139,9 +145,8 @@ class _Test:
         self.omissions += [found.omission] if found.omission else []
         return f"rows of {found.compared} compared"
 
-    def _store(self, backup: Backup, gtid: Gtid, until: int, failed: str = "") -> None:
-        tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}"]
-        tags += [f"failed={quote(without_secrets(failed)[:400], errors='replace')}"] if failed else []
+    def _store(self, backup: Backup, gtid: Gtid, until: int, *marks: str) -> None:
+        tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}", *marks]
         try:
             self._agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)
         except BackupError as exc:

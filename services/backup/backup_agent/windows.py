@@ -13,13 +13,14 @@ from .plan import Target, shortfall, walk
 class Reach(NamedTuple):
     """Times. restorable: `archived`, unless a test has failed before it. proven: 0 if never tested.
 
-    failed: why the backup's own window failed its test.
+    failed: why the backup's own window failed its test. is_partial: that test left tables out.
     """
 
     archived: int
     restorable: int
     proven: int
     failed: str
+    is_partial: bool
 
 
 def checksummed(catalogue: Catalogue, backup: Backup) -> Target:
@@ -51,9 +52,9 @@ def is_proven(catalogue: Catalogue, backup: Backup) -> bool:
 
 
 def is_open(catalogue: Catalogue, backup: Backup) -> bool:
-    """Whether its window still awaits a test. One that has failed is tested again only on request."""
+    """Whether its window still awaits a test. After a final failure it is tested only on request."""
     proof = catalogue.proof_of(backup)
-    return not (proof and proof.failed) and not is_proven(catalogue, backup)
+    return not (proof and proof.failed and not proof.is_retried) and not is_proven(catalogue, backup)
 
 
 def reaches(catalogue: Catalogue) -> dict[str, Reach]:
@@ -68,5 +69,7 @@ def reaches(catalogue: Catalogue) -> dict[str, Reach]:
         elif following and (later := found[following.id]).restorable:
             restorable = later.restorable if later.restorable < later.archived else archived
             proven = max(proven, later.proven) if is_proven(catalogue, backup) else proven
-        found[backup.id] = Reach(archived, restorable, proven, failed)
+        # A proof outlives the logs that it is about.
+        restorable, proven = min(restorable, archived), min(proven, archived)
+        found[backup.id] = Reach(archived, restorable, proven, failed, bool(proof and proof.is_partial))
     return found

@@ -64,6 +64,7 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
             endpoint=endpoint, bucket="shop", prefix="a/b", access_key=access, secret_key=secret
         )
         source, restic = copy_source.bucket(store, "/", tmp_path), find_restic(Backup().image, tmp_path)
+        monkeypatch.setenv("RESTIC_PASSWORD", "the password of the copy")
         until = Copier(restic, source, PASSWORD, f"{tmp_path}/copy", tmp_path).copy("t", Keep(1, 1, 0, 0))
         assert until > moment.timestamp()
 

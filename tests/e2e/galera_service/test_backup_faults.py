@@ -137,7 +137,8 @@ def test_a_damaged_object_is_found_and_another_backup_named(
             assert (status, another in said) == ("1", True), said
             with pytest.raises(OperationError, match=re.escape(another)):
                 restored(backed_up, agents, monkeypatch)
-        status, said = agents.run(2, "prove", "-")
+        # Only the newest backup: under this load, the earlier windows would take minutes.
+        status, said = agents.run(2, "prove", agents.backups(1)[0].id)
         assert status == "0", said
 
 

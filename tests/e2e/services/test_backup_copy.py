@@ -81,8 +81,9 @@ def test_a_new_stack_is_restored_to_a_moment_from_the_copy_alone(
     sql(stack, "DROP TABLE orders")
     run(stack, "backup-copy", "--to", str(copy))
     assert state(stack, "copy") == "good"
-    monkeypatch.delenv("RESTIC_PASSWORD")
+    monkeypatch.setenv("RESTIC_PASSWORD", PASSWORD)
     assert "another password" in run(stack, "backup-copy", "--to", str(copy), status=1)
+    monkeypatch.delenv("RESTIC_PASSWORD")
 
     stack.run("destroy", "--yes", "--skip-preview")
     stack.set(

@@ -9,7 +9,7 @@ import pytest
 from operations.backup import declared as accounts
 from operations.backup.agents import Agent
 from operations.backup.declared import declared
-from operations.backup.listing import Unreplicated, document, not_backed_up, stored, troubles
+from operations.backup.listing import Unreplicated, document, not_backed_up, stored, table, troubles
 from operations.backup.target import read_plan, target
 from operations.errors import OperationError
 from providers.galera import GaleraError
@@ -155,6 +155,12 @@ def test_names_reach_no_terminal_with_their_control_characters() -> None:
     assert [r"x\x1b[2J" in text for text in texts] == [True] * 3
 
 
+@pytest.mark.parametrize(("flag", "tested"), [("1", "PARTLY"), ("0", "-")])
+def test_a_window_whose_test_left_tables_out_is_marked(flag: str, tested: str) -> None:
+    backups = stored(f"bbbb2222\t5\tgalera-3\t1\t1-1-72\t11.8.9\t9\t9\t9\t-\t{flag}")
+    assert list(table(backups).columns[-1].cells) == [tested]
+
+
 def test_the_list_as_json() -> None:
     notes = (
         "proof\tg3\t1798000900\tbbbb2222 of then\nunproven\tg3\t1798000950\tit"
@@ -173,6 +179,7 @@ def test_the_list_as_json() -> None:
                 "archivedUntil": "2026-12-23T04:36:40+00:00",
                 "provenUntil": None,
                 "failure": None,
+                "partlyCompared": False,
                 "member": "galera-3",
                 "bytes": 2048,
                 "gtid": "1-1-72",

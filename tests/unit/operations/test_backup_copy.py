@@ -1,11 +1,17 @@
 """What `backup-copy` takes from the first repository and removes from the copy, also if a server lies."""
 
+import json
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 
-from operations.backup.copy_plan import Snapshot, to_copy, to_forget
+from operations.backup.copy import Copier, copy_backups
+from operations.backup.copy_plan import Snapshot, is_foreign, to_copy, to_forget
+from operations.backup.copy_source import Source
+from operations.errors import OperationError
 from services.backup.backup_agent.catalogue import Keep
+from settings.model.backup import Backup
 
 DAY, KEEP = 86400, Keep(1, 2, 0, 0)
 NOW = 10 * DAY + 50000
@@ -70,3 +76,58 @@ def test_the_copy_follows_the_policy_but_never_ages_away() -> None:
     states = [snapshot(f"state{n}", "state", n * DAY) for n in (1, 2)]
     copy = [*day(2), *states, snapshot("older", "copied=5", 5), *COPY]
     assert to_forget(copy, "galera", KEEP, 100 * DAY) == {"b2", "b2-end", "l2", "state1", "older"}
+
+
+def test_backups_of_a_longer_policy_outlast_a_shorter_one() -> None:
+    old = [{**one, "tags": [*one["tags"], "keep=1.30.0.0"]} for one in day(2)]
+    assert to_forget([*old, *COPY], "galera", KEEP, NOW) == set()
+
+
+@pytest.mark.parametrize(
+    ("copy", "expected"),
+    [
+        ([], False),
+        ([snapshot("theirs", "copied=1 origin=other", host="other")], False),
+        ([*copied(*day(2)), snapshot("receipt", "copied=1 origin=ours")], False),
+        ([*copied(*day(10)), snapshot("receipt", "copied=1 origin=other")], True),
+        (copied(*day(10)[:1]), False),
+        (copied(*day(2)), True),
+    ],
+)
+def test_a_copy_belongs_to_one_repository(copy: list[Snapshot], expected: bool) -> None:
+    assert is_foreign(day(10), copy, "galera", "ours") == expected
+
+
+class FakeCopier(Copier):
+    """Both repositories hold the same snapshots."""
+
+    def __init__(self, private: Path, snapshots: list[Snapshot]) -> None:
+        super().__init__("restic", Source(repository="source"), "password", "target", private)
+        self.snapshots, self.commands = snapshots, list[str]()
+
+    def _run(self, repository: str, *words: str, joint: bool = False, is_shown: bool = False) -> str:
+        self.commands.append(" ".join(words))
+        return json.dumps({"id": "ours"} if words[0] == "cat" else self.snapshots)
+
+
+def test_the_copy_of_another_repository_is_left_alone(tmp_path: Path) -> None:
+    copier = FakeCopier(tmp_path, [*day(2), *COPY, snapshot("theirs", "copied=1 origin=other")])
+    with pytest.raises(OperationError, match="choose a new --to"):
+        copier.copy("galera", KEEP)
+    assert {one.split()[0] for one in copier.commands} == {"snapshots", "cat", "unlock"}
+
+
+def test_the_copy_is_restorable_only_as_far_as_a_failed_test_got(tmp_path: Path) -> None:
+    failed = snapshot("proof", f"proof of=b9 until={9 * DAY + 5} failed=differs")
+    copier = FakeCopier(tmp_path, [*day(9), day(10)[-1], failed])
+    assert copier.copy("galera", KEEP) == 9 * DAY + 5
+    assert any(",origin=ours" in one for one in copier.commands)
+    with pytest.raises(OperationError, match="no backup that can be restored"):
+        FakeCopier(tmp_path, [*day(9), snapshot("proof", "proof of=b9 failed=x")]).copy("galera", KEEP)
+
+
+def test_the_copy_needs_its_own_password(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND"):
+        monkeypatch.delenv(name, raising=False)
+    with pytest.raises(OperationError, match="a password of its own"):
+        copy_backups({}, [], Backup(), "the stack's", "/copy")

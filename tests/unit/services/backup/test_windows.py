@@ -28,6 +28,7 @@ BROKEN = "pf proof of=b until=250 gtid=1-1-25 failed=it%2C%20stops\n"
         (B, "ac", [400, 400, 400], [0, 300, 0]),
         (A + B + "pc proof of=c until=400 gtid=1-1-40", "", [400, 400, 400], [400, 400, 400]),
         (A + BROKEN, "c", [250, 250, 400], [250, 250, 0]),
+        (A + BROKEN.replace("failed", "retry failed"), "bc", [250, 250, 400], [250, 250, 0]),
         (A + BROKEN + B, "c", [400, 400, 400], [300, 300, 0]),
         (A + "p proof of=b until=0 gtid=1-1-20 failed=unreadable", "c", [400, 0, 400], [200, 0, 0]),
     ],
@@ -39,6 +40,12 @@ def test_how_far_each_backup_leads(
     reaches = [windows.reaches(found)[name] for name in "abc"]
     assert "".join(one.id for one in found.backups if windows.is_open(found, one)) == still_open
     assert [one[:3] for one in reaches] == list(zip([400] * 3, restorable, proven, strict=True))
+
+
+@pytest.mark.parametrize("proof", [B, BROKEN])
+def test_a_proof_promises_nothing_beyond_the_logs_that_are_left(proof: str) -> None:
+    without_logs = STORE.partition("l logs")[0]
+    assert windows.reaches(catalogue(without_logs + proof))["b"][:3] == (200, 200, 200)
 
 
 def test_retention_keeps_the_latest_proof_and_snapshots_that_are_not_ours() -> None:

@@ -1,0 +1,105 @@
+"""Which backups a restore test opens, and what it records about each window."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from unittest.mock import MagicMock
+
+import pytest
+
+from services.backup.backup_agent import restore_test, tables, windows
+from services.backup.backup_agent.catalogue import Catalogue
+from services.backup.backup_agent.errors import BackupError, BrokenError, NoSpaceError, UnreadableError
+from services.backup.backup_agent.plan import Route, Target
+from services.backup.backup_agent.schedule import Notes
+from tests.unit.services.backup.made import catalogue
+
+STORE = """\
+a full name=a at=100 gtid=1-1-10 line=x.1.s
+b full name=b at=200 gtid=1-1-20 line=x.1.s
+c full name=c at=300 gtid=1-1-30 line=x.1.s
+ra rows of=a gtid=1-1-10
+rb rows of=b gtid=1-1-20
+rc rows of=c gtid=1-1-30
+l logs at=400 first=0 last=40 line=x.1.s
+"""
+
+
+class FakeRestores:
+    """Runs restore tests without a server, and collects their proofs in `store`."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.store, self.opened, self.needs_backup = STORE, "", False
+        self._faults: Mapping[str, BackupError] = {}
+        monkeypatch.setattr(restore_test, "rebuild", self._rebuild)
+        monkeypatch.setattr(restore_test, "server_version", lambda: "")
+        monkeypatch.setattr(tables, "check_all", lambda _: 1)
+        monkeypatch.setattr(tables, "compare", lambda *_: MagicMock(omission=""))
+
+    def _rebuild(self, _agent: object, _all: Catalogue, route: Route, *_: object, **__: object) -> MagicMock:
+        self.opened += route.backup.id
+        if fault := self._faults.get(route.backup.id):
+            raise fault
+        rebuilt = MagicMock()
+
+        def roll(_logs: object, target: Target) -> None:
+            rebuilt.replay.applied = (target.gtid or route.reached, 0)
+
+        rebuilt.replay.roll = roll
+        return rebuilt
+
+    def _save(self, _name: str, _text: str, tags: Sequence[str], **_: object) -> None:
+        self.store += f"p{len(self.store)} {' '.join(tags)}\n"
+
+    def run(self, **faults: BackupError) -> None:
+        """faults: by the backup that has it."""
+        agent, found = MagicMock(), catalogue(self.store)
+        agent.notebook.read, agent.repository.save_text = Notes, self._save
+        self._faults, self.opened = faults, ""
+        test = restore_test._Test(agent, found, Path("unused"))
+        try:
+            test.run(found.backups[-1], with_windows=True)
+        finally:
+            self.needs_backup = test.needs_backup
+
+    def reach(self, backup: str) -> windows.Reach:
+        return windows.reaches(catalogue(self.store))[backup]
+
+
+@pytest.fixture
+def restores(monkeypatch: pytest.MonkeyPatch) -> FakeRestores:
+    return FakeRestores(monkeypatch)
+
+
+@pytest.mark.parametrize(
+    ("fault", "needs_backup", "opened_next"),
+    [
+        (BrokenError("differs"), True, "c"),
+        (BackupError("killed for memory"), True, "bc"),
+        (UnreadableError("503"), False, "bc"),
+    ],
+)
+def test_a_failed_backup_is_marked_blocks_no_other_and_is_retried_if_that_may_help(
+    restores: FakeRestores, fault: BackupError, needs_backup: bool, opened_next: str
+) -> None:
+    with pytest.raises(BackupError, match=str(fault)):
+        restores.run(b=fault)
+    assert (restores.opened, restores.needs_backup) == ("abc", needs_backup)
+    assert (restores.reach("b")[2:4], restores.reach("c").proven) == ((0, str(fault)), 400)
+    restores.run()
+    assert restores.opened == opened_next
+    assert restores.reach("b").proven == (400 if "b" in opened_next else 0)
+
+
+def test_lack_of_space_marks_no_window_and_hides_no_failure(restores: FakeRestores) -> None:
+    with pytest.raises(NoSpaceError):
+        restores.run(a=NoSpaceError("full"))
+    assert restores.store == STORE
+    with pytest.raises(BackupError, match="differs"):
+        restores.run(a=BrokenError("differs"), b=NoSpaceError("full"))
+
+
+def test_a_window_without_checksums_stays_marked_as_partly_compared(restores: FakeRestores) -> None:
+    restores.store = STORE.replace("ra rows of=a gtid=1-1-10\n", "")
+    for _ in range(2):
+        restores.run()
+        assert [restores.reach(name).is_partial for name in "abc"] == [True, False, False]
