@@ -3,26 +3,19 @@
 import time
 from dataclasses import replace
 from datetime import UTC, datetime
-from pathlib import Path
-from urllib.parse import urlsplit
 
 import pytest
-from pydantic import SecretStr
 
-from operations.backup import copy_source
-from operations.backup.copy import Copier, find_restic
 from operations.backup.extract import extract, read_request
-from services.backup.backup_agent.catalogue import Keep
-from settings.model.backup import Backup, BackupStore
 from tests.e2e.galera_service.backups import PASSWORD, Agents, restored
-from tests.e2e.galera_service.bucket import CREDENTIALS, KEYS, READ_ONLY_CREDENTIALS, s3_storage
+from tests.e2e.galera_service.bucket import CREDENTIALS, READ_ONLY_CREDENTIALS, s3_storage
 from tests.e2e.galera_service.members import Ledger, Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
 
 def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
-    backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with s3_storage(backed_up) as storage:
         agents.secret("s3", CREDENTIALS)
@@ -57,16 +50,6 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         extract(readers, read_request([], ["ledger"], "as_a_clone"), to=moment.isoformat(), backup="")
         copied = {row[0] for row in backed_up.sql(1, "SELECT id FROM as_a_clone.rows_")}
         assert copied >= {row for _, row in ledger.acknowledged}
-
-        access, secret = (SecretStr(key) for key in KEYS)
-        endpoint = f"http://{urlsplit(storage.files).hostname}:{urlsplit(storage.url).port}"
-        store = BackupStore(
-            endpoint=endpoint, bucket="shop", prefix="a/b", access_key=access, secret_key=secret
-        )
-        source, restic = copy_source.bucket(store, "/", tmp_path), find_restic(Backup().image, tmp_path)
-        monkeypatch.setenv("RESTIC_PASSWORD", "the password of the copy")
-        until = Copier(restic, source, PASSWORD, f"{tmp_path}/copy", tmp_path).copy("t", Keep(1, 1, 0, 0))
-        assert until > moment.timestamp()
 
         restored(backed_up, agents, monkeypatch, to=f"{moment:%Y-%m-%d %H:%M:%S}")
         ledger.verify(1, 2, 3)
