@@ -64,4 +64,4 @@ def test_ports_servers_and_steps_matter_only_while_it_is_on() -> None:
 
 def test_its_image_is_needed_only_while_it_is_on() -> None:
     assert sound().images == ("mariadb:11.8", "python:3.13-slim")
-    assert sound(spoil(ON)).images == ("mariadb:11.8", "quay.io/coreos/etcd:v3.7.4")
+    assert sound(spoil(ON)).images == ("mariadb:11.8", "quay.io/coreos/etcd:v3.7.4", "python:3.13-slim")

@@ -52,5 +52,5 @@ def test_its_image_is_fetched_and_its_servers_vote_only_while_it_is_on() -> None
     off, on = sound(spoil({})), sound(spoil({**ON, "servers.count": 5}))
     assert off.images == (off.database.effective_image, off.backup.agent_image)
     assert off.voters == {}
-    assert on.images == (on.database.effective_image, "hashicorp/consul:2.1")
+    assert on.images == (on.database.effective_image, "hashicorp/consul:2.1", on.backup.agent_image)
     assert on.voters == {"consul": ["db-1", "db-2", "db-3"]}
