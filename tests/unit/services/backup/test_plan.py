@@ -134,6 +134,11 @@ def test_a_transaction_is_planned_for_exactly_if_a_backup_and_logs_hold_all_befo
         with pytest.raises(PlanError):
             plan(found, "-", Target(gtid=Gtid(1, 1, number)))
         return
+    lines = {log.line for log in found.logs if log.first < number <= log.last}
+    if len(lines | {one.line for one in found.backups if one.gtid.number == number}) > 1:
+        with pytest.raises(PlanError, match="is ambiguous"):
+            plan(found, "-", Target(gtid=Gtid(1, 1, number)))
+        return
     route = plan(found, "-", Target(gtid=Gtid(1, 1, number)))
     assert route.backup == possible[-1]
     assert holds(route.logs, route.backup.gtid.number)
