@@ -3,7 +3,6 @@
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +10,7 @@ import pulumi
 
 from components.backup import FIGURES
 from components.galera import Cluster
-from components.galera.script_bundle import bundle
+from components.galera.script_bundle import python_bundle
 from components.galera.tls import trusted_by_own_clients
 from components.ground import Ground, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
@@ -101,14 +100,8 @@ class Replication(pulumi.ComponentResource):
 
 
 def agent_bundle() -> str:
-    """The agent with the project's own PyMySQL, so that the servers need no package index."""
-    spec = find_spec("pymysql")
-    library = Path(spec.origin if spec and spec.origin else "").parent
-    own = [_SOURCES / "do", _SOURCES / "main.py", *_SOURCES.glob("replication_agent/*.py")]
-    texts = {path.relative_to(_SOURCES).as_posix(): path.read_text() for path in own}
-    for path in library.rglob("*.py"):
-        texts[path.relative_to(library.parent).as_posix()] = path.read_text().rstrip("\n") + "\n"
-    return bundle(texts, into=_INSIDE, start="do")
+    """The script with which the agents' containers start."""
+    return python_bundle(_SOURCES, into=_INSIDE)
 
 
 def agent_config(
