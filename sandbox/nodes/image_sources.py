@@ -23,7 +23,10 @@ class Release:
 
 BOOKWORM = Release("bookworm", "DEBIAN_12_64")
 TRIXIE = Release("trixie", "DEBIAN_13_64")
-RELEASES = (BOOKWORM, TRIXIE)
+FORKY = Release("forky", "UBUNTU_24_64")
+"""Debian's testing suite, which stands in for Ubuntu. Its versions move, so an image built from it may be
+newer than its tag says."""
+RELEASES = (BOOKWORM, TRIXIE, FORKY)
 
 
 @dataclass(frozen=True)
@@ -69,15 +72,22 @@ class ImageSource:
 
 
 NODES = {release: ImageSource("node", release=release) for release in RELEASES}
-"""The servers with each release."""
+"""The servers with each release. The newest has the Rust coreutils, as Ubuntu has since 25.10."""
+NODES[FORKY] = ImageSource("uutils", release=FORKY, on=NODES[FORKY])
 SYSTEMD_NODE = ImageSource("node-systemd", on=NODES[BOOKWORM])
 """Debian 12, since the systemd of Debian 13 resists a machine with version 1 of cgroups."""
 VIRTUAL_MACHINE = ImageSource("vm", release=TRIXIE, on=NODES[TRIXIE])
 REGISTRY = ImageSource("registry", release=TRIXIE)
 DATABASE = ImageSource("mariadb", "mariadb:11.8", TRIXIE)
+DATABASE_ON_UUTILS = ImageSource(
+    "uutils", "mariadb:11.8-uutils", TRIXIE, on=ImageSource("mariadb", release=TRIXIE)
+)
+"""No official image: it stands for those of MariaDB 12, which are based on Ubuntu 26.04."""
 SERVICES = (
     DATABASE,
     ImageSource("mariadb", "mariadb:10.11"),
+    DATABASE_ON_UUTILS,
+    ImageSource("haproxy", "haproxy:3.2", FORKY),
     ImageSource("haproxy", "haproxy:3.0", TRIXIE),
     ImageSource("haproxy", "haproxy:2.6"),
     ImageSource("wordpress", "wordpress:7.1-apache", TRIXIE, is_told_its_name=True),
@@ -97,16 +107,18 @@ SERVICES = (
     ImageSource("python", "python:3.11-slim"),
     ImageSource("aerospike", "aerospike/aerospike-server:8.1.2.3", is_told_its_name=True),
     ImageSource("aerospike", "aerospike/aerospike-server-enterprise:8.1.2.3", is_told_its_name=True),
-    ImageSource("restic", "restic/restic:0.18.0", TRIXIE, is_told_its_name=True),
-    ImageSource("restic", "restic/rest-server:0.13.0", TRIXIE, is_told_its_name=True),
     *(
-        ImageSource("prometheus", f"prom/{image}", TRIXIE, is_told_its_name=True)
-        for image in (
-            "prometheus:v2.53.3",
-            "mysqld-exporter:v0.17.2",
-            "node-exporter:v1.9.0",
-            "alertmanager:v0.28.1",
+        ImageSource(directory, image, release, is_told_its_name=True)
+        # Today's default, and that of released versions, whose stacks keep it. Inside v3.13.2 is 3.5.
+        for directory, repository, *tags in (
+            ("restic", "restic/restic", "0.19.1", "0.18.0"),
+            ("restic", "restic/rest-server", "0.14.0", "0.13.0"),
+            ("prometheus", "prom/prometheus", "v3.13.2", "v2.53.3"),
+            ("prometheus", "prom/mysqld-exporter", "v0.19.0", "v0.17.2"),
+            ("prometheus", "prom/node-exporter", "v1.11.1", "v1.9.0"),
+            ("prometheus", "prom/alertmanager", "v0.33.1", "v0.28.1"),
         )
+        for image, release in ((f"{repository}:{tags[0]}", FORKY), (f"{repository}:{tags[1]}", TRIXIE))
     ),
     ImageSource("grafana", "grafana/grafana:13.3.3", TRIXIE),
 )

@@ -50,7 +50,7 @@ def test_there_is_help_everywhere(words: list[str], capsys: pytest.CaptureFixtur
 def test_an_image_that_nobody_has_ends_up_before_anything_is_built(tmp_path: Path, name: str) -> None:
     docker, layout, progress = FakeDocker(program="false"), Layout(tmp_path), Progress(io.StringIO())
     options = Namespace(image=["haproxy:3.0", name], os=[])
-    with pytest.raises(HostError, match=r"only mariadb:11\.8, mariadb:10\.11 can be built here"):
+    with pytest.raises(HostError, match=r"only mariadb:11\.8, mariadb:10\.11, .* can be built here"):
         lifecycle.make_images(options, Images(docker, layout, progress), Registry(docker, layout), progress)
     assert docker.said("build") == []
 
@@ -78,7 +78,7 @@ def test_an_image_of_ones_own_is_served_anew_when_it_was_made_anew(
 
 @pytest.mark.parametrize(
     ("code", "release", "words"),
-    [("DEBIAN_LATEST", TRIXIE, ""), ("DEBIAN_13", TRIXIE, ""), ("UBUNTU_24_64", BOOKWORM, "gets Debian 12")],
+    [("DEBIAN_LATEST", TRIXIE, ""), ("DEBIAN_13", TRIXIE, ""), ("UBUNTU_22_64", BOOKWORM, "gets Debian 12")],
 )
 def test_the_system_that_is_made_ready_is_the_one_that_an_order_gets(
     tmp_path: Path, code: str, release: Release, words: str

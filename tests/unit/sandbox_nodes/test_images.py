@@ -12,6 +12,7 @@ from sandbox.nodes.errors import HostError
 from sandbox.nodes.image_sources import (
     BOOKWORM,
     DATABASE,
+    FORKY,
     NODES,
     SERVICES,
     TRIXIE,
@@ -172,8 +173,8 @@ def test_a_new_build_takes_older_ones_of_the_same_source_away(layout: Layout) ->
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        ("mariadb:99", "and only mariadb:11.8, mariadb:10.11 can be built here; name another"),
-        ("mariadb:11.8.99", "only mariadb:11.8, mariadb:10.11 can"),
+        ("mariadb:99", "and only mariadb:11.8, mariadb:10.11, mariadb:11.8-uutils can be built here; name"),
+        ("mariadb:11.8.99", "only mariadb:11.8, mariadb:10.11, "),
         ("quay.io/coreos/etcd:v3.5.0", "only quay.io/coreos/etcd:v3.7.4, quay.io"),
         ("percona/percona-xtradb-cluster:8.0", "and it cannot be built here; name another"),
     ],
@@ -201,7 +202,8 @@ def test_an_image_without_a_source_is_pulled_once(layout: Layout) -> None:
     [
         (["DEBIAN_13_64", "DEBIAN_13_64"], [], [TRIXIE]),
         (["DEBIAN_12_64", "DEBIAN_13_64"], [], [BOOKWORM, TRIXIE]),
-        (["UBUNTU_24_64"], [], [BOOKWORM]),
+        (["UBUNTU_22_64"], [], [BOOKWORM]),
+        (["UBUNTU_24_64"], [], [FORKY]),
         ([], [], [BOOKWORM]),
         ([], [TRIXIE], [TRIXIE]),
     ],
