@@ -3,6 +3,7 @@ Docker Hub.
 
 Images go in over HTTP by the registry's own API, as uncompressed layers: a server that pulls then spends its
 time on unpacking only, and this machine's engine needs no configuration to trust an unencrypted registry.
+Like the official images, each is an index of several platforms. Only this machine's has any content.
 """
 
 import hashlib
@@ -13,7 +14,7 @@ import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from sandbox.nodes import https_door
 from sandbox.nodes.docker_cli import Docker
@@ -26,10 +27,17 @@ from sandbox.nodes.layout import (
     Layout,
 )
 
-MANIFEST_TYPE = "application/vnd.docker.distribution.manifest.v2+json"
-CONFIG_TYPE = "application/vnd.docker.container.image.v1+json"
-PLAIN_LAYER_TYPE = "application/vnd.docker.image.rootfs.diff.tar"
-GZIP_LAYER_TYPE = "application/vnd.docker.image.rootfs.diff.tar.gzip"
+INDEX_TYPE = "application/vnd.oci.image.index.v1+json"
+MANIFEST_TYPE = "application/vnd.oci.image.manifest.v1+json"
+CONFIG_TYPE = "application/vnd.oci.image.config.v1+json"
+PLAIN_LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
+GZIP_LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar+gzip"
+#: The last is how an index lists build attestations.
+OTHER_PLATFORMS = (
+    {"os": "linux", "architecture": "arm", "variant": "v7"},
+    {"os": "linux", "architecture": "s390x"},
+    {"os": "unknown", "architecture": "unknown"},
+)
 GZIP_MAGIC = b"\x1f\x8b"
 CHUNK = 1 << 20
 ANSWER_SECONDS = 30.0
@@ -121,7 +129,7 @@ class Registry:
             message = f"The image {image} is not on this machine; run 'galera-swarm sandbox images' first."
             raise HostError(message)
         published = self.published()
-        if published.get(image) == record["Id"] and self._holds(image):
+        if published.get(image) == record["Id"] and self.serves(image):
             return False
         with tempfile.TemporaryDirectory(dir=self._layout.state, prefix="publish.") as directory:
             archive = Path(directory, "image.tar")
@@ -129,7 +137,7 @@ class Registry:
                 "save", f"--output={archive}", image, purpose=f"save the image {image}", timeout_seconds=600.0
             )
             with tarfile.open(archive) as tar:
-                self._upload(tar, image)
+                self._upload(tar, image, {"os": "linux", "architecture": record["Architecture"]})
         self._layout.published.write_text(json.dumps(published | {image: record["Id"]}, indent=2))
         return True
 
@@ -148,33 +156,34 @@ class Registry:
         content: dict[str, str] = json.loads(self._layout.published.read_text())
         return content
 
-    def _holds(self, image: str) -> bool:
-        repository, tag = repository_of(image)
-        status, _ = self._request(
-            "HEAD", f"/v2/{repository}/manifests/{tag}", headers={"Accept": MANIFEST_TYPE}
-        )
-        return status == http.HTTPStatus.OK
-
-    def _upload(self, tar: tarfile.TarFile, image: str) -> None:
+    def _upload(self, tar: tarfile.TarFile, image: str, platform: dict[str, str]) -> None:
         repository, tag = repository_of(image)
         config, layers = blobs_of(tar)
         for blob in [*layers, config]:
-            self._upload_blob(tar, repository, blob)
-        manifest = {
-            "schemaVersion": 2,
-            "mediaType": MANIFEST_TYPE,
-            "config": config.descriptor,
-            "layers": [layer.descriptor for layer in layers],
-        }
-        status, _ = self._request(
-            "PUT",
-            f"/v2/{repository}/manifests/{tag}",
-            headers={"Content-Type": MANIFEST_TYPE},
-            body=json.dumps(manifest).encode(),
-        )
-        self._expect(status, http.HTTPStatus.CREATED, f"the manifest of {image}")
+            self._upload_blob(repository, blob, tar.extractfile(blob.member))
+        listed = [self._upload_platform(repository, platform, config, layers)]
+        for other in OTHER_PLATFORMS:
+            content = json.dumps({**other, "rootfs": {"type": "layers", "diff_ids": []}}).encode()
+            empty = _described(content, CONFIG_TYPE)
+            self._upload_blob(repository, empty, content)
+            listed.append(self._upload_platform(repository, other, empty, []))
+        self._upload_manifest(repository, INDEX_TYPE, {"manifests": listed}, tag)
 
-    def _upload_blob(self, tar: tarfile.TarFile, repository: str, blob: Blob) -> None:
+    def _upload_platform(
+        self, repository: str, platform: dict[str, str], config: Blob, layers: list[Blob]
+    ) -> dict[str, Any]:
+        fields = {"config": config.descriptor, "layers": [layer.descriptor for layer in layers]}
+        return self._upload_manifest(repository, MANIFEST_TYPE, fields).descriptor | {"platform": platform}
+
+    def _upload_manifest(self, repository: str, kind: str, fields: dict[str, Any], tag: str = "") -> Blob:
+        content = json.dumps({"schemaVersion": 2, "mediaType": kind, **fields}).encode()
+        manifest = _described(content, kind)
+        path = f"/v2/{repository}/manifests/{tag or manifest.digest}"
+        status, _ = self._request("PUT", path, headers={"Content-Type": kind}, body=content)
+        self._expect(status, http.HTTPStatus.CREATED, f"a manifest of {repository}")
+        return manifest
+
+    def _upload_blob(self, repository: str, blob: Blob, content: IO[bytes] | bytes | None) -> None:
         status, _ = self._request("HEAD", f"/v2/{repository}/blobs/{blob.digest}")
         if status == http.HTTPStatus.OK:
             return
@@ -188,7 +197,7 @@ class Registry:
             "PUT",
             f"{location}{separator}digest={blob.digest}",
             headers={"Content-Type": "application/octet-stream", "Content-Length": str(blob.size)},
-            body=tar.extractfile(blob.member),
+            body=content,
         )
         self._expect(status, http.HTTPStatus.CREATED, f"the blob {blob.digest}")
 
@@ -243,6 +252,10 @@ def blobs_of(tar: tarfile.TarFile) -> tuple[Blob, list[Blob]]:
     entry = json.load(index)[0]
     config = _blob(tar, entry["Config"], CONFIG_TYPE)
     return config, [_blob(tar, member, None) for member in entry["Layers"]]
+
+
+def _described(content: bytes, media_type: str) -> Blob:
+    return Blob("", media_type, f"sha256:{hashlib.sha256(content).hexdigest()}", len(content))
 
 
 def _blob(tar: tarfile.TarFile, member: str, media_type: str | None) -> Blob:

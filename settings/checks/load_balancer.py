@@ -29,7 +29,7 @@ def image(context: Context) -> Iterator[Problem]:
             key="loadBalancer.image", value=show(balancer.image), text=f"must be HAProxy {oldest} or newer"
         )
     elif any(part.startswith("alpine") for part in match["tag"].split("-")):
-        text = "has no bash, which the load balancer's scripts need; name a variant on Debian: haproxy:3.0"
+        text = "has no bash, which the load balancer's scripts need; name a variant on Debian: haproxy:3.2"
         yield Problem(key="loadBalancer.image", value=show(balancer.image), text=text)
 
 

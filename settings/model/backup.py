@@ -101,10 +101,10 @@ class Backup(Service):
     restore_from: BackupSource | None = None
     """Another stack's repository, which `restore` and `backups` read instead. Nothing is written there."""
 
-    image: str = "restic/restic:0.18.0"
+    image: str = "restic/restic:0.19.1"
     """Image of restic, 0.17 or newer."""
 
-    store_image: str = "restic/rest-server:0.13.0"
+    store_image: str = "restic/rest-server:0.14.0"
     """Image of restic's REST server, which serves a `directory`."""
 
     agent_image: str = "python:3.13-slim"

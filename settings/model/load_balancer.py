@@ -23,7 +23,7 @@ class LoadBalancer(Service):
     enabled: bool = False
     """Run HAProxy on every server."""
 
-    image: str = "haproxy:3.0"
+    image: str = "haproxy:3.2"
     """Container image, HAProxy 2.6 or newer."""
 
     writer_port: _Port = 6446

@@ -113,16 +113,16 @@ class Monitoring(Service):
     memory_mb: Annotated[int, Field(ge=128, le=524288)] = 512
     """Memory limit of Prometheus in MB."""
 
-    image: str = "prom/prometheus:v2.53.3"
+    image: str = "prom/prometheus:v3.13.2"
     """Image of Prometheus, 2.53 or newer."""
 
-    member_image: str = "prom/mysqld-exporter:v0.17.2"
+    member_image: str = "prom/mysqld-exporter:v0.19.0"
     """Image of mysqld_exporter, 0.15 or newer."""
 
-    server_image: str = "prom/node-exporter:v1.9.0"
+    server_image: str = "prom/node-exporter:v1.11.1"
     """Image of node_exporter, 1.3 or newer."""
 
-    alert_image: str = "prom/alertmanager:v0.28.1"
+    alert_image: str = "prom/alertmanager:v0.33.1"
     """Image of Alertmanager; 0.28 or newer for Teams."""
 
     grafana_image: str = "grafana/grafana:13.3.3"

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from sandbox.nodes.image_sources import FORKY
 from tests.e2e import migrations
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
@@ -71,6 +72,8 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
     shutil.copy(ROOT / "Pulumi.dev.yaml", FILE)
     try:
         galera_swarm("config", "set", "servers.hostnamePrefix", "story")
+        # In the sandbox that is Debian's testing suite: the newest Docker, and the Rust coreutils.
+        galera_swarm("config", "set", "servers.os", FORKY.os_code)
         galera_swarm("config", "set", "loadBalancer.enabled", "true")
         galera_swarm("config", "set", "backup.enabled", "true")
         galera_swarm("config", "set", "database.rootPassword", "--secret", stdin=f"{PASSWORD}\n")

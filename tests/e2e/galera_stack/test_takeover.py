@@ -30,6 +30,7 @@ IMAGES = {
     "fdc8343": [
         *("mariadb:11.8", "haproxy:3.0", "restic/restic:0.18.0", "restic/rest-server:0.13.0"),
         *("prom/prometheus:v2.53.3", "prom/mysqld-exporter:v0.17.2", "prom/node-exporter:v1.9.0"),
+        "prom/alertmanager:v0.28.1",
     ],
 }
 IMAGES["fbccfe4"] = IMAGES["fdc8343"]

@@ -59,7 +59,7 @@ def test_a_saved_image_becomes_blobs_with_their_digests() -> None:
     with tarfile.open(fileobj=io.BytesIO(saved.getvalue())) as tar:
         described, layers = blobs_of(tar)
     assert described.descriptor == {
-        "mediaType": "application/vnd.docker.container.image.v1+json",
+        "mediaType": "application/vnd.oci.image.config.v1+json",
         "size": len(config),
         "digest": f"sha256:{hashlib.sha256(config).hexdigest()}",
     }

@@ -70,8 +70,7 @@ def test_nothing_newer_than_what_new_stacks_get_can_be_built_for_a_stand_in_clou
 
 
 def test_the_lines_of_a_new_stack_are_maintained() -> None:
-    """Prometheus is the newest that could be tried, and says so (docs/reference/versions.md)."""
-    assert set(told(EVERYTHING, images={})) == {"monitoring.image"}
+    assert told(EVERYTHING, images={}) == {}
 
 
 def test_every_way_ends_at_a_line_that_is_mended() -> None:

@@ -211,13 +211,13 @@ def test_leave_to_start_empty_is_worth_a_word() -> None:
 
 
 def test_its_image_is_brought_to_the_servers_where_it_is_on() -> None:
-    assert sound(spoil(BALANCER)).images[1:-1] == ("haproxy:3.0",)
-    assert "haproxy:3.0" not in sound().images
+    assert sound(spoil(BALANCER)).images[1:-1] == ("haproxy:3.2",)
+    assert "haproxy:3.2" not in sound().images
 
 
 def test_a_site_is_let_through_and_its_image_brought_to_the_servers() -> None:
     settings = sound(spoil(SITE))
-    assert settings.images[1:-1] == ("haproxy:3.0", "wordpress:7.1-apache")
+    assert settings.images[1:-1] == ("haproxy:3.2", "wordpress:7.1-apache")
     assert sound(spoil({**SITE, "wordpress.uploads": NFS})).wordpress.uploads.kind == "nfs"
     assert sound(spoil({**SITE, "wordpress.url": "https://blog.example.com:8443"})).wordpress.url
 

@@ -80,7 +80,7 @@ def test_whoever_writes_an_image_gets_it_and_whoever_takes_it_out_keeps_it() -> 
 
 def test_a_service_that_is_new_to_an_old_stack_is_as_in_a_new_one() -> None:
     settings = sound(spoil({"loadBalancer.enabled": True}), images={"database.image": "mariadb:10.11"})
-    assert settings.images == ("mariadb:10.11", "haproxy:3.0", "python:3.13-slim")
+    assert settings.images == ("mariadb:10.11", "haproxy:3.2", "python:3.13-slim")
 
 
 def test_what_a_new_stack_would_have_is_said_in_one_sentence_with_what_to_write() -> None:
@@ -88,7 +88,10 @@ def test_what_a_new_stack_would_have_is_said_in_one_sentence_with_what_to_write(
     assert note.count("\n") == 0
     way = "set database.image: mariadb:11.4, then mariadb:11.8"
     assert f"mariadb:10.11 (new stacks get mariadb:11.8; {way})" in note
-    assert "haproxy:2.6 (new stacks get haproxy:3.0; set loadBalancer.image: haproxy:3.0)" in note
+    assert (
+        "haproxy:2.6 (new stacks get haproxy:3.2; set loadBalancer.image: haproxy:3.0, then haproxy:3.2)"
+        in note
+    )
     assert "etcd" not in note, "it is off"
 
 

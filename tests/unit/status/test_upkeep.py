@@ -31,7 +31,7 @@ def stack(*images: str, versions: tuple[str, ...] = ("11.8.9-MariaDB-ubu2404",) 
 
 
 def test_nothing_when_all_is_well() -> None:
-    now = stack("mariadb:11.8", "haproxy:3.0", "quay.io/coreos/etcd:v3.7.4", "example/own:1")
+    now = stack("mariadb:11.8", "haproxy:3.2", "quay.io/coreos/etcd:v3.7.4", "example/own:1")
     assert upkeep(REAL, now, NOW, {}) == ()
 
 
@@ -106,6 +106,6 @@ def test_what_somebody_else_runs_on_the_swarm_is_theirs() -> None:
             "galerais": "mariadb:10.6",
         }.items()
     ]
-    ours = stack("mariadb:11.8", "haproxy:3.0")
+    ours = stack("mariadb:11.8", "haproxy:3.2")
     now = replace(ours, services=(*ours.services, *theirs))
     assert upkeep({**REAL, "loadBalancer": {"enabled": True}}, now, NOW, {}) == ()
