@@ -63,12 +63,16 @@ class SqlObjects(pulumi.ComponentResource):
                     f"{account}-password", RandomPasswordArgs(), pulumi.ResourceOptions(parent=self)
                 ).result
             self.passwords[f"{user.name}@{user.host}"] = password
+            previous = user.previous_password
             DatabaseUser(
                 account,
                 DatabaseUserArgs(
                     user=user.name,
                     host=user.host,
                     password=password,
+                    previous_password=previous.get_secret_value() if previous else None,
+                    require_tls=user.require_tls,
+                    max_connections=user.max_connections,
                     grants=[
                         {
                             "on": grant.on,

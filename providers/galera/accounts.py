@@ -4,6 +4,7 @@ What to do is asked of the server that answers, so nothing about it has to be ke
 """
 
 import hashlib
+import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
 
 _SELECT = "SELECT authentication_string FROM mysql.user WHERE User = %s AND Host = %s"
 _MARIADB = "IDENTIFIED BY PASSWORD %s"
+_TWO_ON_MARIADB = "IDENTIFIED VIA mysql_native_password USING %s OR mysql_native_password USING %s"
 _MYSQL = "IDENTIFIED WITH caching_sha2_password AS %s"
 
 
@@ -29,28 +31,53 @@ def is_password(password: str, stored: str) -> bool:
     return stored == password_hash(password) or is_form_of(password, stored)
 
 
-def set_password(connection: "SqlConnection", user: str, host: str, password: str) -> None:
-    """Make the account if there is none, and give it this password. Only a hash goes to the server."""
-    on_mariadb = is_mariadb(connection)
-    if not on_mariadb:  # its form has a salt: written again, the same password would look like another one
+def further_hashes(connection: "SqlConnection", user: str, host: str) -> list[str]:
+    """The hashes of the passwords that an existing account accepts after its first; MySQL has none."""
+    if not is_mariadb(connection):
+        return []
+    created = _text(rows(connection, "SHOW CREATE USER %s@%s", user, host)[0][0])
+    return re.findall(r"mysql_native_password USING '(\*[0-9A-F]{40})'", created)[1:]
+
+
+def restrictions(connection: "SqlConnection", user: str, host: str) -> tuple[bool, int]:
+    """Whether an existing account requires TLS, and its connection limit; 0 is none."""
+    statement = "SELECT ssl_type, max_user_connections FROM mysql.user WHERE User = %s AND Host = %s"
+    ((tls, limit),) = rows(connection, statement, user, host)
+    return bool(tls), int(limit)
+
+
+def set_password(
+    connection: "SqlConnection", user: str, host: str, password: str, previous: str | None = None
+) -> None:
+    """Create the account if it is missing, and replace all its passwords in one statement.
+
+    Only hashes go to the server. previous: a second password, which only MariaDB accepts.
+    """
+    if not is_mariadb(connection):  # salted: written again, the same password would look like another one
         stored = stored_password(connection, user, host)
         if stored is not None and is_form_of(password, stored):
             return
-    form, secret = _written(password, on_mariadb=on_mariadb)
+    form, secret = _prepare(connection, password)
     rows(connection, f"CREATE USER IF NOT EXISTS %s@%s {form}", user, host, secret)
-    rows(connection, f"ALTER USER %s@%s {form}", user, host, secret)
+    if previous:
+        rows(connection, f"ALTER USER %s@%s {_TWO_ON_MARIADB}", user, host, secret, password_hash(previous))
+    else:
+        rows(connection, f"ALTER USER %s@%s {form}", user, host, secret)
 
 
 def set_passwords(connection: "SqlConnection", accounts: Sequence[tuple[object, ...]], password: str) -> None:
     """Give accounts that are there this password, all in one statement."""
-    form, secret = _written(password, on_mariadb=is_mariadb(connection))
+    form, secret = _prepare(connection, password)
     values = [value for user, host in accounts for value in (_text(user), _text(host), secret)]
     rows(connection, "ALTER USER " + ", ".join([f"%s@%s {form}"] * len(accounts)), *values)
 
 
-def _written(password: str, *, on_mariadb: bool) -> tuple[str, str]:
-    """The clause of a statement, and the hash that goes with it."""
-    return (_MARIADB, password_hash(password)) if on_mariadb else (_MYSQL, stored_form(password))
+def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
+    """The clause of a statement and its hash, which this session then keeps out of the slow log."""
+    if not is_mariadb(connection):  # MySQL masks it
+        return _MYSQL, stored_form(password)
+    rows(connection, "SET SESSION slow_query_log = OFF")
+    return _MARIADB, password_hash(password)
 
 
 def is_mariadb(connection: "SqlConnection") -> bool:

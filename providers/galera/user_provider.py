@@ -1,6 +1,6 @@
 """What happens to a `DatabaseUser`: made with exactly the declared grants, read from the server, dropped."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar, TypedDict
 
@@ -8,12 +8,19 @@ import pulumi
 from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, Resource, UpdateResult
 
 from providers.arguments import inputs_of, props_of
-from providers.galera.accounts import is_password, set_password, stored_password
+from providers.galera.accounts import (
+    further_hashes,
+    is_password,
+    password_hash,
+    restrictions,
+    set_password,
+    stored_password,
+)
 from providers.galera.errors import GaleraError
 from providers.galera.grants import as_declared, declared, problem, shown, statements
 from providers.galera.sql import WRITER_ROLE, any_member, rows, say
 from providers.ssh import SshError, SshInputs
-from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
+from providers.stateless import StatelessProvider, gone, holds_unknown, whole, without_provider
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
@@ -42,7 +49,8 @@ class DatabaseUserArgs:
 
     members: servers of the members, tried in this order.
     host: from where it may connect, in MariaDB's form ("%" for anywhere).
-    password: a secret; only its hash goes to the servers.
+    password, previous_password: secrets; only their hashes go to the servers. Both log in.
+    require_tls, max_connections: None lifts what was declared before, and leaves alone what was set by SQL.
     """
 
     members: Sequence[SshInputs]
@@ -52,10 +60,13 @@ class DatabaseUserArgs:
     password: pulumi.Input[str]
     host: str = "%"
     grants: Sequence[Grant] = field(default_factory=tuple)
+    previous_password: pulumi.Input[str] | None = None
+    require_tls: bool | None = None
+    max_connections: int | None = None
 
 
 class DatabaseUserProvider(StatelessProvider):
-    """User and host are the identity; password and grants change in place."""
+    """User and host are the identity; everything else changes in place."""
 
     INPUTS: ClassVar = inputs_of(DatabaseUserArgs)
     IDENTITY: ClassVar = ("user", "host")
@@ -74,31 +85,22 @@ class DatabaseUserProvider(StatelessProvider):
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Make the account, or bring the one that is there to the declared password and grants."""
-        self._apply(props)
+        self._apply({}, props)
         return CreateResult(f"{props['user']}@{props['host']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Bring password and grants to what is declared."""
-        self._apply(_news)
+        """Bring the account to what is declared."""
+        self._apply(_olds, _news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone if a member that takes SQL does not have it; other grants or another password are a change."""
-        user, host = str(props["user"]), str(props["host"])
+        """Gone if a member that takes SQL does not have it; any other difference is a change."""
         try:
             with any_member(props) as connection:
-                stored = stored_password(connection, user, host)
-                has = _grants(connection, user, host) if stored is not None else {}
+                drift = _drift(connection, props)
         except (GaleraError, SshError) as exc:
             return self.unseen(id_, props, exc)
-        if stored is None:
-            return gone()
-        outs = dict(props)
-        if not is_password(str(props["password"]), stored):
-            outs["password"] = ""
-        if has != declared(props.get("grants") or ()):
-            outs["grants"] = as_declared(has)
-        return self.found(id_, outs)
+        return gone() if drift is None else self.found(id_, {**props, **drift})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Drop the account."""
@@ -106,11 +108,13 @@ class DatabaseUserProvider(StatelessProvider):
         drop = "DROP USER IF EXISTS %s@%s"
         say(_props, f"user {user}", lambda connection: rows(connection, drop, user, host), or_its_own=True)
 
-    def _apply(self, props: dict[str, Any]) -> None:
+    def _apply(self, olds: Mapping[str, Any], props: Mapping[str, Any]) -> None:
         user, host = str(props["user"]), str(props["host"])
 
         def made(connection: "SqlConnection") -> None:
-            set_password(connection, user, host, str(props["password"]))
+            set_password(connection, user, host, str(props["password"]), _previous(props))
+            if clauses := _restricting(olds, props):
+                rows(connection, f"ALTER USER %s@%s {clauses}", user, host)
             wanted = declared(props.get("grants") or ())
             for statement in statements(_grants(connection, user, host), wanted):
                 rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)
@@ -122,9 +126,38 @@ class DatabaseUser(Resource, module="galera", name="DatabaseUser"):
     """One account. Its password and grants are what is declared, and nothing else."""
 
     def __init__(self, name: str, args: DatabaseUserArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(
-            DatabaseUserProvider(), name, props_of(args, DatabaseUser, "root_password", "password"), opts
-        )
+        secrets = ["root_password", "password", *["previous_password"] * (args.previous_password is not None)]
+        super().__init__(DatabaseUserProvider(), name, props_of(args, DatabaseUser, *secrets), opts)
+
+
+def _previous(props: Mapping[str, Any]) -> str | None:
+    previous = props.get("previous_password")
+    return str(previous) if previous and previous != props["password"] else None
+
+
+def _restricting(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
+    """The clauses of ALTER USER for the restrictions that are declared, or were."""
+    clauses = {
+        "require_tls": "REQUIRE SSL" if news.get("require_tls") else "REQUIRE NONE",
+        "max_connections": f"WITH MAX_USER_CONNECTIONS {whole(news, 'max_connections', 0)}",
+    }
+    return " ".join(text for key, text in clauses.items() if {olds.get(key), news.get(key)} != {None})
+
+
+def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, Any] | None:
+    """The properties that the server has otherwise; None if it lacks the account."""
+    user, host, previous = str(props["user"]), str(props["host"]), _previous(props)
+    stored = stored_password(connection, user, host)
+    if stored is None:
+        return None
+    drift: dict[str, Any] = {}
+    further = [password_hash(previous)] if previous else []
+    if not is_password(str(props["password"]), stored) or further_hashes(connection, user, host) != further:
+        drift["password"] = ""
+    if (has := _grants(connection, user, host)) != declared(props.get("grants") or ()):
+        drift["grants"] = as_declared(has)
+    actual = zip(("require_tls", "max_connections"), restrictions(connection, user, host), strict=True)
+    return drift | {key: value for key, value in actual if props.get(key) not in (None, value)}
 
 
 def _is_taken(user: str) -> bool:

@@ -12,6 +12,7 @@ from settings.flavors import Flavor
 from settings.model.database import Database, DatabaseSchema, Grant
 from settings.problems import Problem, show
 
+_MATCHABLE_HOST = re.compile(r"(?i)localhost|[0-9.%_/]+|.*:.*")
 _QUOTED = re.compile("“.*[”“]|„.*[“”]|«.*»|».*«|\u2018.*\u2019")
 
 
@@ -69,8 +70,22 @@ def users(context: Context) -> Iterator[Problem]:
             yield Problem(key=f"{key}.name", value=show(user.name), text=text)
         seen.add((user.name, user.host))
         if not grants.is_host(user.host):
-            text = "must be a host name, an address or a pattern such as 10.% or %"
+            text = "must be an address or a pattern such as 10.% or %"
             yield Problem(key=f"{key}.host", value=show(user.host), text=text)
+        elif not _MATCHABLE_HOST.fullmatch(user.host):
+            text = "never matches, since members resolve no host names; use an address or a pattern like 10.%"
+            yield Problem(key=f"{key}.host", value=show(user.host), text=text, severity="warning")
+
+
+def logins(context: Context) -> Iterator[Problem]:
+    """Ways of logging in that the members offer."""
+    database = context.config.database
+    for index, user in enumerate(database.users):
+        key = f"database.users[{index}]"
+        if user.previous_password is not None and database.flavor != "mariadb":
+            yield Problem(key=f"{key}.previousPassword", text="needs database.flavor mariadb")
+        if user.require_tls and database.tls.clients == "none":
+            yield Problem(key=f"{key}.requireTls", text="needs database.tls.clients optional or required")
 
 
 def is_taken(name: str, flavor: Flavor) -> bool:
@@ -118,12 +133,14 @@ def passwords(context: Context) -> Iterator[Problem]:
     given: dict[str, SecretStr | None] = {"database.rootPassword": database.root_password}
     for index, user in enumerate(database.users):
         given[f"database.users[{index}].password"] = user.password
+        given[f"database.users[{index}].previousPassword"] = user.previous_password
     for key, password in given.items():
         if password is None:
             continue
         text = password.get_secret_value()
         if not text:
-            yield Problem(key=key, text="must not be empty; leave the key out to have one generated")
+            generated = "" if key.endswith(".previousPassword") else " to have one generated"
+            yield Problem(key=key, text=f"must not be empty; leave the key out{generated}")
         elif not text.isprintable():
             yield Problem(
                 key=key, text="must be one line without control characters (the value is not shown)"
@@ -138,5 +155,6 @@ CHECKS = (
     Check(reads=("database.flavor", "database.image"), find=databases),
     Check(reads=("database.flavor",), find=users),
     Check(reads=("database.flavor",), find=granted),
+    Check(reads=("database.flavor", "database.tls"), find=logins),
     Check(reads=(), find=passwords),
 )

@@ -41,7 +41,7 @@ def mariadb(room: Path, printed: str) -> Sequence[str]:
     return ["docker", "run", "--rm", "-i", *place, Database().effective_image, *client]
 
 
-def jdbc(room: Path, printed: str) -> Sequence[str]:
+def connector_j(room: Path) -> str:
     needs("mvn", "java")
     if not list(room.glob("*.jar")):
         fetch = [
@@ -53,7 +53,11 @@ def jdbc(room: Path, printed: str) -> Sequence[str]:
             f"-DoutputDirectory={room}",
         ]
         subprocess.run(fetch, cwd=room, timeout=600, check=True)
-    return ["java", "-cp", str(next(room.glob("*.jar"))), str(DRIVERS / "Probe.java"), printed.strip(), QUERY]
+    return str(next(room.glob("*.jar")))
+
+
+def jdbc(room: Path, printed: str) -> Sequence[str]:
+    return ["java", "-cp", connector_j(room), str(DRIVERS / "Probe.java"), printed.strip(), QUERY]
 
 
 def sqlalchemy(room: Path, printed: str) -> Sequence[str]:
