@@ -81,8 +81,14 @@ def _ssh(options: Namespace) -> int:
 
 def _logs(options: Namespace) -> int:
     from client.stack import DeployedStack
-    from operations.shell.logs import parse_since, show_logs
+    from operations.shell.logs import parse_since, show_logs, show_server_log
 
+    if kinds := [kind for kind in ("slow", "audit") if getattr(options, kind)]:
+        if len(kinds) > 1 or options.since:
+            problem = "--slow, --audit and --since cannot be combined; give only one"
+            raise ToolError(problem)
+        outputs = DeployedStack(options.stack).outputs()
+        return show_server_log(outputs, options.name, kinds[0], follow=options.follow)
     since = parse_since(options.since) if options.since else 0
     return show_logs(DeployedStack(options.stack).outputs(), options.name, since=since, follow=options.follow)
 
@@ -180,6 +186,8 @@ COMMANDS = (
                 "-f", "--follow", action="store_true", help="keep printing, across restarts, until Ctrl-C"
             ),
             option("--since", metavar="TIME", help='30s, 10m, 2h, 1d, or a time: "2026-12-18 16:20" (UTC)'),
+            switch("--slow", "print a member's slow log instead"),
+            switch("--audit", "print a member's audit log instead"),
         ),
         is_target=False,
         run=_logs,

@@ -42,6 +42,8 @@ OWNED_WITH_MEMBERS_TLS: Final = dict.fromkeys(
     ("encrypt", "ssl_mode", "tca", "tcapath", "tcert", "tkey"), "database.tls.members encrypts SST"
 )
 
+OWNED_WITH_CLIENT_ADDRESS: Final = {"proxy_protocol_networks": "loadBalancer.clientAddress sets it"}
+
 #: Options that belong to galera-swarm beside those that begin with `wsrep_`.
 OWNED: Final[dict[str, str]] = {
     **dict.fromkeys(

@@ -83,6 +83,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
     """The members, each seen Synced. Its outputs are those of `Galera`."""
 
     cluster_uuid: pulumi.Output[str]
+    exchange_token: pulumi.Output[str]
     root_password: pulumi.Output[str]
     size: pulumi.Output[int]
     state: pulumi.Output[str]
@@ -102,7 +103,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         files = member_files(
             name, args.cluster, parent=self, tried=taken, instead=["etcd"] if args.etcd else []
         )
-        self.root_password = files.root_password
+        self.root_password, self.exchange_token = files.root_password, files.exchange_token
         self._files = [*files.files, *self._etcd_files(files)]
         self._absent = AbsentMembers(
             f"{name}-absent",

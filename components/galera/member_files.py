@@ -27,10 +27,11 @@ TRIAL = "trial"
 
 @dataclass(frozen=True, kw_only=True)
 class MemberFiles:
-    """The files themselves, and the one password that users need."""
+    """The files themselves, and the secrets that other services need."""
 
     files: list[SwarmFile]
     root_password: pulumi.Output[str]
+    exchange_token: pulumi.Output[str]
     salt: pulumi.Output[str]
     """For further secret files of the same members."""
 
@@ -83,7 +84,7 @@ def member_files(
         "exchange_token": password("exchange"),
     }
     files += [secret_file(name, role, content, salt, child) for role, content in secrets.items()]
-    return MemberFiles(files=files, root_password=root, salt=salt)
+    return MemberFiles(files=files, root_password=root, exchange_token=secrets["exchange_token"], salt=salt)
 
 
 def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:

@@ -52,6 +52,7 @@ class Galera(pulumi.ComponentResource):
 
     cluster_uuid: pulumi.Output[str]
     """History UUID given to the cluster at its birth."""
+    exchange_token: pulumi.Output[str]
     root_password: pulumi.Output[str]
     """Password of root, a secret."""
     size: pulumi.Output[int]
@@ -73,6 +74,7 @@ class Galera(pulumi.ComponentResource):
         taken = tried(name, args.cluster, self._volumes(), parent=self)
         files = member_files(name, args.cluster, parent=self, tried=taken)
         self.root_password, self.files = files.root_password, files.files
+        self.exchange_token = files.exchange_token
         self.synced, self.services = [], {}
         absent = AbsentMembers(
             f"{name}-absent",

@@ -15,6 +15,7 @@ from components.galera import Cluster
 from components.galera.datacenters import segment_variable, segments_of_servers
 from components.galera.tls import trusted_by_own_clients
 from components.ground import Ground, ServiceHost
+from components.load_balancer import client_address
 from components.load_balancer.config import (
     READER_PORT,
     SITE_PORT,
@@ -51,6 +52,7 @@ class LoadBalancerArgs:
     root_password: with which the proofs ask for SQL. authority: by which they verify who answers.
     metrics: whether Prometheus asks them. health: whether keepalived does.
     segments: the Galera segment of each host by its name; empty in one datacenter.
+    exchange_token: the members', from which the proof for passing client addresses is derived.
     """
 
     image: pulumi.Input[str]
@@ -67,6 +69,7 @@ class LoadBalancerArgs:
     metrics: bool = False
     health: bool = False
     segments: Mapping[str, int] = field(default_factory=dict)
+    exchange_token: pulumi.Input[str] = ""
 
 
 class LoadBalancer(pulumi.ComponentResource):
@@ -87,7 +90,7 @@ class LoadBalancer(pulumi.ComponentResource):
         self.serving = []
         for number, host in enumerate(args.hosts, 1):
             before = self.serving[-1:]
-            service = self._service(f"{name}-{number}", host, before)
+            service = self._service(number, host, before)
             self.serving.append(self._proof(f"{name}-{number}", host, service, before))
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
             lambda addresses: {
@@ -112,11 +115,13 @@ class LoadBalancer(pulumi.ComponentResource):
 
     def _container_files(self) -> list[SwarmFile]:
         child = pulumi.ResourceOptions(parent=self)
-        nearby = ["nearby.lua"] if self._args.plan.wan else []
-        programs = {
-            program: (_SERVICE_FILES / program).read_text()
-            for program in ("health", "serve", "members.lua", "writer.lua", "discovery.lua", *nearby)
-        }
+        args = self._args
+        secret = self.stats_password.apply(
+            functools.partial(statistics_page, metrics=args.metrics, health=args.health)
+        )
+        if args.plan.client_address:
+            token = pulumi.Output.secret(args.exchange_token).apply(client_address.secret_section)
+            secret = pulumi.Output.concat(secret, token)
         return [
             *[
                 SwarmFile(
@@ -124,22 +129,18 @@ class LoadBalancer(pulumi.ComponentResource):
                     SwarmFileArgs(path=f"{_INSIDE}/{program}", content=text, mode=0o555),
                     child,
                 )
-                for program, text in programs.items()
+                for program, text in programs(args.plan).items()
             ],
             SwarmFile(
                 f"{self._name}-config",
-                SwarmFileArgs(path=f"{_CONFIG}/haproxy.cfg", content=configuration(self._args.plan)),
+                SwarmFileArgs(path=f"{_CONFIG}/haproxy.cfg", content=configuration(args.plan)),
                 child,
             ),
             SwarmFile(
                 f"{self._name}-statistics",
                 SwarmFileArgs(
                     path=f"{_CONFIG}/statistics.cfg",
-                    content=self.stats_password.apply(
-                        functools.partial(
-                            statistics_page, metrics=self._args.metrics, health=self._args.health
-                        )
-                    ),
+                    content=secret,
                     mode=0o400,
                     salt=self._password("file-salt"),
                     owner=_HAPROXY,
@@ -148,8 +149,9 @@ class LoadBalancer(pulumi.ComponentResource):
             ),
         ]
 
-    def _service(self, name: str, host: ServiceHost, before: Sequence[pulumi.Resource]) -> SwarmService:
-        args = self._args
+    def _service(self, number: int, host: ServiceHost, before: Sequence[pulumi.Resource]) -> SwarmService:
+        args, name = self._args, f"{self._name}-{number}"
+        numbered = {client_address.NUMBER_VARIABLE: str(number)} if args.plan.client_address else {}
         inside = {"writer": WRITER_PORT, "reader": READER_PORT, "stats": STATS_PORT}
         ports = [Port(target=inside[door], published=port) for door, port in args.ports.items()]
         if args.site_port is not None:
@@ -163,7 +165,7 @@ class LoadBalancer(pulumi.ComponentResource):
                     *(f"{_INSIDE}/serve", "haproxy", "-W", "-db"),
                     *("-f", f"{_CONFIG}/haproxy.cfg", "-f", f"{_CONFIG}/statistics.cfg"),
                 ],
-                env=segment_variable(args.segments, host.hostname),
+                env={**segment_variable(args.segments, host.hostname), **numbered},
                 server=host.hostname,
                 network_id=args.network_id,
                 search_domains=args.search_domains,
@@ -195,6 +197,16 @@ class LoadBalancer(pulumi.ComponentResource):
         )
 
 
+def programs(plan: BalancerPlan) -> dict[str, str]:
+    """The scripts in a load balancer's container, by name."""
+    names = ["health", "serve", "members.lua", "writer.lua", "discovery.lua"]
+    names += ["nearby.lua"] * plan.wan + ["trust.lua"] * plan.client_address
+    texts = {name: (_SERVICE_FILES / name).read_text() for name in names}
+    if plan.client_address:
+        texts["discovery.lua"] = client_address.down_until_checked(texts["discovery.lua"])
+    return texts
+
+
 def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None = None) -> LoadBalancer:
     """The load balancer of a stack: behind the members, since it is proven by their answers.
 
@@ -218,6 +230,7 @@ def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None
                 image=balancer.image,
                 reader_balance=balancer.reader_balance,
                 wan=bool(segments),
+                client_address=balancer.client_address,
             ),
             site_port=settings.wordpress.port if site else None,
             ports=dict(balancer.ports.items()),
@@ -227,6 +240,7 @@ def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None
             metrics=settings.monitoring.enabled,
             health=bool(balancer.address),
             segments=segments,
+            exchange_token=galera.exchange_token,
         ),
         pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
     )

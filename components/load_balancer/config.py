@@ -3,6 +3,7 @@
 import math
 from dataclasses import dataclass
 
+from components.load_balancer import client_address
 from settings.lines import is_later
 
 #: Ports inside the container; the ones on the servers are the user's to choose.
@@ -55,7 +56,7 @@ class BalancerPlan:
     members_name: DNS name on the overlay network that holds the addresses of all members.
     members: how many there are; the places for them are more, so that growth changes no configuration.
     image: HAProxy's, as configured. reader_balance: as `loadBalancer.readerBalance`.
-    wan: whether the members are in several datacenters.
+    wan: whether the members are in several datacenters. client_address: as `loadBalancer.clientAddress`.
     """
 
     members_name: str
@@ -65,6 +66,7 @@ class BalancerPlan:
     image: str = ""
     reader_balance: str = "leastconn"
     wan: bool = False
+    client_address: bool = False
 
 
 def configuration(plan: BalancerPlan) -> str:
@@ -119,6 +121,7 @@ def _common(plan: BalancerPlan) -> str:
     """Idle connections live as long as in MariaDB (`wait_timeout`); a stop lets busy ones finish."""
     # A connection to a member that has just died is tried again elsewhere, half a second later.
     nearby = f"\n    lua-load {NEARBY}" if plan.wan else ""
+    trust = f"\n    lua-load {client_address.AWAIT_TRUST}" if plan.client_address else ""
     return f"""\
 global
     log stdout format raw local0 notice
@@ -128,7 +131,7 @@ global
     stats socket ipv4@127.0.0.1:9999 level operator
 .if feature(LUA)
     lua-load {AWAIT_WRITER}
-    lua-load {DISCOVERY}{nearby}
+    lua-load {DISCOVERY}{nearby}{trust}
 .endif
 
 defaults
@@ -186,19 +189,20 @@ def _writer(plan: BalancerPlan) -> str:
     Across datacenters a writer keeps its connections for 5 s without an answer, as long as Galera waits.
     """
     failing = "fastinter 1s fall 4" if plan.wan else "fastinter 250ms fall 2"
+    rules, header = client_address.additions(plan.client_address)
+    delay = "" if rules else "    tcp-request inspect-delay 3s\n"
     return f"""\
 listen writer
     bind :{WRITER_PORT}
-.if feature(LUA)
-    tcp-request inspect-delay 3s
-    tcp-request content lua.await_writer
+{rules}.if feature(LUA)
+{delay}    tcp-request content lua.await_writer
 .else
     tcp-request inspect-delay 1s
     tcp-request content accept if {{ nbsrv(writer) eq 1 }} or {{ date(),sub(proc.started) gt 2 }} or WAIT_END
 .endif
     balance first
     option httpchk
-    http-check send meth GET uri /writer ver HTTP/1.1 hdr Host load-balancer
+    http-check send meth GET uri /writer ver HTTP/1.1 hdr Host load-balancer{header}
     http-check disable-on-404
 {_members(plan, f"inter 500ms {failing} rise 1")}
 """
@@ -208,12 +212,13 @@ def _reader(plan: BalancerPlan) -> str:
     """A consistent hash moves only the clients of a member that leaves or returns."""
     balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
     pace = f"inter 1s fastinter 300ms fall {3 if plan.wan else 2} rise 1"
+    rules, header = client_address.additions(plan.client_address)
     return f"""\
 listen reader
     bind :{READER_PORT}
-    balance {balance}
+{rules}    balance {balance}
     option httpchk
-    http-check send meth GET uri / ver HTTP/1.1 hdr Host load-balancer
+    http-check send meth GET uri / ver HTTP/1.1 hdr Host load-balancer{header}
     http-check disable-on-404
 {_members(plan, pace, _nearby_first(plan) if plan.wan else "")}
 """

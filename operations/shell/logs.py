@@ -1,4 +1,4 @@
-"""`logs`: the logs of all containers of a member or service, read on the servers that have them."""
+"""`logs`: the logs of a member's or service's containers, and a member's slow and audit logs."""
 
 import re
 import subprocess
@@ -12,13 +12,14 @@ from typing import IO
 from client.hosts import Host, hosts
 from client.outputs import Outputs
 from operations.errors import OperationError
-from providers.containers import SERVICE_LABEL, list_containers
+from providers.containers import SERVICE_LABEL, find_container, list_containers
+from settings.logs import DIRECTORY
 
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
-#: Prints each container's log once, oldest first. It ends with its stdin, that is with the SSH session.
+#: Ends a script with its stdin, that is with the SSH session.
+_WITH_SESSION = "exec 3<&0; { cat <&3 >/dev/null; kill 0; } >/dev/null 2>&1 &"
+#: Prints each container's log once, oldest first.
 _LOGS = """
-exec 3<&0
-{{ cat <&3 >/dev/null; kill 0; }} >/dev/null 2>&1 &
 seen=
 while :; do
     for c in $({containers} | tac); do
@@ -31,6 +32,27 @@ while :; do
     sleep 1
 done
 """
+#: Reads in the data volume, so that it outlasts the container. `find` sets `file`, and `older` oldest first.
+_SERVER_LOG = """
+fail() {{ echo "{name} $1" >&2; exit 1; }}
+{container}; [ -n "$c" ] || fail "has no container on its server"
+mount='{{{{range .Mounts}}}}{{{{if eq .Destination "/var/lib/mysql"}}}}{{{{.Source}}}}{{{{end}}}}{{{{end}}}}'
+data=$(docker inspect -f "$mount" "$c") && cd "${{data:?}}" || exit 1
+{find}
+[ -f "$file" ] || [ -n "$older" ] || fail "has no {kind} log yet; database.{kind}Log switches it on"
+[ -z "$older" ] || cat $older || exit 1
+[ -f "$file" ] || [ -n "{follow}" ] || exit 0
+tail -n +1 {follow} -- "$file"
+"""
+_FIND = {
+    # services/galera/slow_log.sh
+    "slow": """
+file=$(cat .galera-swarm/slow-log 2>/dev/null) older=$(ls .galera-swarm/slow-log.1 2>/dev/null)
+file=${file#/var/lib/mysql/}
+case $file in /*) fail "writes its slow log to $file, outside its volume; remove that name from myCnf" ;; esac
+""",
+    "audit": f'file=.galera-swarm/logs{DIRECTORY}/audit.log; older=$(ls -r "$file".* 2>/dev/null)',
+}
 
 
 def parse_since(text: str) -> int:
@@ -48,13 +70,32 @@ def parse_since(text: str) -> int:
 
 def show_logs(outputs: Outputs, name: str, *, since: int, follow: bool) -> int:
     """Print the logs; returns 1 if a server could not be read. Raises OperationError for an unknown name."""
-    sources = _sources(list(hosts(outputs).values()), name)
+    scripts = []
+    for host, service in _sources(list(hosts(outputs).values()), name):
+        containers = list_containers(service, stopped=True)
+        scripts.append((host, _LOGS.format(containers=containers, since=since, follow="--follow" * follow)))
+    return _show(scripts, follow=follow)
+
+
+def show_server_log(outputs: Outputs, name: str, kind: str, *, follow: bool) -> int:
+    """Print a member's `slow` or `audit` log with its rotated files; otherwise as `show_logs`."""
+    servers = {member: host for host in hosts(outputs).values() for member in host.members}
+    if name not in servers:
+        message = f"{name} is not a member; there are {kind} logs only of {', '.join(servers)}"
+        raise OperationError(message)
+    container = find_container(servers[name].members[name], stopped=True)
+    script = _SERVER_LOG.format(
+        name=name, kind=kind, container=container, find=_FIND[kind], follow="-F" * follow
+    )
+    return _show([(servers[name], script)], follow=follow)
+
+
+def _show(sources: list[tuple[Host, str]], *, follow: bool) -> int:
+    """Run each script on its server, and print what they print."""
     with ExitStack() as sessions, ThreadPoolExecutor(max_workers=len(sources) if follow else 1) as pool:
         readers = []
-        for host, service in sources:
-            containers = list_containers(service, stopped=True)
-            script = _LOGS.format(containers=containers, since=since, follow="--follow" * follow)
-            command = sessions.enter_context(host.openssh(script))
+        for host, script in sources:
+            command = sessions.enter_context(host.openssh(_WITH_SESSION + script))
             reader = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
             readers.append(sessions.enter_context(reader))
         prefixes = [f"{host.name} | " * (len(sources) > 1) for host, _ in sources]

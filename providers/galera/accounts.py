@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 _SELECT = "SELECT authentication_string FROM mysql.user WHERE User = %s AND Host = %s"
 _MARIADB = "IDENTIFIED BY PASSWORD %s"
-_TWO_ON_MARIADB = "IDENTIFIED VIA mysql_native_password USING %s OR mysql_native_password USING %s"
+#: The audit plugin masks only the string that follows the words in the comment.
+_TWO_ON_MARIADB = "IDENTIFIED VIA " + " OR ".join(["mysql_native_password USING /* IDENTIFIED BY */ %s"] * 2)
 _MYSQL = "IDENTIFIED WITH caching_sha2_password AS %s"
 
 

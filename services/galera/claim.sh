@@ -78,7 +78,7 @@ hand_back() {
 see_off_writers() { # ADDRESS of a load balancer
     await_limit 3 all_asked_since "$EPOCHSECONDS"
     for _ in 1 2 3; do
-        [[ ! -e $claim_file ]] && ! end_sessions "$1:%" || return 0
+        [[ ! -e $claim_file ]] && ! end_sessions "$(hosts_behind "$1")" || return 0
         pause 2
     done
 }

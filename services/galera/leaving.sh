@@ -48,7 +48,7 @@ see_off_leavers() {
     for file in "$leavers_dir"/*; do
         [[ -e $file ]] || continue
         rm -f "$file" "$asked_dir/${file##*/}-"*
-        end_sessions "${file##*/}:%" &
+        end_sessions "$(hosts_behind "${file##*/}")" &
     done
 }
 

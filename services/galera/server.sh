@@ -93,7 +93,7 @@ write_server_config() {
 keep_logs() {
     local directory kept
     my_print_defaults --defaults-file="$run_dir/my.cnf" mysqld server mariadb mariadbd galera 2>/dev/null |
-        sed -nE 's#^--[a-z_-]*log[a-z_-]*=(/.+)/[^/]*$#\1#p' | while read -r directory; do
+        sed -nE 's#^--[a-z_-]*(log|audit.file)[a-z_-]*=(/.+)/[^/]*$#\2#p' | while read -r directory; do
         kept=$keep_dir/logs$directory
         [[ $directory/ != "$data_dir"/* && $directory/ != "${log_file%/*}"/* && ! -k $directory ]] || continue
         rmdir "$directory" 2>/dev/null
@@ -201,7 +201,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     secure_transport
     [[ $demand == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$demand"
-    rm -f "$run_dir"/{status,was_primary,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes}
+    rm -f "$run_dir"/{status,was_primary,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes,trusted}
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"
     [[ $told == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$told" || return 1

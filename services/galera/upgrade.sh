@@ -98,6 +98,6 @@ end_upgrade() {
 
 locally() { # (statements on stdin) as root, and without a word to the other members
     client_config "$run_dir/login" root "$secrets_dir/galera_root_password" &&
-        { printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF;\n' && cat; } |
+        { printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF, slow_query_log = OFF;\n' && cat; } |
         as_mysql "$client" --defaults-file="$run_dir/login"
 }

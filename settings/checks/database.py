@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from settings import my_cnf
+from settings import logs, my_cnf
 from settings.checks import images
 from settings.checks.check import Check, Context
 from settings.checks.images import IMAGE, untagged
@@ -105,11 +105,20 @@ def option_file(context: Context) -> Iterator[Problem]:
     flavor, tls = database.of_flavor, database.tls
     owned = {
         **flavor.owned,
+        **logs.owned(database),
+        **(my_cnf.OWNED_WITH_CLIENT_ADDRESS if context.config.load_balancer.client_address else {}),
         **(my_cnf.OWNED_WITH_TLS if tls.clients != "none" else {}),
         **(my_cnf.OWNED_WITH_MEMBERS_TLS if tls.members != "none" else {}),
     }
     for fault in my_cnf.faults(database.my_cnf, user_wsrep=flavor.user_wsrep, more=owned):
         yield Problem(key="database.myCnf", text=f"line {fault.line} {fault.text}")
+
+
+def audit_log(context: Context) -> Iterator[Problem]:
+    """The plugin is MariaDB's."""
+    database = context.config.database
+    if database.audit_log and database.flavor != "mariadb":
+        yield Problem(key="database.auditLog", text="needs database.flavor mariadb")
 
 
 def absent(context: Context) -> Iterator[Problem]:
@@ -145,5 +154,6 @@ CHECKS = (
     Check(reads=("database.mode", "database.groups", *_MEMBERS), find=even),
     Check(reads=("database.clusterName",), find=cluster_name),
     Check(reads=("database.myCnf", "database.flavor", "database.tls"), find=option_file),
+    Check(reads=("database.flavor",), find=audit_log),
     Check(reads=("database.absent", "database.clusterName", *_MEMBERS), find=absent),
 )

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 
 from settings.checks import names
 from settings.checks.check import Check, Context
@@ -56,6 +56,38 @@ def password(context: Context) -> Iterator[Problem]:
         yield Problem(key="loadBalancer.statsPassword", text=text)
 
 
+def client_address(context: Context) -> Iterator[Problem]:
+    """Members that take the PROXY header, and users whose host still matches."""
+    config, key = context.config, "loadBalancer.clientAddress"
+    if not config.load_balancer.client_address:
+        return
+    if not config.load_balancer.enabled:
+        yield Problem(key=key, text="has no effect without loadBalancer.enabled", severity="warning")
+    elif config.database.flavor != "mariadb":
+        yield Problem(key=key, text="needs database.flavor mariadb")
+    elif overlay := names.ipv4_network(config.network.subnet):
+        users = config.database.users
+        for index, user in enumerate(users):
+            if all(_is_within(one.host, overlay) for one in users if one.name == user.name):
+                text = (
+                    f"matches only containers on the overlay network: with {key}, other clients of the load"
+                    f" balancers cannot log in as {user.name}; add an entry with their addresses"
+                )
+                here = f"database.users[{index}].host"
+                yield Problem(key=here, value=show(user.host), text=text, severity="warning")
+
+
+def _is_within(host: str, network: IPv4Network) -> bool:
+    """For an address, an address with a netmask, or whole octets followed by %."""
+    octets = [part for part in host.split(".") if part != "%"]
+    if host.endswith(".%"):
+        host = f"{'.'.join([*octets, '0', '0', '0'][:4])}/{8 * len(octets)}"
+    try:
+        return IPv4Network(host).subnet_of(network)
+    except ValueError:
+        return False
+
+
 def virtual_ip(context: Context) -> Iterator[Problem]:
     """A free private address, on servers that can share a VLAN."""
     balancer = context.config.load_balancer
@@ -96,5 +128,6 @@ CHECKS = (
     Check(reads=("loadBalancer.enabled", "loadBalancer.image"), find=image),
     Check(reads=("loadBalancer.enabled", "loadBalancer.public"), find=public),
     Check(reads=(), find=password),
+    Check(reads=("loadBalancer.enabled", "database.flavor", "network.subnet"), find=client_address),
     Check(reads=("loadBalancer.enabled", "loadBalancer.virtualIp", "servers"), find=virtual_ip),
 )

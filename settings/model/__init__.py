@@ -7,7 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from settings import binary_log
+from settings import binary_log, logs
 from settings.model.aerospike import Aerospike
 from settings.model.backup import Backup
 from settings.model.cloud import Cloud
@@ -229,8 +229,9 @@ class Settings:
 
     @property
     def my_cnf(self) -> str:
-        """The members' option file: the user's text, and a binary log where something needs it."""
-        text, is_replica = self.database.my_cnf, self.database.replicate_from is not None
+        """The members' option file: the user's text, its logs, and a binary log where something needs it."""
+        text = self.database.my_cnf + logs.server_options(self.database)
+        is_replica = self.database.replicate_from is not None
         if not self.backup.enabled and not is_replica:
             return text
         return text + binary_log.server_options(

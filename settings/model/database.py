@@ -163,6 +163,12 @@ class Database(Section):
     """Record the time of statements in `performance_schema`, for `galera-swarm top-queries` and the
     dashboard. Changing this restarts the members."""
 
+    slow_log: bool = False
+    """Log statements that take over a second, for `galera-swarm logs NAME --slow`; about 200 MB at most."""
+
+    audit_log: bool = False
+    """Log logins, DDL and account changes, for `galera-swarm logs NAME --audit`; 500 MB at most."""
+
     datacenter_aware: bool | None = None
     """With members in several datacenters, use a Galera segment for each, nearby donors and readers, and WAN
     timeouts. On for new stacks; a running stack keeps what it has."""

@@ -41,6 +41,10 @@ class LoadBalancer(Service):
     reader_balance: Literal["leastconn", "source"] = "leastconn"
     """How the reader port picks a member. `source` keeps each client host on one, so cancelling works."""
 
+    client_address: bool = False
+    """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the
+    client, not the load balancer."""
+
     public: tuple[Door, ...] = ()
     """Ports to open on the public interface too."""
 

@@ -76,6 +76,9 @@ _DIAGNOSIS = (
     " tools/driver/silence.py components/monitoring/messages.py providers/pki/pem.py"
 )
 _BALANCER = "components/load_balancer/ providers/load_balancer/ services/load_balancer/"
+_CLIENT_ADDRESS = (
+    "components/load_balancer/client_address.py services/load_balancer/trust.lua services/galera/balancers.sh"
+)
 _DATACENTERS = (
     "components/galera/datacenters.py services/load_balancer/nearby.lua services/galera/donor.sh"
     " tests/e2e/wan.py tests/e2e/delay_line.py"
@@ -111,6 +114,9 @@ _RECOVERY = _members(
 
 MODULES = (
     # Members as plain containers.
+    Module("galera_service/accounts", 5, 8, "providers/galera/accounts.py providers/galera/user_provider.py"),
+    Module("galera_service/client_address", 4, 7, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
+    Module("galera_service/logs", 4, 18, f"{_members('slow_log')} settings/logs.py operations/shell/logs.py"),
     Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
@@ -199,6 +205,7 @@ MODULES = (
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
     Module("services/tls_for_all", 12, 3, "components/galera/tls.py settings/default_tls.py"),
     # Clients that must not notice a change.
+    Module("front/client_address", 7, 15, f"{_CLIENT_ADDRESS} settings/logs.py", "front", alone=True),
     Module("front/equal_members", 5, 14, f"{_BALANCER} {_HOMOGENEOUS}", alone=True),
     Module("front/load_balancer", 3, 15, _BALANCER, "front", alone=True),
     Module("front/uploads_on_s3", 1, 15, "services/wordpress/uploads"),

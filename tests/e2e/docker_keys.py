@@ -36,6 +36,8 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "bufferPoolMb": 128,
         "gcacheMb": 64,
         "maxConnections": 99,
+        "slowLog": True,
+        "auditLog": True,
         "tls": {"clients": "optional", "members": "required"},
         "rootPassword": "tried-in-a-running-stack",
     },
@@ -57,6 +59,7 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "statsPort": 8405,
         "maxConnections": 500,
         "readerBalance": "source",
+        "clientAddress": True,
         "statsPassword": "tried-in-a-running-stack",
     },
     "aerospike": {

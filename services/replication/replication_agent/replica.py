@@ -160,6 +160,7 @@ class Replica:
         zones = read_zones(source, member)
         rewriter = Rewriter(scope, own_domains(member)[-1], zones, keeps_lengths=source.is_mysql)
         relay = Relay(source, address, rewriter)
+        member.rows("SET SESSION slow_query_log = OFF")  # it would show the password
         member.rows(
             f"CHANGE MASTER TO MASTER_HOST = {member.literal(address)}, MASTER_PORT = {relay.port},"
             f" MASTER_USER = 'relay', MASTER_PASSWORD = '{relay.password}', MASTER_SSL = 0,"

@@ -9,11 +9,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from components.load_balancer.client_address import NUMBER_VARIABLE, secret_section
+from components.load_balancer.component import programs
 from components.load_balancer.config import (
-    AWAIT_WRITER,
-    DISCOVERY,
-    MEMBERS_PAGE,
-    NEARBY,
     STATS_PORT,
     STATS_USER,
     BalancerPlan,
@@ -21,12 +19,11 @@ from components.load_balancer.config import (
     statistics_page,
 )
 from settings.model.load_balancer import LoadBalancer
-from tests.e2e.cloud import ROOT
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.ledger import Endpoint, ask
 
 IMAGE = LoadBalancer().image
-SERVICE = ROOT / "services" / "load_balancer"
+INSIDE = "/opt/galera-swarm"
 PASSWORD = "a-password"
 
 
@@ -38,27 +35,35 @@ class Balancers:
     scratch: Path
     doors: list[Endpoint] = field(default_factory=list)
 
-    def start(self, count: int, segments: Sequence[int] = ()) -> None:
+    def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
         """segments: of each one, for members in several datacenters."""
-        plan = BalancerPlan(members_name=f"{self.members.prefix}-peers", members=3, wan=bool(segments))
-        (self.scratch / "haproxy.cfg").write_text(
-            configuration(plan) + statistics_page(PASSWORD, metrics=True)
-        )
         for number in range(1, count + 1):
-            name = self.name(number)
-            docker(
-                *("run", "--detach", "--name", name, "--network", self.members.prefix),
-                *("--volume", f"{self.scratch / 'haproxy.cfg'}:/haproxy.cfg:ro"),
-                *("--volume", f"{SERVICE / 'serve'}:/serve:ro"),
-                *("--volume", f"{SERVICE / 'members.lua'}:{MEMBERS_PAGE}:ro"),
-                *("--volume", f"{SERVICE / 'writer.lua'}:{AWAIT_WRITER}:ro"),
-                *("--volume", f"{SERVICE / 'discovery.lua'}:{DISCOVERY}:ro"),
-                *("--volume", f"{SERVICE / 'nearby.lua'}:{NEARBY}:ro"),
-                *(f"--env=GALERA_SEGMENT={segment}" for segment in segments[number - 1 : number]),
-                *(IMAGE, "/serve", "haproxy", "-W", "-db", "-f", "/haproxy.cfg"),
-            )
-            networks = json.loads(docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", name))
-            self.doors.append(Endpoint(name, networks[self.members.prefix]["IPAddress"], 6446))
+            self.replace(number, segments[number - 1] if segments else None, client_address=client_address)
+
+    def replace(self, number: int, segment: int | None = None, *, client_address: bool = False) -> None:
+        """A new container, after the graceful stop of the former one."""
+        name, peers = self.name(number), f"{self.members.prefix}-peers"
+        plan = BalancerPlan(
+            members_name=peers, members=3, wan=segment is not None, client_address=client_address
+        )
+        token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
+        config = configuration(plan) + statistics_page(PASSWORD, metrics=True)
+        files = {**programs(plan), "haproxy.cfg": config + secret_section(token) * client_address}
+        docker("stop", "--time", "60", name, check=False)
+        docker("rm", name, check=False)
+        place = self.scratch / name
+        place.mkdir(exist_ok=True)
+        for file, text in files.items():
+            (place / file).write_text(text)
+            (place / file).chmod(0o755)
+        docker(
+            *("run", "--detach", "--name", name, "--network", self.members.prefix),
+            *("--volume", f"{place}:{INSIDE}:ro", f"--env={NUMBER_VARIABLE}={number}"),
+            *([] if segment is None else [f"--env=GALERA_SEGMENT={segment}"]),
+            *(IMAGE, f"{INSIDE}/serve", "haproxy", "-W", "-db", "-f", f"{INSIDE}/haproxy.cfg"),
+        )
+        networks = json.loads(docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", name))
+        self.doors[number - 1 : number] = [Endpoint(name, networks[self.members.prefix]["IPAddress"], 6446)]
 
     def restart(self, number: int) -> float:
         """Stops one in order and starts it again, at the same address; the seconds that its stop took."""

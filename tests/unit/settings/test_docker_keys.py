@@ -97,6 +97,9 @@ ELSEWHERE: tuple[Mapping[str, Any], ...] = (
                     "name": "x",
                     "host": "10.%",
                     "password": "a-password-of-x",
+                    "previousPassword": "the-last-password-of-x",
+                    "requireTls": True,
+                    "maxConnections": 5,
                     "grants": [{"on": "x.*", "privileges": ["SELECT"], "grantOption": True}],
                 }
             ],

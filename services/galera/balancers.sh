@@ -1,0 +1,58 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # names are shared with the files this is sourced beside
+# Which addresses may send a PROXY header (loadBalancer.clientAddress). Any container can join the overlay network, and a load
+# balancer's address changes, so each health check proves its own: `Balancer: NUMBER PROOF`. It passes only once the server trusts
+# that address. The proof is a digest of the address and a token (components/load_balancer/client_address.py).
+#   balancers/ADDRESS   TIME NUMBER PROOF of the last check       trusted   ,ADDRESS,ADDRESS, as the running server has them
+
+readonly balancers_dir=$run_dir/balancers trusted_file=$run_dir/trusted
+readonly trust_seconds=10 # after the last check, since another container may get the address
+
+# For lb-health; lb-door repeats it without a process.
+admit_balancer() { # ADDRESS NUMBER PROOF
+    local token
+    token=$(digest_of "load-balancer/$(noted "$run_dir/exchange_token")")
+    [[ $1 =~ ^[0-9.]+$ && $2 =~ ^[0-9]{1,3}$ && $3 == "$(digest_of "$1/$token")" ]] || return 1
+    note "$balancers_dir/$1" "$EPOCHSECONDS $2 $3"
+    for _ in {1..15}; do
+        is_trusted "$1" && return
+        pause 0.1
+    done
+    return 1
+}
+
+digest_of() { printf '%s' "$1" | sha256sum | cut -c -64; }
+
+is_trusted() { # ADDRESS
+    local told
+    read_note "$trusted_file"
+    [[ $told == *",$1,"* ]]
+}
+
+keep_trust() {
+    local told file wanted
+    while pause 0.25; do
+        wanted=,
+        for file in "$balancers_dir"/*.*.*.*; do
+            [[ ${file##*/} =~ ^[0-9]+(\.[0-9]+){3}$ ]] || continue
+            read_note "$file" 0
+            if ((EPOCHSECONDS - ${told%% *} > trust_seconds)); then rm -f "$file"; else wanted+=${file##*/},; fi
+        done
+        read_note "$trusted_file" ,
+        [[ $told == "$wanted" || ! -e $run_dir/was_primary ]] || trust "$wanted" || pause 1
+    done
+}
+
+trust() { # ,ADDRESS,ADDRESS,
+    local client login=$run_dir/trust.cnf
+    client=$(program mariadb mysql) && log_in_to_end "$login" &&
+        as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
+            -e "SET GLOBAL proxy_protocol_networks = '${1#,}'" && note "$trusted_file" "$1"
+}
+
+# The process list shows the client's address, so such a load balancer sends its number as the client's port.
+hosts_behind() { # ADDRESS of a load balancer -> a LIKE pattern for its sessions
+    local number
+    read -r _ number _ <<<"$(noted "$balancers_dir/$1")"
+    if is_trusted "$1"; then printf '%%:%s' "$number"; else printf '%s:%%' "$1"; fi
+}
