@@ -33,10 +33,10 @@ def secret_section(exchange_token: str) -> str:
     return f"\nglobal\n    set-var proc.token str({token})\n"
 
 
-def down_until_checked(discovery: str) -> str:
+def unused_until_checked(discovery: str) -> str:
     """Changes discovery.lua, whose new members count as up, but would refuse the header before a check.
 
     Editing the file itself would restart the load balancers of every stack.
     """
     ready = "server:set_ready()"
-    return discovery.replace(ready, f"server:set_drain(); server:check_force_down(); {ready}")
+    return discovery.replace(ready, f"server:set_drain(); server:check_force_nolb(); {ready}")

@@ -203,7 +203,7 @@ def programs(plan: BalancerPlan) -> dict[str, str]:
     names += ["nearby.lua"] * plan.wan + ["trust.lua"] * plan.client_address
     texts = {name: (_SERVICE_FILES / name).read_text() for name in names}
     if plan.client_address:
-        texts["discovery.lua"] = client_address.down_until_checked(texts["discovery.lua"])
+        texts["discovery.lua"] = client_address.unused_until_checked(texts["discovery.lua"])
     return texts
 
 

@@ -33,7 +33,9 @@ def balancers(
     build_image(IMAGE)
     build_image("mariadb:11.8")
     scratch = tmp_path_factory.mktemp("client-address")
-    for members in closed_at_the_end(Members(scratch, image="mariadb:11.8"), request):
+    for members in closed_at_the_end(
+        Members(scratch, "mariadb:11.8", settings=["GALERA_SEGMENT=1"]), request
+    ):
         made = Balancers(members, scratch)
         try:
             members.born(1, 2)
@@ -56,11 +58,11 @@ def trusted(members: Members, n: int) -> set[str]:
 
 
 def switch(balancers: Balancers, *, on: bool) -> None:
-    """One after the other, under clients that try the next address only if a port is closed."""
+    """One after the other. The second has the configuration for several datacenters."""
     password = balancers.members.password
     with reconnecting(balancers.doors, password):
         for number in (1, 2):
-            balancers.replace(number, client_address=on)
+            balancers.replace(number, 1 if number == 2 else None, client_address=on)
             eventually("its writer", lambda: "nobody" not in balancers.writers())
 
 
@@ -71,6 +73,7 @@ def test_switching_it_on_refuses_no_connection_and_shows_the_client(balancers: B
     for door in balancers.doors:
         for port in (6446, 6447):
             assert seen_as(replace(door, port=port), members.password) == own_address(door)
+    assert ",DOWN" not in balancers.statistics()
     members.sql(1, f"CREATE USER here@'{own_address(door)}' IDENTIFIED BY 'word'")
     assert ask(door, "word", "SELECT CURRENT_USER()", user="here") == [(f"here@{own_address(door)}",)]
 
