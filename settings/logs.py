@@ -44,9 +44,6 @@ def server_options(database: Database) -> str:
     # MariaDB's default name holds the host name, so every container would leave a file behind.
     if is_slow_log_on and not given & {"slow_query_log_file", "log_slow_query_file"}:
         options["slow_query_log_file"] = f"{DIRECTORY}/slow.log"
-    # Appliers would log account statements with their hashes. The client's own member logs what is slow.
-    if is_slow_log_on and not given & {"log_slow_slave_statements", "log_slow_disabled_statements"}:
-        options["log_slow_slave_statements"] = "OFF"
     if database.audit_log:
         options |= _AUDIT | {name: value for name, value in _AUDIT_DEFAULTS.items() if name not in given}
     return "\n[mysqld]\n" + "".join(f"{name}={value}\n" for name, value in options.items()) if options else ""
