@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from types import SimpleNamespace
 from typing import Any, cast
 
@@ -11,8 +11,10 @@ import pytest
 from operations.shell import logs
 from providers.galera.accounts import password_hash
 from settings.logs import server_options
+from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.declared_user import App
 from tests.e2e.galera_service.members import NOTES, Members, eventually
@@ -28,6 +30,9 @@ server_audit_events = CONNECT,QUERY
 server_audit_file_rotate_size = {LIMIT}
 server_audit_file_rotations = 2
 """
+OPTIONS = EVERYTHING + server_options(
+    Database.model_validate({"myCnf": EVERYTHING, "slowLog": True, "auditLog": True})
+)
 
 
 @pytest.fixture(scope="module", params=["mariadb:10.11", "mariadb:11.8"])
@@ -35,8 +40,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     build_image(request.param)
     limits = [f"slow_log_limit={LIMIT}", "slow_log_pace=1"]
     made = Members(scratch=tmp_path_factory.mktemp("logs"), image=request.param, settings=limits)
-    database = Database.model_validate({"myCnf": EVERYTHING, "slowLog": True, "auditLog": True})
-    (made.scratch / "user.cnf").write_text(EVERYTHING + server_options(database))
+    (made.scratch / "user.cnf").write_text(OPTIONS)
     for members in closed_at_the_end(made, request):
         members.born(1, 2)
         for n in (1, 2):
@@ -121,3 +125,14 @@ def test_a_slow_log_under_the_users_own_name_is_rotated(pair: Members, read: Rea
     eventually("a rotation", lambda: bool(pair.inside(1, small, check=False)))
     pair.sql(1, "SELECT 'afterwards'")
     assert re.findall("SELECT '(large|afterwards)'", read(1, "slow")) == ["large", "afterwards"]
+
+
+def test_a_restore_test_passes_and_writes_to_neither_log(members: Members) -> None:
+    members.entrypoint, members.mounts = "/opt/beside", [BESIDE]
+    (members.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(""))
+    members.born(1)
+    with closing(Agents(members)) as agents:
+        agents.start(1)
+        agents.await_first_test()
+    kept = f"{NOTES}/logs/var/log/galera-swarm"
+    assert members.inside(1, f"grep -aci 'für 100\\|GRANT ALL' {kept}/* | cut -d : -f 2 | sort -u") == "0"

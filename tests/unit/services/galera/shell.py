@@ -13,7 +13,7 @@ PARTS = (
     *("member", "view", "state", "vote", "exchange", "discovery", "flavor"),
     *("watch", "donor", "split", "server", "birth", "scripts", "evidence", "decide", "writer", "leaving"),
     *("claim", "schedule", "register", "events", "upgrade", "tls", "stall", "activity", "voted_out"),
-    "read_only",
+    *("read_only", "slow_log", "balancers"),
 )
 
 #: For the plain shell, which starts in half the time.
