@@ -1,0 +1,20 @@
+"""The rotation of the slow log, with a fake server."""
+
+from tests.unit.services.galera.shell import Shell
+
+
+def test_a_server_that_missed_the_flush_is_asked_until_it_has_reopened_the_log(shell: Shell) -> None:
+    """Otherwise it would write to the rotated file for ever."""
+    done = shell.run(
+        """
+        slow_log_limit=3; echo large >"$data_dir/own.log"; : >"$run_dir/was_primary"
+        pause() { ((++turns <= 6)); }
+        as_supervisor() {
+            [[ $1 == *FLUSH* ]] || { printf '1\\town.log\\n' && return; }
+            echo flush >>"$run_dir/asked"
+            case $turns in 1) ;; 2) echo 1 ;; *) echo 0 ;; esac
+        }
+        turns=0; keep_slow_log; cat "$keep_dir/slow-log.1" "$run_dir/asked"
+        """
+    )
+    assert done.split() == ["large", "flush", "flush", "flush"]
