@@ -6,7 +6,7 @@ from dataclasses import dataclass
 STORY = "tests/e2e/test_story.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 23
+SHIFTS = 25
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -114,9 +114,11 @@ _RECOVERY = _members(
 
 MODULES = (
     # Members as plain containers.
-    Module("galera_service/accounts", 5, 8, "providers/galera/accounts.py providers/galera/user_provider.py"),
-    Module("galera_service/client_address", 4, 7, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
-    Module("galera_service/logs", 4, 18, f"{_members('slow_log')} settings/logs.py operations/shell/logs.py"),
+    Module(
+        "galera_service/accounts", 5, 23, "providers/galera/accounts.py providers/galera/user_provider.py"
+    ),
+    Module("galera_service/client_address", 4, 23, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
+    Module("galera_service/logs", 6, 23, f"{_members('slow_log')} settings/logs.py operations/shell/logs.py"),
     Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
@@ -205,7 +207,7 @@ MODULES = (
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
     Module("services/tls_for_all", 12, 3, "components/galera/tls.py settings/default_tls.py"),
     # Clients that must not notice a change.
-    Module("front/client_address", 7, 15, f"{_CLIENT_ADDRESS} settings/logs.py", "front", alone=True),
+    Module("front/client_address", 7, 24, f"{_CLIENT_ADDRESS} settings/logs.py", "front", alone=True),
     Module("front/equal_members", 5, 14, f"{_BALANCER} {_HOMOGENEOUS}", alone=True),
     Module("front/load_balancer", 3, 15, _BALANCER, "front", alone=True),
     Module("front/uploads_on_s3", 1, 15, "services/wordpress/uploads"),
