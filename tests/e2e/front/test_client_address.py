@@ -1,5 +1,6 @@
 """Client addresses, logs and the keys of a user on a stack: switched on by `up`, and off again."""
 
+import json
 import socket
 import subprocess
 from typing import Any
@@ -52,7 +53,9 @@ def test_members_and_their_logs_name_the_real_client(stack: Stack, outputs: dict
     }
     assert "REQUIRE SSL WITH MAX_USER_CONNECTIONS 7" in str(ask(writer, password, "SHOW CREATE USER app"))
     ask(writer, "the-old-word", "SELECT SLEEP(1.1)", user="app")
-    assert "the-old-word" not in stack.run("export").stdout
+    resources = json.loads(stack.run("export").stdout)["deployment"]["resources"]
+    users = str([one for one in resources if one["type"].endswith(":DatabaseUser")])
+    assert ("previous_password" in users, "the-old-word" in users) == (True, False)
 
     logs = [str(ROOT / "tools" / "cli"), "logs", behind(writer, password), "--stack", stack.name]
     assert f"app[app] @  [{own}]" in subprocess.check_output([*logs, "--slow"], text=True, timeout=300)
