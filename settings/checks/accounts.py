@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from ipaddress import IPv4Network
 
 from pydantic import SecretStr
 
@@ -75,6 +76,19 @@ def users(context: Context) -> Iterator[Problem]:
         elif not _MATCHABLE_HOST.fullmatch(user.host):
             text = "never matches, since members resolve no host names; use an address or a pattern like 10.%"
             yield Problem(key=f"{key}.host", value=show(user.host), text=text, severity="warning")
+        elif (
+            context.config.database.flavor == "mariadb" and (masked := _with_netmask(user.host)) != user.host
+        ):
+            text = f"never matches in MariaDB; write {masked}"
+            yield Problem(key=f"{key}.host", value=show(user.host), text=text, severity="warning")
+
+
+def _with_netmask(host: str) -> str:
+    """A network in the only form that MariaDB matches; any other host as it is."""
+    try:
+        return IPv4Network(host, strict=False).with_netmask if "/" in host else host
+    except ValueError:
+        return host
 
 
 def logins(context: Context) -> Iterator[Problem]:

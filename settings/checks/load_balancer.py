@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from settings.checks import names
+from settings.checks import images, names
 from settings.checks.check import Check, Context
 from settings.model import StackConfig
 from settings.problems import Problem, show
@@ -66,6 +66,10 @@ def client_address(context: Context) -> Iterator[Problem]:
     elif config.database.flavor != "mariadb":
         yield Problem(key=key, text="needs database.flavor mariadb")
     elif overlay := names.ipv4_network(config.network.subnet):
+        release = images.version(config.database.effective_image, "mariadb")
+        if release and (release < (10, 11, 19) or (11, 8, 0) <= release < (11, 8, 9)):
+            text = "lets clients reach a header parser with a known overflow (MDEV-39564); upgrade MariaDB"
+            yield Problem(key=key, text=text, severity="warning")
         users = config.database.users
         for index, user in enumerate(users):
             if all(_is_within(one.host, overlay) for one in users if one.name == user.name):

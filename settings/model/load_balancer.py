@@ -43,7 +43,7 @@ class LoadBalancer(Service):
 
     client_address: bool = False
     """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the
-    client, not the load balancer."""
+    client, not the load balancer. A client can forge its address (MDEV-40878)."""
 
     public: tuple[Door, ...] = ()
     """Ports to open on the public interface too."""

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
 
+import pymysql
 import pytest
 
 from tests.e2e.cloud import build_image
@@ -86,6 +87,18 @@ def test_another_container_cannot_claim_an_address_even_with_a_copied_proof(bala
     assert "does not accept client addresses" in answer
     assert "Proxy header is not accepted" in answer
     assert trusted(members, 1) == {door.host for door in balancers.doors}
+
+
+def test_a_client_can_forge_its_address_as_the_manual_warns(balancers: Balancers) -> None:
+    """MDEV-40878. When this fails, the image has the fix: name that release in the manual."""
+    door, password = balancers.doors[0], balancers.members.password.encode()
+    raw = socket.create_connection((door.host, door.port), timeout=30)
+    raw.sendall(b"PROXY TCP4 192.0.2.7 192.0.2.1 4000 3306\r\n")
+    session = pymysql.connect(user="root", password=password, defer_connect=True, ssl_disabled=True)
+    session.connect(raw)
+    with session, session.cursor() as cursor:
+        cursor.execute("SELECT USER()")
+        assert cursor.fetchall() == (("root@192.0.2.7",),)
 
 
 def test_a_load_balancer_that_stops_closes_its_own_sessions_and_no_others(balancers: Balancers) -> None:

@@ -118,6 +118,7 @@ def test_both_logs_are_rotated_and_read_in_order(pair: Members, read: Read) -> N
 
 
 def test_a_slow_log_under_the_users_own_name_is_rotated(pair: Members, read: Read) -> None:
+    pair.sql(1, "REVOKE RELOAD ON *.* FROM mysql@localhost")  # as on Percona XtraDB Cluster
     pair.sql(1, "SET GLOBAL slow_query_log_file = 'my own.log'")
     await_slow_log(pair, 1, "/var/lib/mysql/my own.log")
     pair.sql(1, f"SELECT 'large' /* {'x' * LIMIT} */")

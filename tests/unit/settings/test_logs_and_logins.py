@@ -56,6 +56,7 @@ def test_percona_lacks_some_keys(key: str, value: Any) -> None:
             for host in ("localhost", "10.0.0._", "10.0.0.0/255.0.0.0", "fd00::%", "172.16.100.%")
         ],
         *[(host, {}, "never matches") for host in ("app1", "%.example.com", "10.example")],
+        *[(host, {}, "10.0.0.0/255.255.255.0") for host in ("10.0.0.0/24", "10.0.0.5/255.255.255.0")],
         *[(host, PASSED_ON, "") for host in ("%", "172.16.%", "10.0.0.5")],
         *[
             (host, PASSED_ON, "only containers")
@@ -93,3 +94,11 @@ def test_the_users_own_options_count(changes: dict[str, Any], option: str, value
 
 def test_a_stack_without_logs_keeps_its_option_file() -> None:
     assert sound(spoil(_option("wait_timeout = 60"))).my_cnf == "[mysqld]\nwait_timeout = 60\n"
+
+
+@pytest.mark.parametrize(
+    ("tag", "warns"), [("10.11.6", True), ("11.8.8", True), ("10.11", False), ("11.8.9", False)]
+)
+def test_client_addresses_with_an_unfixed_header_parser_are_a_warning(tag: str, warns: bool) -> None:
+    found = problems_of(spoil(PASSED_ON | {"database.image": f"mariadb:{tag}"}))
+    assert any("MDEV-39564" in one.text for one in found) == warns
