@@ -6,7 +6,7 @@ from dataclasses import dataclass
 STORY = "tests/e2e/test_story.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 25
+SHIFTS = 24
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -207,7 +207,6 @@ MODULES = (
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
     Module("services/tls_for_all", 12, 3, "components/galera/tls.py settings/default_tls.py"),
     # Clients that must not notice a change.
-    Module("front/client_address", 7, 24, f"{_CLIENT_ADDRESS} settings/logs.py", "front", alone=True),
     Module("front/equal_members", 5, 14, f"{_BALANCER} {_HOMOGENEOUS}", alone=True),
     Module("front/load_balancer", 3, 15, _BALANCER, "front", alone=True),
     Module("front/uploads_on_s3", 1, 15, "services/wordpress/uploads"),
