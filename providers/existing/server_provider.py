@@ -38,6 +38,7 @@ _CONNECT_SECONDS, _FAREWELL_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 900.0
 _STATE = "/var/lib/galera-swarm"
 _FIREWALL = "/usr/local/sbin/galera-swarm-firewall"
 _APPLY_PEERS = f"[ ! -x {_FIREWALL} ] || flock -w 50 {_STATE}/host.lock {_FIREWALL}"
+_RENEW_UNINSTALL = f"cat >{UNINSTALL}.new && chmod 0755 {UNINSTALL}.new && mv {UNINSTALL}.new {UNINSTALL}"
 _CLAIM = f"""set -e; umask 022
 if [ ! -e {_STATE}/claim ]; then
   rm -rf {_STATE}/before; mkdir -p {_STATE}/before
@@ -47,7 +48,7 @@ if [ ! -e {_STATE}/claim ]; then
   if [ -e /etc/docker/daemon.json ]; then touch {_STATE}/before/daemon-json; fi
 fi
 mkdir -p {_STATE}/peers {Path(UNINSTALL).parent}
-cat >{UNINSTALL}.new; chmod 0755 {UNINSTALL}.new; mv {UNINSTALL}.new {UNINSTALL}
+{_RENEW_UNINSTALL} || exit
 """
 
 
@@ -125,9 +126,12 @@ def _claim(props: Mapping[str, Any]) -> None:
     )
     mark = f"printf '%s\\n' {shlex.quote(claim)} >{_STATE}/claim.new; mv {_STATE}/claim.new {_STATE}/claim\n"
     with connect(Target.from_inputs(props["ssh"]), deadline_seconds=_CONNECT_SECONDS) as server:
-        program = Path(__file__).with_name("uninstall.sh").read_text(encoding="utf-8")
-        server.must(_CLAIM + peers + mark + _APPLY_PEERS, doing="claiming the server", stdin=program)
+        server.must(_CLAIM + peers + mark + _APPLY_PEERS, doing="claiming the server", stdin=_uninstall_script())
         add_mirrors(server, props.get("mirrors") or (), _STATE)
+
+
+def _uninstall_script() -> str:
+    return Path(__file__).with_name("uninstall.sh").read_text(encoding="utf-8")
 
 
 def _uninstall(server_id: str, props: Mapping[str, Any]) -> None:
@@ -164,7 +168,9 @@ def _run_uninstall(server: Session, server_id: str, repository: str) -> str:
         )
         command = f"if [ -d {path} ]; then {deletion}; fi; {command}"
     return server.must(
-        f"if {is_ours}; then {command}; fi",
+        # The server's copy may be of an earlier release.
+        f"if {is_ours}; then {_RENEW_UNINSTALL}; {command}; fi",
+        stdin=_uninstall_script(),
         doing="undoing the host preparation",
         timeout_seconds=_UNINSTALL_SECONDS,
     )

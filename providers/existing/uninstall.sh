@@ -111,17 +111,31 @@ release_disk() {
   [ ! -e "$state/before/engine" ] || start_engine || fail "the Docker daemon does not start again"
 }
 
+# A Docker that the owner has installed or replaced since the claim counts as one that was there before.
+note_replaced_engine() {
+  command -v dockerd >/dev/null || return 0
+  if command -v dpkg >/dev/null; then
+    grep -qsx docker.io "$state/packages.added" && dpkg -L docker.io 2>/dev/null | grep '/dockerd$' >/dev/null && return
+  else
+    grep -qsx docker-ce "$state/packages.added" && rpm -q --quiet docker-ce && return
+  fi
+  touch "$state/before/engine"
+}
+
 # Without purging, which could delete Docker's data. A package that another one needs by now stays.
 remove_packages() {
   local added
+  [ ! -e "$state/before/engine" ] || sed -i -E '/^(docker|containerd|runc|moby-)/d' "$state/packages.added" 2>/dev/null
   mapfile -t added < <(sort -u "$state/packages.added" 2>/dev/null)
   [ ${#added[@]} -gt 0 ] || return 0
+  echo "removing the packages that were installed for the stack: ${added[*]}"
   if command -v dpkg >/dev/null; then dpkg --remove "${added[@]}"; else rpm -e "${added[@]}"; fi >/dev/null 2>&1 9>&- ||
     echo "some of these packages stay installed: ${added[*]}"
 }
 
 remove_engine() {
-  [ ! -e "$state/before/engine" ] && command -v dockerd >/dev/null || return 0
+  [ ! -e "$state/before/engine" ] || return 0
+  command -v dockerd >/dev/null || { remove_packages; return; }
   if engine_is_in_use; then
     echo "Docker stays installed: other containers use it"
     return
@@ -143,6 +157,7 @@ main() {
   exec 9>>"$state/host.lock"
   flock -w 600 9 || fail "a host preparation is still running"
   [ ! -x "$virtual_ip" ] || "$virtual_ip" remove
+  note_replaced_engine
   free_automatic_updates
   remove_swarm_objects "$@"
   remove_boot_order

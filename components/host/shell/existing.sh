@@ -7,7 +7,7 @@ engine_was_there() { [ -e "$state_dir/before/engine" ]; }
 # Without kernels: an automatic update may install one at the same time.
 installed_packages() {
   if [ "$(os_family)" = debian ]; then
-    dpkg-query -W -f='${db:Status-Status} ${binary:Package}\n' | sed -n 's/^installed //p'
+    dpkg-query -W -f='${db:Status-Status} ${binary:Package}\n' | awk '$1 != "not-installed" && $1 != "config-files" { print $2 }'
   else
     rpm -qa --qf '%{NAME}\n'
   fi | grep -Ev '^(linux-|kernel|gpg-pubkey)' | sort -u
@@ -26,13 +26,20 @@ install_tools() {
   fi
 }
 
+# Runs its arguments, and notes the packages that came meanwhile, also after a failure. What comes between two attempts is the owner's.
+noting_packages() (
+  before="$(installed_packages)"
+  trap 'installed_packages | comm -13 <(echo "$before") - >>"$state_dir/packages.added"' EXIT
+  "$@"
+)
+
 install_noted_packages() {
-  local before="$state_dir/packages.before"
   first_boot_done
-  [ -s "$before" ] || put_file "$before" 0644 "$(installed_packages)"
-  if engine_was_there; then install_tools; else install_packages; fi
-  installed_packages | comm -13 "$before" - >>"$state_dir/packages.added"
-  rm -f "$before"
+  # The owner has installed Docker since an attempt that failed.
+  if has_engine && [ ! -e "$state_dir/engine.restart-key" ] && ! grep -qsEx 'docker(\.io|-ce)' "$state_dir/packages.added"; then
+    touch "$state_dir/before/engine"
+  fi
+  if engine_was_there; then noting_packages install_tools; else noting_packages install_packages; fi
 }
 
 use_engine() {

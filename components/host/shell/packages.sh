@@ -65,14 +65,27 @@ release_services() { if grep -qs galera-swarm "$start_policy"; then rm -f "$star
 # container, others none that is confined (moby/moby#44900). A container that serves as a host shows the switch alone.
 has_apparmor() { [ -d "$apparmor_files" ] && [ "$(cat "$apparmor_switch" 2>/dev/null)" = Y ]; }
 
+# A Docker daemon that is installed stays, whichever package it came from: docker.io and Docker's own packages replace each other.
+has_engine() { command -v dockerd >/dev/null; }
+unless_engine() { if has_engine; then grep -Ev '^(docker|containerd)' || true; else cat; fi; }
+
 debian_wanted() {
-  debian_missing "${debian_packages[@]}"
+  debian_missing "${debian_packages[@]}" | unless_engine
   # A host that was prepared without it keeps its containers as they are.
   if [ ! -s "$state_dir/prepared" ] && has_apparmor; then debian_missing apparmor; fi
   # Newer releases keep the client in a package of its own.
   if ! command -v docker >/dev/null && apt-cache show docker-cli 2>/dev/null | grep '^Package: docker-cli$' >/dev/null; then
     echo docker-cli
   fi
+}
+
+# apt resolves a conflict by removing a package. That may hit neither Docker nor, on an existing server, anything else.
+refuse_replacements() {
+  local hit guarded='(docker|containerd|runc|moby-)' removed
+  if [ -e "$state_dir/claim" ]; then removed=""; elif has_engine; then removed="$guarded"; else return 0; fi
+  hit="$(apt-get -s -o APT::Install-Recommends=false install "$@" 2>/dev/null |
+    awk -v removed="^Remv $removed" -v upgraded="^Inst ${guarded}[^ ]* [[]" '$0 ~ removed || $0 ~ upgraded { printf " %s", $2 }')" || true
+  [ -z "$hit" ] || fail "installing $* would remove or replace$hit; resolve that conflict with apt on the server and run again"
 }
 
 debian_install() {
@@ -83,6 +96,7 @@ debian_install() {
     release_services
     return
   fi
+  refuse_replacements "${missing[@]}"
   hold_services
   # The engine's package would restart itself, and every container, on an upgrade; when that happens is the operator's decision.
   printf 'docker.io docker.io/restart boolean false\n' | logged debconf-set-selections || true
@@ -91,6 +105,7 @@ debian_install() {
     say "some packages are not in the cache, updating the package lists"
     apt_patiently update || fail_with_log "apt-get update failed six times; check the server's DNS, its package sources and its internet access"
     mapfile -t missing < <(debian_wanted)
+    refuse_replacements "${missing[@]}"
     apt_patiently install "${missing[@]}" || fail_with_log "apt-get install ${missing[*]} failed six times; see the lines above"
   fi
   release_services
@@ -134,9 +149,9 @@ install_filter_modules() {
 
 redhat_install() {
   local missing
-  mapfile -t missing < <(redhat_missing "${redhat_packages[@]}")
+  mapfile -t missing < <(redhat_missing "${redhat_packages[@]}" | unless_engine)
   if [ ${#missing[@]} -gt 0 ]; then
-    if [ ! -e "$repository_file" ]; then
+    if [ ! -e "$repository_file" ] && ! has_engine; then
       logged curl -fsSL --retry 5 --max-time 60 -o "$repository_file.part" "$engine_repository" ||
         fail_with_log "cannot fetch $engine_repository; check the server's DNS and its internet access"
       mv -f "$repository_file.part" "$repository_file"

@@ -2,11 +2,7 @@
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
 # The distribution's keepalived, configured for the virtual IP and started at every boot.
 
-# On an existing server the uninstall removes the packages that are noted.
-install_keepalived() {
-  local before
-  ! command -v keepalived >/dev/null || return 0
-  before="$(installed_packages)"
+add_keepalived() {
   if [ "$(os_family)" = debian ]; then
     # shellcheck disable=SC2329 # called by debian_install
     debian_wanted() { debian_missing keepalived; }
@@ -14,7 +10,12 @@ install_keepalived() {
   else
     dnf_patiently install keepalived || fail_with_log "dnf install keepalived failed six times; see the lines above"
   fi
-  [ ! -e "$state_dir/claim" ] || installed_packages | comm -13 <(echo "$before") - >>"$state_dir/packages.added"
+}
+
+# On an existing server the uninstall removes the packages that are noted.
+install_keepalived() {
+  ! command -v keepalived >/dev/null || return 0
+  if [ -e "$state_dir/claim" ]; then noting_packages add_keepalived; else add_keepalived; fi
 }
 
 # After Docker, so that at a shutdown the address leaves before the load balancer does.

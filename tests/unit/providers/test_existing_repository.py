@@ -34,6 +34,7 @@ def test_only_restics_files_go_and_only_on_the_repositorys_server(
     (tmp_path / "claim").write_text('"id-1"')
     monkeypatch.setattr(server_provider, "_STATE", str(tmp_path))
     monkeypatch.setattr(server_provider, "UNINSTALL", "true")
+    monkeypatch.setattr(server_provider, "_RENEW_UNINSTALL", "true")
     monkeypatch.setattr(server_provider, "connect", lambda *_, **__: contextlib.nullcontext(FakeServer()))
     monkeypatch.setenv(server_provider.DELETE_REPOSITORY, f"{server}:{repository}")
     server_provider.ExistingServerProvider().delete("id-1", PROPS)
