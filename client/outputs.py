@@ -36,6 +36,7 @@ class SshLogin(TypedDict):
 class AccessHost(SshLogin):
     hostname: str
     jumpHost: NotRequired[SshLogin]
+    tunnel: NotRequired[str]
     nodeId: NotRequired[str]
     member: NotRequired[str | None]
     members: NotRequired[list[HostedMember]]

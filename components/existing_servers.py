@@ -4,6 +4,7 @@ import asyncio
 import functools
 import hashlib
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, TypeVar
 
 import pulumi
@@ -15,6 +16,7 @@ from components.preflight import Survey, Surveyed, report, survey_existing
 from providers.existing import ExistingServer, ExistingServerArgs
 from providers.ssh import Login, SshInputs
 from providers.ssh.key_server import serve_keys
+from providers.ssh.tunnel import local_port
 from providers.topology import ServerIdentity, TopologyGuard
 from settings import Settings
 from settings.model import buffer_pool_mb
@@ -88,6 +90,7 @@ class _Listed:
             "hostKey": self.of(name, lambda one: one.login.host_key or ""),
             "privateKey": "",
             "keyFile": self.of(name, lambda one: one.login.key_file or ""),
+            "tunnel": self.of(name, lambda one: one.login.as_inputs().get("tunnel")),
         }
         if entry.jump:
             ssh["jump"] = self.of(name, lambda one: one.login.as_inputs()["jump"])
@@ -105,6 +108,9 @@ class _Listed:
                 "per_dial_timeout": PER_DIAL_TIMEOUT,
             }
 
+        if login.tunnel:
+            port = local_port(login.tunnel_command(self._settings.root), f"{self._settings.stack} {login}")
+            return remote.ConnectionArgs(**hop(replace(login, address="127.0.0.1", port=port)))
         proxy = remote.ProxyConnectionArgs(**hop(login.jump)) if login.jump else None
         return remote.ConnectionArgs(**hop(login), proxy=proxy)
 

@@ -38,7 +38,7 @@ def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
     if forgetful := [name for name, version in versions.items() if docker_releases.loses_names(version)]:
         yield (
             f"Docker on {', '.join(forgetful)} can lose DNS names of containers after a network outage, until"
-            " they restart: upgrade it to 29.8 or newer"
+            " they restart: upgrade it to 29.8 or newer (docs/how-to/upgrade-docker.md)"
         )
     if config.network.encrypted and (odd := docker_releases.cut_off_by_encryption(versions)):
         yield (

@@ -1,9 +1,10 @@
 """The first step of the preflight: log in to a server, find out whether sudo works, and read its facts."""
 
 import os
+import re
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -22,6 +23,7 @@ from providers.ssh import (
 )
 from providers.ssh.agent import DEFAULT_KEYS, is_known_host, needs_agent
 from providers.ssh.connection import offered_keys
+from providers.ssh.tunnel import open_now
 from settings.model.existing import ExistingServer
 
 SUPPORTED_SYSTEMS = "use a server with Debian, Ubuntu, Rocky Linux, CentOS Stream or RHEL"
@@ -43,6 +45,8 @@ class Contact:
     login: the one that worked, with its host keys. arrival: the server's address of this connection.
     clock_offset: seconds by which its clock is certainly off this workstation's.
     greets: its shell prints something before each command.
+    limited_at: "[address]:port" of sshd, if the firewall counts this workstation's connections.
+    findings: about its login with OpenSSH.
     """
 
     name: str
@@ -53,6 +57,8 @@ class Contact:
     clock_offset: float = 0.0
     forwards_tcp: bool = True
     greets: bool = False
+    limited_at: str = ""
+    findings: Sequence[Finding] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -79,6 +85,10 @@ class Dialer:
         before = recorded if recorded and is_same_address(recorded, login) else None
         login = replace(login, host_key=entry.pinned_host_key or (before.host_key if before else None))
         try:
+            # Before the first `up` has recorded it, `doctor` and a preview may have left one open.
+            if tunnel := (before and before.tunnel) or open_now(login.destination, self.root):
+                with suppress(ContactError):
+                    return self.with_any_key(replace(login, tunnel=tunnel), [entry.key_file], before)
             return self.with_any_key(login, [entry.key_file], before)
         except HostKeyChangedError as exc:
             source = "its hostKey" if entry.host_key else "the one recorded at first contact"
@@ -187,11 +197,14 @@ def examine(name: str, login: Login, session: Session, script: str) -> Contact:
         arrival=words[3] if len(words) > 3 else "",
         clock_offset=max(clock - answered, asked - clock - 1, 0.0),
         greets=not hello.stdout.startswith("hello "),
+        limited_at=f"[{words[3]}]:{words[4]}" if len(words) > 4 and facts.is_counting(words[1]) else "",
         forwards_tcp=_forwards(session, int(words[4]) if len(words) > 4 else login.port),
     )
 
 
 def _cannot_run(name: str, login: Login, reason: str) -> Finding:
+    if named := re.search(r'login as the user "?([\w.-]+)', reason):  # cloud-init's forced command
+        return Finding(name, "login", f"{login} is not allowed to log in", f"set user: {named[1]}")
     if login.user != "root" and "sudo" in reason:
         fix = f"install sudo, and write `{login.user} ALL=(ALL) NOPASSWD: ALL` to /etc/sudoers.d/{login.user}"
         return Finding(name, "sudo", f"{login} cannot use sudo without a password ({reason})", fix)

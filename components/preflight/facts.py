@@ -5,11 +5,13 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from ipaddress import ip_address
 from typing import Any, NamedTuple
 
-from components.host import DiskPlan, EnginePlan
+from components.host import DiskPlan, HostPlan
 from components.host.data_disk import disk_check
 from components.host.engine import engine_control
+from components.host.features import kernel_checks
 from components.host.firewall import PROGRAM_PATH
 from components.host.packages import family_check
 from components.host.script import STATE_DIR, assignment, shell
@@ -29,11 +31,13 @@ class Address(NamedTuple):
     mtu: int
 
 
-def facts_script(disk: DiskPlan, images: Sequence[str]) -> str:
+def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False) -> str:
     """For `bash -s` as root. It shares its functions with host preparation, so that both judge alike."""
-    parts = [family_check(), engine_control(EnginePlan()), disk_check(disk)]
+    plan = HostPlan(disk=disk, encrypted_overlay=encrypted)
+    parts = [family_check(), kernel_checks(plan), engine_control(plan.engine), disk_check(disk)]
     values = {name: value for part in parts for name, value in part.values.items()}
     values |= {"state_dir": STATE_DIR, "firewall_path": PROGRAM_PATH, "images": images}
+    values |= {"engine_repository": plan.engine.repository}
     lines = [assignment(name, value) for name, value in values.items()]
     return "\n".join([*lines, *(part.functions for part in parts), shell("facts"), "tell_facts </dev/null\n"])
 
@@ -80,6 +84,15 @@ class Facts:
     def has_foreign_engine(self) -> bool:
         """Whether there is a Docker daemon that the stack did not install."""
         return self.one("engine") == "installed" and not self.one("engine-is-ours")
+
+    @property
+    def docker_version(self) -> str:
+        """Of the running daemon, or else of the package that `up` would install; empty if unknown."""
+        return str(self.info.get("ServerVersion") or self.one("offered"))
+
+    def is_counting(self, client: str) -> bool:
+        """Whether a firewall rule such as `ufw limit` has counted a connection from that address."""
+        return any(ip_address(one) == ip_address(client) for one in self.all("counted"))
 
     @property
     def addresses(self) -> list[Address]:

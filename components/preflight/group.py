@@ -8,7 +8,7 @@ from ipaddress import ip_address
 from typing import Any
 
 from components.host import DiskPlan
-from components.preflight import reach, rules, virtual_ip
+from components.preflight import docker_rules, reach, rules, virtual_ip
 from components.preflight.contact import (
     Contact,
 )
@@ -84,7 +84,7 @@ class Group:
         if not thorough and not self._new:
             return found
         usable = [one for one in self._contacts.values() if one not in twins and self._ips[one.name]]
-        found += rules.encryption(usable, self._settings)
+        found += docker_rules.encryption(usable, self._settings)
         found += reach.for_each(usable, lambda source: self._reach(source, usable, thorough=thorough))
         if thorough:
             found += reach.overlay([one for one in usable if one.name not in self._new], self._settings)
@@ -148,17 +148,20 @@ class Group:
                 else "its private address is unclear"
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
+        yield from server.findings
         if is_new or thorough:
             yield from rules.system(server)
             yield from rules.memory(
                 server, buffer_pool_mb(settings.config, self.memory_mb), settings, is_new=is_new
             )
-            yield from rules.engine(server, settings, is_new=is_new)
+            yield from docker_rules.engine(server, settings, is_new=is_new)
         if is_new:
             yield from rules.ownership(server, settings.stack)
             yield from rules.data_disk(server, disk_of(settings, name))
             yield from rules.ports(server, [] if server.facts.claim else ports_of(settings.config, name))
             yield from rules.routes(server, settings)
+            if not self._entries[name].private_ip:
+                yield from rules.public_by_default(server, self._ips[name], settings)
             yield from rules.suitability(server, self._ips[name], settings)
             return
         if record := self._records.get(name):

@@ -5,11 +5,11 @@ from ipaddress import IPv4Network, ip_address
 from typing import Any
 
 from components.host import DiskPlan
-from components.host.plan import DATA_ROOT
+from components.host.features import REMEDIES
+from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from providers.existing import UNINSTALL
-from providers.swarm import docker_releases
 from settings import Settings
 from settings.checks.memory import SYSTEM_MB
 from settings.ports import OpenPort
@@ -20,14 +20,6 @@ CLOCK_WARNING, CLOCK_LIMIT = 2, 60
 MEMBER_MB = 256
 #: Free MB for Docker: the images and an empty member need the first.
 DISK_LIMIT, DISK_WARNING = 3 * 1024, 10 * 1024
-OLDEST_DOCKER = (20, 10)
-_DAEMON_KEYS = {
-    "dns": "dns",
-    "search_domains": "searchDomains",
-    "labels": "labels",
-    "log_max_size": "logMaxSize",
-    "log_max_files": "logMaxFiles",
-}
 
 
 def system(server: Contact) -> Iterator[Finding]:
@@ -39,6 +31,8 @@ def system(server: Contact) -> Iterator[Finding]:
         )
     elif lacking := [tool for tool in facts.all("lacks") if tool != "ping"]:
         yield Finding(name, "OS", f"it lacks {', '.join(lacking)}", "install iproute2 and util-linux")
+    for feature in map(Feature, facts.all("kernel-lacks")):
+        yield Finding(name, "OS", f"its kernel has no {feature}", REMEDIES[feature])
     if not server.forwards_tcp:
         fix = "set AllowTcpForwarding in sshd_config, and do not restrict the key in authorized_keys"
         yield Finding(name, "login", "its SSH daemon forbids TCP forwarding, which SQL checks need", fix)
@@ -67,11 +61,15 @@ def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -
         yield Finding(server.name, "memory", problem, fix, is_warning=True)
 
 
-def free_space(server: Contact) -> Iterator[Finding]:
-    """Room where Docker keeps its data."""
-    free = server.facts.number("free")
+def free_space(server: Contact, *, gets_disk: bool = False) -> Iterator[Finding]:
+    """Room where Docker keeps its data. containerd's image store is elsewhere, and stays off a data disk."""
+    facts = server.facts
+    places = {} if gets_disk else {"Docker's data": facts.number("free")}
+    if facts.one("free-for-containerd") and "containerd.snapshotter" in str(facts.info.get("DriverStatus")):
+        places["Docker's images in /var/lib/containerd"] = facts.number("free-for-containerd")
+    what, free = min(places.items(), key=lambda place: place[1], default=("", DISK_WARNING))
     if free < DISK_WARNING:
-        problem = f"only {free / 1024:.1f} GB are free for Docker's data"
+        problem = f"only {free / 1024:.1f} GB are free for {what}"
         yield Finding(server.name, "disk", problem, "free space or add a disk", is_warning=free >= DISK_LIMIT)
 
 
@@ -79,8 +77,9 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     """The named disk is empty or ours, and hides nothing once it is mounted."""
     name, facts, device = server.name, server.facts, plan.device
     found = facts.one("disk")
-    if plan.filesystem == "none" or found == "mounted":
-        yield from free_space(server)
+    gets_disk = plan.filesystem != "none" and found != "mounted"
+    yield from free_space(server, gets_disk=gets_disk)
+    if not gets_disk:
         return
     if found == "missing":
         yield Finding(
@@ -129,43 +128,6 @@ def ownership(server: Contact, stack: str) -> Iterator[Finding]:
         yield Finding(server.name, "swarm", "it is a node of another swarm", fix)
 
 
-def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Finding]:
-    """A Docker daemon that is there can carry a swarm."""
-    name, facts, info = server.name, server.facts, server.facts.info
-    if facts.one("engine") in ("snap", "other"):
-        problem = "its docker command is a snap, Podman, or a client without a daemon"
-        yield Finding(name, "Docker", problem, "replace it with Docker Engine from a deb or rpm package")
-    elif not info and (facts.has_foreign_engine or not is_new):
-        yield Finding(name, "Docker", "its daemon does not answer", "start it: `sudo systemctl start docker`")
-    if not info:
-        return
-    if docker_releases.numbers_of(info["ServerVersion"]) < OLDEST_DOCKER:
-        yield Finding(name, "Docker", f"{info['ServerVersion']} is too old", "upgrade to 20.10 or newer")
-    if docker_releases.loses_names(info["ServerVersion"]):
-        problem = f"{info['ServerVersion']} can lose DNS names of containers for hours after a network outage"
-        yield Finding(name, "Docker", problem, "upgrade to 29.8 or newer", is_warning=True)
-    if info.get("LiveRestoreEnabled"):
-        fix = "set it to false in /etc/docker/daemon.json and run `sudo systemctl reload docker`"
-        yield Finding(name, "Docker", "live-restore is on, which Docker refuses in a swarm", fix)
-    if facts.has_foreign_engine and settings.config.servers.existing:
-        yield from _daemon_settings(server, settings)
-
-
-def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
-    name, facts, host = server.name, server.facts, settings.host
-    by_hand = "set that in /etc/docker/daemon.json there and restart Docker when it suits you"
-    if unused := [f"host.{key}" for field, key in _DAEMON_KEYS.items() if field in host.model_fields_set]:
-        problem = f"its daemon keeps its own settings, so {', '.join(unused)} will not apply"
-        yield Finding(name, "Docker", problem, by_hand, is_warning=True)
-    if facts.info.get("LoggingDriver") == "json-file" and not facts.one("logs-rotate"):
-        problem = "its daemon does not rotate container logs (log-opts max-size)"
-        yield Finding(name, "Docker", problem, by_hand, is_warning=True)
-    flags = facts.one("dockerd").replace("--config-file=/etc/docker/daemon.json", "")
-    if host.registry_mirrors and ("--registry-mirror" in flags or "--config-file" in flags):
-        problem = "its daemon takes mirrors from its command line or another file than daemon.json"
-        yield Finding(name, "Docker", problem, "add the mirrors there, and remove host.registryMirrors")
-
-
 def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
     """The swarm's networks cover nothing that the server talks to."""
     ours = {"network.subnet": settings.network.subnet, "swarm.addressPool": settings.swarm.address_pool}
@@ -180,6 +142,21 @@ def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
                 is_wide = " via " in line and route.prefixlen < network.prefixlen
                 problem = f"{key} {cidr} overlaps its route to {route}"
                 yield Finding(server.name, "routes", problem, f"set {key} to an unused range", is_wide)
+
+
+def public_by_default(server: Contact, chosen: str, settings: Settings) -> Iterator[Finding]:
+    """Without privateIp, a new server takes no public address while it has a private one.
+
+    A stack that runs on public addresses goes on so.
+    """
+    private = [one.ip for one in server.facts.addresses if not ip_address(one.ip).is_global]
+    is_usual = any(ip_address(record["privateIp"]).is_global for record in settings.records.values())
+    if chosen and ip_address(chosen).is_global and private and not is_usual:
+        problem = (
+            f"the cluster would use the public address {chosen}, and drop clients of the private network"
+        )
+        fix = f"set privateIp to {' or '.join(private)}, or to {chosen} if that is intended"
+        yield Finding(server.name, "address", problem, fix)
 
 
 def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterator[Finding]:
@@ -228,14 +205,6 @@ def firewall(server: Contact, settings: Settings) -> Iterator[Finding]:
         yield Finding(
             server.name, "firewall", problem, "run `sudo /usr/local/sbin/galera-swarm-firewall` there"
         )
-
-
-def encryption(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
-    """All Docker releases derive the same IPsec keys."""
-    versions = {one.name: one.facts.info["ServerVersion"] for one in servers if one.facts.info}
-    for name in docker_releases.cut_off_by_encryption(versions) if settings.network.encrypted else ():
-        problem = "its release cannot share an encrypted network with the other servers' releases"
-        yield Finding(name, "Docker", problem, "upgrade it to 29.2.1 or newer")
 
 
 def _swarm_state(server: Contact) -> str:

@@ -18,6 +18,7 @@ from components.preflight.contact import (
 from components.preflight.facts import facts_script
 from components.preflight.finding import Finding
 from components.preflight.group import DEFAULT_MTU, Group, Surveyed, disk_of
+from components.preflight.openssh import tried_with_openssh
 from providers.ssh import HostKeyChangedError, Login
 from settings import Settings
 from settings.model.existing import ExistingServer
@@ -57,7 +58,7 @@ def survey_existing(
     with ExitStack() as sessions:
         by_name = {entry.name: entry for entry in entries}
         contacts, failures = _contact_all(
-            list(by_name), lambda name: _enter(settings, by_name[name], sessions)
+            list(by_name), lambda name: _enter(settings, by_name[name], sessions, thorough=thorough)
         )
         group = Group(settings, contacts, by_name)
         findings = []
@@ -110,7 +111,7 @@ def _contact_all(
     return contacts, failures
 
 
-def _enter(settings: Settings, entry: ExistingServer, sessions: ExitStack) -> Contact:
+def _enter(settings: Settings, entry: ExistingServer, sessions: ExitStack, *, thorough: bool) -> Contact:
     record = settings.records.get(entry.name)
     is_starting = entry.name in settings.pending and not _is_as_recorded(entry, record)
     seconds = BOOT_SECONDS if is_starting else ANSWER_SECONDS
@@ -118,7 +119,11 @@ def _enter(settings: Settings, entry: ExistingServer, sessions: ExitStack) -> Co
         name=entry.name, root=settings.root, sessions=sessions, seconds=seconds, is_starting=is_starting
     )
     login, session = dialer.enter(entry, recorded_login(record))
-    return examine(entry.name, login, session, facts_script(disk_of(settings, entry.name), settings.images))
+    script = facts_script(disk_of(settings, entry.name), settings.images, settings.network.encrypted)
+    server = examine(entry.name, login, session, script)
+    if thorough or login != recorded_login(record) or (server.limited_at and not login.tunnel):
+        return tried_with_openssh(server, settings.root, is_new=not server.facts.one("prepared"))
+    return server
 
 
 def _is_as_recorded(entry: ExistingServer, record: Mapping[str, Any] | None) -> bool:

@@ -126,7 +126,9 @@ def _claim(props: Mapping[str, Any]) -> None:
     )
     mark = f"printf '%s\\n' {shlex.quote(claim)} >{_STATE}/claim.new; mv {_STATE}/claim.new {_STATE}/claim\n"
     with connect(Target.from_inputs(props["ssh"]), deadline_seconds=_CONNECT_SECONDS) as server:
-        server.must(_CLAIM + peers + mark + _APPLY_PEERS, doing="claiming the server", stdin=_uninstall_script())
+        server.must(
+            _CLAIM + peers + mark + _APPLY_PEERS, doing="claiming the server", stdin=_uninstall_script()
+        )
         add_mirrors(server, props.get("mirrors") or (), _STATE)
 
 

@@ -15,6 +15,7 @@ from providers.ssh.agent import DEFAULT_KEYS, agent_keys, read_key
 from providers.ssh.errors import AccessDeniedError, HostKeyChangedError, SshError, UnreachableError
 from providers.ssh.session import Session
 from providers.ssh.target import Target
+from providers.ssh.tunnel import TunnelRefusedError, open_tunnel
 
 if TYPE_CHECKING:
     import paramiko
@@ -44,18 +45,24 @@ def connect(
     """
     denied = min(deadline_seconds, DENIED_PATIENCE_SECONDS if denied_seconds is None else denied_seconds)
     with ExitStack() as stack:
-        jump = None
-        if target.jump:
-            through = connect(target.jump, deadline_seconds=deadline_seconds, denied_seconds=denied_seconds)
-            jump = stack.enter_context(through)
-        with offered_keys(target) as keys:
-            if not keys:
-                said = f"no SSH agent holds the key for {target.user}@{target}: add it with `ssh-add`"
-                raise AccessDeniedError(said)
-            transport = _dial(target, keys, jump, deadline_seconds, denied)
+        try:
+            transport = _log_in(target, stack, deadline_seconds, denied)
+        except TunnelRefusedError:
+            transport = _log_in(replace(target, tunnel=()), stack, deadline_seconds, denied)
         session = Session(transport, str(target), sudo=target.user != "root")
         stack.callback(session.close)
         yield session
+
+
+def _log_in(target: Target, stack: ExitStack, seconds: float, denied: float) -> "paramiko.Transport":
+    jump = None
+    if target.jump and not target.tunnel:
+        jump = stack.enter_context(connect(target.jump, deadline_seconds=seconds, denied_seconds=denied))
+    with offered_keys(target) as keys:
+        if not keys:
+            said = f"no SSH agent holds the key for {target.user}@{target}: add it with `ssh-add`"
+            raise AccessDeniedError(said)
+        return _dial(target, keys, jump, seconds, denied)
 
 
 def presented_host_key(session: Session) -> str:
@@ -147,6 +154,8 @@ def _attempt(
 
 
 def _socket(target: Target, seconds: float) -> socket.socket:
+    if target.tunnel:
+        return open_tunnel(target.tunnel, ATTEMPT_SECONDS)
     sock = socket.create_connection((target.host, target.port), timeout=seconds)
     if hasattr(socket, "TCP_USER_TIMEOUT"):  # only Linux has it
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _SILENT_PEER_SECONDS * 1000)

@@ -25,8 +25,8 @@ def local_end(
     ours, inner = socket.socketpair()
     ours.settimeout(timeout_seconds)
     pumps = [
-        threading.Thread(target=_pump, args=(channel.recv, inner.sendall, inner), daemon=True),
-        threading.Thread(target=_pump, args=(inner.recv, channel.sendall, inner), daemon=True),
+        threading.Thread(target=pump, args=(channel.recv, inner.sendall, inner), daemon=True),
+        threading.Thread(target=pump, args=(inner.recv, channel.sendall, inner), daemon=True),
     ]
     is_late = threading.Event()
 
@@ -54,12 +54,12 @@ def local_end(
                 end.shutdown(socket.SHUT_RDWR)
         ours.close()
         channel.close()
-        for pump in pumps:
-            pump.join()
+        for thread in pumps:
+            thread.join()
         inner.close()
 
 
-def _pump(receive: Callable[[int], bytes], send: Callable[[bytes], object], inner: socket.socket) -> None:
+def pump(receive: Callable[[int], bytes], send: Callable[[bytes], object], inner: socket.socket) -> None:
     """Until one side hears no more; then the other one is told."""
     with contextlib.suppress(OSError, EOFError):
         while chunk := receive(_CHUNK):

@@ -3,12 +3,13 @@
 import re
 import shlex
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from providers.ssh.agent import DEFAULT_KEYS, read_key
 from providers.ssh.target import Target
+from providers.ssh.tunnel import SHARING, STARTER
 
 _CONNECT_SECONDS = 20
 
@@ -20,6 +21,7 @@ class Login:
     key_file: as the user wrote it, relative to the project or beginning with `~`; None for the SSH agent
         and the default files.
     host_key: "<type> <base64>"; None only before the first contact.
+    tunnel: "[address]:port" of sshd as the server itself reaches it, if its firewall limits new connections.
     """
 
     address: str
@@ -28,6 +30,7 @@ class Login:
     key_file: str | None = None
     host_key: str | None = None
     jump: "Login | None" = None
+    tunnel: str | None = None
 
     @classmethod
     def from_output(cls, told: Mapping[str, Any]) -> "Login":
@@ -39,6 +42,7 @@ class Login:
             key_file=told.get("keyFile"),
             host_key=told.get("hostKey"),
             jump=cls.from_output(told["jumpHost"]) if told.get("jumpHost") else None,
+            tunnel=told.get("tunnel"),
         )
 
     def as_output(self) -> dict[str, Any]:
@@ -50,13 +54,15 @@ class Login:
             "hostKey": self.host_key,
             **({"keyFile": self.key_file} if self.key_file else {}),
             **({"jumpHost": self.jump.as_output()} if self.jump else {}),
+            **({"tunnel": self.tunnel} if self.tunnel else {}),
         }
 
     def as_inputs(self) -> dict[str, Any]:
         """The `ssh` input of a resource. It names no key that the stack file does not name."""
         login = {"host": self.address, "port": self.port, "user": self.user, "hostKey": self.host_key}
         key = {"privateKey": "", "keyFile": self.key_file or ""}
-        return {**login, **key, **({"jump": self.jump.as_inputs()} if self.jump else {})}
+        tunnel = {"tunnel": list(self.tunnel_command(None))} if self.tunnel else {}
+        return {**login, **key, **tunnel, **({"jump": self.jump.as_inputs()} if self.jump else {})}
 
     def key_path(self, root: Path) -> Path | None:
         """The key file on this workstation; `root` is the project."""
@@ -74,7 +80,15 @@ class Login:
             agent_key=agent_key,
             host_key=self.host_key,
             jump=self.jump.target(root) if self.jump else None,
+            tunnel=self.tunnel_command(root),
         )
+
+    def tunnel_command(self, root: Path | None) -> tuple[str, ...]:
+        """Leads its stdin and stdout to sshd through the shared connection; empty without a tunnel."""
+        if not self.tunnel:
+            return ()
+        ssh = ("ssh", *replace(self, tunnel=None).openssh_options(root), *SHARING, "-W", self.tunnel)
+        return (*STARTER, str(root or "."), *ssh, *self.destination)
 
     def openssh_options(self, root: Path | None) -> list[str]:
         """Options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH config says.
@@ -94,7 +108,9 @@ class Login:
             "GlobalKnownHostsFile": "/dev/null",
             "KnownHostsCommand": f"/bin/echo * {self.host_key}",
         }
-        if self.jump:
+        if self.tunnel:
+            options["ProxyCommand"] = shlex.join(self.tunnel_command(root)).replace("%", "%%")
+        elif self.jump:
             jump = ["ssh", *self.jump.openssh_options(root), *self.jump.destination]
             through = [*jump[:-1], "-W", f"[{self.address}]:{self.port}", jump[-1]]
             options["ProxyCommand"] = shlex.join(through).replace("%", "%%")

@@ -1,6 +1,6 @@
 """How to reach a server: the plain form inside a provider, and the form in which resources are given it."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypedDict
@@ -29,6 +29,7 @@ class SshInputs(_SshInputsRequired, total=False):
     hostKey: pulumi.Input[str]
     keyFile: pulumi.Input[str]
     jump: pulumi.Input[Mapping[str, Any]]
+    tunnel: pulumi.Input[Sequence[str] | None]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,6 +41,7 @@ class Target:
     host_key: "<type> <base64>" as recorded at first contact; None only for that contact.
     user: any other than root runs its commands through sudo.
     jump: the jump host through which the server is reached.
+    tunnel: the command that leads to its sshd through a shared connection (`tunnel.py`), past the jump host.
     """
 
     host: str
@@ -49,6 +51,7 @@ class Target:
     port: int = 22
     agent_key: str | None = None
     jump: "Target | None" = None
+    tunnel: tuple[str, ...] = ()
 
     @classmethod
     def from_inputs(cls, m: Mapping[str, Any]) -> "Target":
@@ -67,6 +70,7 @@ class Target:
             port=int(m.get("port") or 22),
             agent_key=agent_key,
             jump=cls.from_inputs(m["jump"]) if m.get("jump") else None,
+            tunnel=tuple(m.get("tunnel") or ()),
         )
 
     def __str__(self) -> str:

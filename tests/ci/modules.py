@@ -103,6 +103,10 @@ _EXISTING = (
     "components/existing components/preflight/ providers/existing/ operations/doctor/ sandbox/nodes/plain"
     " sandbox/images/node-systemd/ components/host/shell/stop_containers.sh components/host/images.py"
 )
+_FIRST_USE = (
+    "providers/ssh/tunnel.py components/preflight/openssh.py providers/existing/uninstall.sh"
+    " components/host/shell/packages.sh components/host/shell/existing.sh"
+)
 _STATE_COPY = "operations/state_copy/ " + " ".join(
     f"tools/driver/{name}" for name in ("exclusive", "lineage", "lock.sh", "server")
 )
@@ -189,6 +193,7 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
+    Module("first_use", 7, 16, _FIRST_USE),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.

@@ -133,6 +133,8 @@ def renew_logins(deployment: Mapping[str, Any]) -> bool:
 def _is_stale(output: str, given: str) -> bool:
     if '"privateKey": ""' not in given or '"ciphertext"' in given:
         return False
+    if '"tunnel": [' in given and '"tunnel": [' not in output:
+        return True
     return '"ciphertext"' in output or not set(_KEY_FILE.findall(output)) <= set(_KEY_FILE.findall(given))
 
 

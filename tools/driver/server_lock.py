@@ -129,7 +129,7 @@ class Session:
                 self.answer, _, self.text = line.removeprefix("galera-swarm ").partition(" ")
                 break
             said += [line] * bool(line)
-            self.text = " ".join(said[-2:])
+            self.text = " ".join(said[-3:])
         timeout.cancel()
 
 

@@ -1,7 +1,7 @@
 """The servers that a state knows, and the `ssh` command for each.
 
 The driver runs without the project's packages, and starting them would cost every `up` a second. So this
-repeats the options of providers/ssh/login.py.
+repeats the options of providers/ssh/login.py and tunnel.py.
 """
 
 import shlex
@@ -21,6 +21,8 @@ _OPTIONS = (
     *("BatchMode=yes", "ConnectTimeout=8", "LogLevel=ERROR", "PreferredAuthentications=publickey"),
     *("ServerAliveInterval=15", "UserKnownHostsFile=/dev/null", "GlobalKnownHostsFile=/dev/null"),
 )
+_STARTER = ("sh", "-c", 'cd "$0" && mkdir -p -m 700 .pulumi-home/tunnels && exec "$@"')
+_SHARING = ("-oControlMaster=auto", "-oControlPath=.pulumi-home/tunnels/%C", "-oControlPersist=60")
 
 
 def stack_outputs(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -62,7 +64,11 @@ def _ssh(server: Server, other_keys: Sequence[str] | None) -> list[str]:
     else:  # before the first contact
         options += ["StrictHostKeyChecking=no"]
     port = str(int(server.get("port") or 22))
-    if jump := server.get("jumpHost"):
+    if server.get("tunnel") and other_keys is None:
+        shared = [*_ssh({**server, "tunnel": None}, None), *_SHARING, "-W", server["tunnel"]]
+        through = [*_STARTER, str(ROOT), *shared, "--", server["address"]]
+        options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
+    elif jump := server.get("jumpHost"):
         through = [*_ssh(jump, other_keys), "-W", f"[{server['address']}]:{port}", "--", jump["address"]]
         options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
     words = [word for option in options for word in ("-o", option)]

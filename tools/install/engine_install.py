@@ -2,24 +2,28 @@
 else built from Go modules."""
 
 import functools
+import http.client
 import os
+import platform
 import re
 import shutil
 import subprocess
+import tarfile
+import tempfile
 import urllib.error
 import urllib.request
 from pathlib import Path
 
-from tools.checkout import BIN, LANGUAGE_HOST_VERSION, SOURCE, TOOLS, engine_version
-from tools.errors import ToolError
+from tools.checkout import BIN, LANGUAGE_HOST_VERSION, SOURCE, engine_version
 from tools.install.go_modules import build, module_directory, require_go
-from tools.install.steps import Step, fingerprint, logged
+from tools.install.steps import Step, fingerprint
+from tools.progress import say
 
 ENGINE = "pulumi"
 LANGUAGE_HOST = "pulumi-language-python"
 #: Scripts that the language host and dynamic resources start.
 COMPANIONS = ("pulumi-language-python-exec", "pulumi-resource-pulumi-python")
-_INSTALLER = "https://get.pulumi.com"
+_DOWNLOADS = "https://get.pulumi.com"
 _REACHABLE_SECONDS = 4
 _ENGINE_MODULE = SOURCE / "tools" / "engine"
 _LANGUAGE_MODULE = SOURCE / "tools" / "language_python"
@@ -83,33 +87,35 @@ def _install() -> str:
     found = usable_on_path()
     if found is not None:
         return f"using the one in {found}"
-    if reachable(_INSTALLER):
+    if reachable(_DOWNLOADS):
         try:
-            return _run_installer()
-        except (ToolError, OSError):
-            # The release could not be had from here after all; its log stays, and the build is the way left.
-            pass
+            return _download()
+        except (OSError, EOFError, tarfile.TarError, http.client.HTTPException) as exc:
+            say(f"  downloading Pulumi from {_DOWNLOADS} failed: {exc}")
     return _build()
 
 
 def _require_a_source() -> None:
-    if usable_on_path() is None and not reachable(_INSTALLER):
+    if usable_on_path() is None and not reachable(_DOWNLOADS):
         require_go()
 
 
-def _run_installer() -> str:
-    target = TOOLS / "released"
-    script = TOOLS / "get-pulumi.sh"
-    with urllib.request.urlopen(_INSTALLER, timeout=30) as answer:
-        script.write_bytes(answer.read())
-    logged(
-        "engine",
-        *("sh", str(script), "--version", engine_version(), "--install-root", str(target), "--no-edit-path"),
-    )
+def _download() -> str:
+    """The archive that Pulumi's installer fetches; the installer itself needs curl."""
+    machine = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
+    url = f"{_DOWNLOADS}/releases/sdk/pulumi-v{engine_version()}-{platform.system().lower()}-{machine}.tar.gz"
     BIN.mkdir(parents=True, exist_ok=True)
-    for program in (target / "bin").iterdir():
-        shutil.move(str(program), str(BIN / program.name))
-    shutil.rmtree(target)
+    with (
+        tempfile.TemporaryDirectory(dir=BIN) as unfinished,
+        urllib.request.urlopen(url, timeout=30) as answer,  # noqa: S310 - a constant of ours
+        tarfile.open(fileobj=answer, mode="r|gz") as archive,
+    ):
+        for member in archive:
+            if member.isfile() and (content := archive.extractfile(member)):
+                Path(unfinished, Path(member.name).name).write_bytes(content.read())
+        for program in Path(unfinished).iterdir():
+            program.chmod(0o755)
+            program.replace(BIN / program.name)
     return "the official release"
 
 

@@ -11,6 +11,7 @@ from tools.install.engine_install import reachable
 from tools.install.go_modules import build, require_go
 from tools.install.pruned_module import Extended, LeftOut
 from tools.install.steps import Step, fingerprint, logged
+from tools.progress import say
 
 _SOURCES = ("https://get.pulumi.com", "https://api.github.com")
 _DOCKER_MODULE = SOURCE / "tools" / "plugins" / "docker"
@@ -46,7 +47,8 @@ def _present() -> bool:
 
 
 def _downloadable() -> bool:
-    return all(reachable(source) for source in _SOURCES)
+    """Pulumi asks GitHub first, and its own server when GitHub refuses, as its rate limit does."""
+    return any(reachable(source) for source in _SOURCES)
 
 
 def _install() -> str:
@@ -54,9 +56,8 @@ def _install() -> str:
         try:
             for name, version in _wanted():
                 _engine("plugin", "install", "resource", name, version, "--reinstall")
-        except ToolError:
-            # Not to be had from here after all; its log stays, and ours are the way left.
-            pass
+        except ToolError as exc:
+            say(f"  downloading the plugins failed: {exc}")
         else:
             return "the published plugins"
     _build_docker(dict(_wanted())["docker"])

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# What the preflight needs to know of a server, as lines of `key value`. Nothing here writes.
+# What the preflight needs to know of a server, as lines of `key value`. Nothing here changes a file.
 
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
@@ -32,6 +32,7 @@ tell_network() {
   ss -H -lntup | tell listener
   ! ufw status | grep -q '^Status: active' || echo ufw | tell firewall
   ! systemctl -q is-active firewalld || echo firewalld | tell firewall
+  sed -n 's/^src=\([^ ]*\) .*/counted \1/p' /proc/net/xt_recent/*
   # Only where it was installed: listing rules would load kernel modules.
   [ ! -x "$firewall_path" ] || iptables -w 5 -S INPUT | grep -e '-j GALERA-SWARM-INPUT' | tell filtered
 }
@@ -47,6 +48,8 @@ tell_engine() {
     timeout 20 docker ps --format '{{.Names}} {{.Ports}}' | tell container
     for image in "${images[@]}"; do timeout 20 docker image inspect -f x "$image" >/dev/null || echo "$image" | tell missing-image; done
     root="$(timeout 20 docker info -f '{{.DockerRootDir}}')"
+    stat -L -c 'socket-group %G' /var/run/docker.sock
+    df -P -m /var/lib/containerd | awk 'NR == 2 { print "free-for-containerd", $4 }'
     ! grep -qs max-size /etc/docker/daemon.json || echo yes | tell logs-rotate
   else
     printf '%s\n' "${images[@]}" | tell missing-image
@@ -66,10 +69,40 @@ tell_disk() {
     ! -name metadata.db ! -name backingFsBlockDev -print -quit | tell would-hide
 }
 
+apt_dry() { timeout 40 apt-get -qq -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o APT::Install-Recommends=false "$@"; }
+
+# With apt's own proxy and credentials. Sources of other kinds than HTTP are not judged.
+apt_source_answers() {
+  local url file status=0
+  file="$(mktemp)"
+  for url in $(apt_dry --print-uris update | sed -n "s/^'\(http[^']*InRelease\)'.*/\1/p" | head -n 4); do
+    rm -f "$file"
+    timeout 12 /usr/lib/apt/apt-helper -o Acquire::Retries=0 download-file "$url" "$file" >/dev/null && status=0 && break
+    status=1
+  done
+  rm -f "$file"
+  return "$status"
+}
+
+# What host preparation would stumble over.
+tell_obstacles() {
+  local i downloads
+  [ ! -s "$state_dir/prepared" ] || return 0
+  for i in "${!features[@]}"; do has_feature "${features[$i]}" || echo "kernel-lacks ${features[$i]}"; done
+  ! has_engine || return 0
+  if [ "$(os_family)" = debian ]; then
+    apt_dry -s install docker.io | sed -n -E 's/^Remv ([^ ]*).*/conflict \1/p; s/^Inst docker\.io \(([0-9]+:)?([0-9.]+).*/offered \2/p'
+    { downloads="$(apt_dry --print-uris install docker.io)" && [ -z "$downloads" ]; } || apt_source_answers || echo "no-source apt's package sources"
+  elif [ "$(os_family)" = redhat ] && [ ! -e /etc/yum.repos.d/docker-ce.repo ]; then
+    curl -fsSL --max-time 20 -o /dev/null "$engine_repository" || echo "no-source $engine_repository"
+  fi
+}
+
 tell_facts() {
   tell_system
   tell_network
   tell_engine
   tell_disk
+  tell_obstacles
   echo 'end yes'
 } 2>/dev/null

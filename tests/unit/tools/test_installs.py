@@ -1,11 +1,14 @@
 """Where engine and plugins come from: what is published first, ours only where it cannot be had."""
 
+import platform
+import tarfile
 import urllib.error
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tools.checkout import engine_version
 from tools.errors import ToolError
 from tools.install import engine_install, plugin_install
 
@@ -20,7 +23,7 @@ class FakeWorld:
         self.engine_words: list[tuple[str, ...]] = []
         monkeypatch.setattr(engine_install, "usable_on_path", lambda: self.on_path)
         monkeypatch.setattr(engine_install, "reachable", lambda _url: self.is_reachable)
-        monkeypatch.setattr(engine_install, "_run_installer", lambda: self._released("the official release"))
+        monkeypatch.setattr(engine_install, "_download", lambda: self._released("the official release"))
         monkeypatch.setattr(engine_install, "_build", lambda: self._noted("built"))
         monkeypatch.setattr(engine_install, "require_go", lambda: self._noted("asked for Go"))
         monkeypatch.setattr(plugin_install, "reachable", lambda _url: self.is_reachable)
@@ -49,7 +52,7 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeWorld:
     return FakeWorld(monkeypatch, tmp_path)
 
 
-BROKEN = [ToolError("the script failed"), urllib.error.URLError("cut off"), TimeoutError("slow")]
+BROKEN = [tarfile.ReadError("no archive"), urllib.error.URLError("cut off"), TimeoutError("slow")]
 
 
 @pytest.mark.parametrize(
@@ -108,3 +111,46 @@ def test_our_command_plugin_is_started_by_name_and_place(world: FakeWorld, tmp_p
     assert head == "#!/bin/sh"
     assert line.startswith("exec ")
     assert line.endswith('tools/plugins/command/__main__.py "$@"')
+
+
+@pytest.mark.parametrize(
+    ("system", "machine", "suffix"),
+    [
+        ("Linux", "x86_64", "linux-x64"),
+        ("Linux", "aarch64", "linux-arm64"),
+        ("Darwin", "arm64", "darwin-arm64"),
+    ],
+)
+def test_the_release_is_downloaded_without_any_program(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, system: str, machine: str, suffix: str
+) -> None:
+    (tmp_path / "releases/sdk").mkdir(parents=True)
+    names = [engine_install.ENGINE, engine_install.LANGUAGE_HOST, *engine_install.COMPANIONS]
+    with tarfile.open(
+        tmp_path / f"releases/sdk/pulumi-v{engine_version()}-{suffix}.tar.gz", "w:gz"
+    ) as archive:
+        for name in names:
+            archive.add(__file__, f"pulumi/{name}")
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setattr(platform, "system", lambda: system)
+    monkeypatch.setattr(platform, "machine", lambda: machine)
+    monkeypatch.setattr(engine_install, "reachable", lambda _url: True)
+    monkeypatch.setattr(engine_install, "_DOWNLOADS", tmp_path.as_uri())
+    monkeypatch.setattr(engine_install, "BIN", tmp_path / "bin")
+    assert engine_install._install() == "the official release"
+    assert sorted(one.name for one in (tmp_path / "bin").iterdir()) == sorted(names)
+    assert engine_install.step().present()
+
+
+def test_a_failed_download_says_why(world: FakeWorld, capsys: pytest.CaptureFixture[str]) -> None:
+    world.trouble = urllib.error.URLError("certificate verify failed")
+    engine_install._install()
+    assert "certificate verify failed" in "".join(capsys.readouterr())
+
+
+def test_githubs_rate_limit_does_not_make_the_plugins_need_go(
+    world: FakeWorld, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(plugin_install, "reachable", lambda url: "github" not in url)
+    plugin_install.step().needs()
+    assert (plugin_install._install(), world.done) == ("the published plugins", [])

@@ -86,7 +86,7 @@ def main(mode: str) -> None:
         servers[f"192.0.2.{n}"].facts = {"address": [f"192.0.2.{n} eth0 1500", f"10.0.0.1{n} enp7s0 1450"]}
     asked: list[str] = []
 
-    def enter(settings: Any, entry: Any, sessions: Any) -> Any:
+    def enter(settings: Any, entry: Any, sessions: Any, **_: bool) -> Any:
         asked.append(entry.host)
         return servers.enter(settings, entry, sessions)
 

@@ -65,7 +65,7 @@ class FakeServers(dict[str, FakeServer]):
         facts = {"claim": json.dumps(claim), "prepared": "yes", "filtered": "yes", "engine-is-ours": "yes"}
         self[inputs["ssh"]["host"]].facts |= facts | with_docker(Swarm={"LocalNodeState": "active"})
 
-    def enter(self, _settings: Settings, entry: ExistingServer, _sessions: object) -> Contact:
+    def enter(self, _settings: Settings, entry: ExistingServer, _sessions: object, **_: bool) -> Contact:
         server, number = self[entry.host], entry.host.rpartition(".")[2]
         if server.is_down:
             raise ContactError(Finding(entry.name, "login", "no answer", "start it"), is_unreachable=True)

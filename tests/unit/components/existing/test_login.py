@@ -6,11 +6,13 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
 from components.preflight.contact import ContactError, Dialer, examine
-from providers.ssh import Login, Target, connect
+from components.preflight.openssh import tried_with_openssh
+from providers.ssh import Completed, Login, Session, Target, connect
 from providers.ssh.key_server import serve_keys
 from settings.model.existing import ExistingServer
 from tests.e2e.stack import await_condition
@@ -219,3 +221,23 @@ def test_commands_of_another_user_go_through_sudo(
             assert (
                 session.must("""echo "$THROUGH 'a  b'"; cat""", doing="it", stdin="in") == "sudo 'a  b'\nin"
             )
+
+
+@pytest.mark.parametrize(("mode", "fixes"), [(0o600, []), (0o644, ["run `chmod 600` on that key"])])
+def test_a_key_that_only_paramiko_takes_is_a_problem(home: Path, mode: int, fixes: list[str]) -> None:
+    with running(FakeSshd()) as sshd, ExitStack() as sessions:
+        write_key(home / "db.pem", sshd.client_key)
+        (home / "db.pem").chmod(mode)
+        entry = ExistingServer.model_validate({"host": "127.0.0.1", "port": sshd.port, "keyFile": "db.pem"})
+        login, session = Dialer(name="db-1", root=home, sessions=sessions, seconds=20).enter(entry, None)
+        server = tried_with_openssh(examine("db-1", login, session, "echo end yes"), home, is_new=True)
+    assert [one.fix for one in server.findings if not one.is_warning and "db.pem" in one.problem] == fixes
+
+
+def test_an_image_that_forbids_root_names_its_user() -> None:
+    said = 'Please login as the user "ubuntu" rather than the user "root".\n'
+    session = mock.Mock(spec=Session)
+    session.without_sudo.return_value = session
+    session.run.return_value = Completed(exit_status=142, stdout=said, stderr="")
+    with pytest.raises(ContactError, match=r"root@db is not allowed to log in\. Fix: set user: ubuntu\.$"):
+        examine("db-1", Login(address="db"), session, "")

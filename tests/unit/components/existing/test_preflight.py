@@ -17,6 +17,7 @@ FIRST = "192.0.2.1"
 DISK = {"servers.existing[0].dataDisk": "/dev/sdb"}
 MARIADB = 'tcp LISTEN 0 80 127.0.0.1:3306 0.0.0.0:* users:(("mariadbd",pid=7,fd=20))'
 CLAIM = {"stack": "dev", "name": "db-1", "id": "1"}
+CONTAINERD_STORE = with_docker(DriverStatus=[["driver-type", "io.containerd.snapshotter.v1"]])
 IN_SWARM = with_docker(Swarm={"LocalNodeState": "active"})
 
 
@@ -52,6 +53,21 @@ PROBLEMS: list[tuple[dict[str, Any], dict[str, Any], str]] = [
     ({"engine": "installed"}, {}, "Docker: its daemon does not answer"),
     ({"engine": "snap"}, {}, "is a snap, Podman"),
     (with_docker(ServerVersion="19.03.15"), {}, "19.03.15 is too old"),
+    (with_docker(FirewallBackend={"Driver": "nftables"}), {}, "it uses the nftables backend"),
+    (with_docker(FirewallBackend={"Driver": "nftables+firewalld"}), {}, "remove firewall-backend"),
+    (
+        {"disk": "blank", "free-for-containerd": 1024, **CONTAINERD_STORE},
+        DISK,
+        "only 1.0 GB are free for Docker's images in /var/lib/containerd",
+    ),
+    ({"kernel-lacks": "vxlan"}, {}, "its kernel has no vxlan"),
+    ({"conflict": "containerd.io"}, {}, "installing docker.io would remove containerd.io"),
+    ({"no-source": "apt's package sources"}, {}, "does not reach apt's package sources"),
+    (
+        {**with_docker(), "socket-group": "root"},
+        {"servers.existing[0].user": "deploy"},
+        "only root may use /var/run/docker.sock",
+    ),
     (with_docker(LiveRestoreEnabled=True), {}, "live-restore is on"),
     (
         {**with_docker(), "dockerd": "dockerd --registry-mirror=https://m"},
@@ -83,6 +99,7 @@ def test_each_problem_is_reported_once(
         ({"synchronized": "no"}, {}, "its clock is not synchronized"),
         ({"available": 300}, {}, "other programs leave 300 MB"),
         (with_docker(ServerVersion="29.1.3"), {}, "29.1.3 can lose DNS names"),
+        ({"offered": "29.1.3"}, {}, "`up` would install 29.1.3, which can lose DNS names"),
         (with_docker(LoggingDriver="json-file"), {}, "does not rotate container logs"),
         (with_docker(), {"host.dns": ["10.0.0.53"]}, "so host.dns will not apply"),
         ({"route": "172.16.0.0/16 via 10.0.0.254 dev eth1"}, {}, "overlaps its route to 172.16.0.0/16"),
@@ -111,6 +128,14 @@ def test_a_warning_stops_nothing(
         ({"listener": MARIADB}, {"database.port": 3307}),
         ({"listener": "udp UNCONN 0 0 127.0.0.53%lo:53 0.0.0.0:*"}, {"consul.enabled": True}),
         ({"disk": "blank", "free": 10}, DISK),
+        (
+            {
+                "disk": "blank",
+                "free-for-containerd": 10,
+                **with_docker(FirewallBackend={"Driver": "iptables"}),
+            },
+            DISK,
+        ),
         ({"claim": json.dumps(CLAIM), "engine": "installed", "engine-is-ours": "yes"}, {}),
     ],
     ids=[
@@ -119,6 +144,7 @@ def test_a_warning_stops_nothing(
         "another port",
         "systemd-resolved",
         "empty disk",
+        "images on the data disk",
         "interrupted first up",
     ],
 )
@@ -234,6 +260,12 @@ def test_an_encrypted_network_needs_releases_that_derive_the_same_keys(
     servers[FIRST].facts = with_docker(ServerVersion="29.1.3")
     servers["192.0.2.2"].facts = with_docker(ServerVersion=other)
     assert [one.server for one in surveyed({"network.encrypted": True}).problems] == refused
+
+
+def test_the_release_that_up_would_install_counts_for_an_encrypted_network(servers: FakeServers) -> None:
+    servers[FIRST].facts = {"offered": "29.1.3"}
+    servers["192.0.2.2"].facts = with_docker()
+    assert [one.server for one in surveyed({"network.encrypted": True}).problems] == ["db-1"]
 
 
 def test_mode_homogeneous_needs_the_real_host_name(servers: FakeServers) -> None:

@@ -191,3 +191,29 @@ def test_a_change_that_cannot_work_ends_the_run_with_one_message(
     ]
     with pytest.raises(Exception, match=f"have 1 problem; nothing has been changed.\n  - {words}"):
         project.up([listed(1)[0] | change, *listed(2, 3)], **sections)
+
+
+def public(project: Project, number: int, *private: str) -> dict[str, Any]:
+    """An entry without privateIp, whose SSH arrives at a public address."""
+    address = f"93.184.216.{number}"
+    project.servers[address].facts = {"address": [f"{one} eth0 1500" for one in (address, *private)]}
+    return {"name": f"db-{number}", "host": address}
+
+
+def test_a_new_stack_does_not_choose_the_public_address_beside_a_private_one(project: Project) -> None:
+    entry = public(project, 1, "10.0.0.1")
+    with pytest.raises(pulumi.RunError, match=r"set privateIp to 10\.0\.0\.1, or to 93\.184\.216\.1 if"):
+        project.up([entry])
+    assert (
+        project.up([entry | {"privateIp": entry["host"]}]).outputs["servers"][0]["privateIp"] == entry["host"]
+    )
+
+
+def test_a_stack_that_runs_on_public_addresses_stays_there_and_grows(project: Project) -> None:
+    project.up([public(project, n) for n in (1, 2, 3)])
+    for n in (1, 2, 3):
+        project.servers[f"93.184.216.{n}"].facts["address"].append(f"10.0.0.{n} eth1 1500")
+    entries = [{"name": f"db-{n}", "host": f"93.184.216.{n}"} for n in (1, 2, 3)]
+    assert touched(project.up(entries, preview=True)) == {}
+    grown = project.up([*entries, public(project, 4, "10.0.0.4")])
+    assert [one["privateIp"] for one in grown.outputs["servers"]] == [f"93.184.216.{n}" for n in (1, 2, 3, 4)]

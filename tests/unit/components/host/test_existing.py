@@ -88,16 +88,37 @@ def test_only_the_stacks_own_ports_are_closed(
     assert host.answers("internet", PUBLIC, ports) == OWNERS | internet
 
 
+def attempt(room: Path, installing: str) -> int:
+    """The package step, where the file `installed` is dpkg's list. Returns its exit status."""
+    (room / "state/before").mkdir(parents=True, exist_ok=True)
+    return run_functions(
+        room,
+        files=["existing"],
+        overrides="os_family() { echo debian; }; first_boot_done() { :; }; install_tools() { :; };"
+        f" has_engine() {{ grep -q '^installed docker' installed; }}; install_packages() {{ {installing}; }}",
+        fakes={"dpkg-query": "cat installed"},
+        call="install_noted_packages",
+    ).returncode
+
+
 def test_only_packages_that_the_preparation_added_are_noted(tmp_path: Path) -> None:
     (tmp_path / "installed").write_text("installed bash\nconfig-files docker.io\n")
     added = r"printf 'installed docker.io\ninstalled linux-image-7\n' >>installed"
-    done = run_functions(
-        tmp_path,
-        files=["existing"],
-        overrides="os_family() { echo debian; }; first_boot_done() { :; };"
-        f" install_packages() {{ {added}; }}",
-        fakes={"dpkg-query": "cat installed"},
-        call="install_noted_packages; install_noted_packages",
-    )
-    assert done.returncode == 0, done.stderr
+    assert [attempt(tmp_path, added), attempt(tmp_path, added)] == [0, 0]
     assert (tmp_path / "state/packages.added").read_text() == "docker.io\n"
+    assert not (tmp_path / "state/before/engine").exists()
+
+
+@pytest.mark.parametrize(
+    ("owners", "noted"), [("nginx", ["runc", "docker.io"]), ("docker-ce", ["runc"]), ("docker.io", ["runc"])]
+)
+def test_what_the_owner_installs_after_a_failed_attempt_is_the_owners(
+    tmp_path: Path, owners: str, noted: list[str]
+) -> None:
+    installed = tmp_path / "installed"
+    installed.write_text("installed bash\n")
+    assert attempt(tmp_path, "echo unpacked runc >>installed; fail the mirror is down") == 1
+    installed.write_text(f"installed bash\ninstalled runc\ninstalled {owners}\n")
+    assert attempt(tmp_path, "echo installed docker.io >>installed") == 0
+    assert (tmp_path / "state/packages.added").read_text().split() == noted
+    assert (tmp_path / "state/before/engine").exists() == owners.startswith("docker")

@@ -10,8 +10,13 @@ from tests.unit.components.host.bash import RECORD, calls, run_functions
 PACKAGES = {"debian_packages": ("docker.io", "btrfs-progs", "chrony")}
 
 
+def commands(**found: bool) -> str:
+    """Bash's `command -v`, for a server that has these programs."""
+    return f'command() {{ [[ " {" ".join(name for name in found if found[name])} " = *" $2 "* ]]; }}'
+
+
 def install(
-    room: Path, *, there: str, apt: str, client: bool = True, apparmor: str = ""
+    room: Path, *, there: str, apt: str, client: bool = True, apparmor: str = "", dockerd: bool = False
 ) -> tuple[int, list[str], str]:
     """(status, apt-get calls without options, stderr) on a host where the packages `there` are installed.
 
@@ -28,12 +33,13 @@ def install(
             "apparmor_files": str(room / "securityfs"),
             "apparmor_switch": str(room / "apparmor"),
         },
-        overrides="dpkg_repair() { :; }\ncommand() { " + ("true" if client else "false") + "; }",
+        overrides="dpkg_repair() { :; }\n" + commands(docker=client, dockerd=dockerd),
         fakes={
             "dpkg-query": f'case " {there} " in *" $last "*) printf installed ;; *) exit 1 ;; esac',
             "apt-cache": "echo 'Package: docker-cli'",
             "debconf-set-selections": "cat >/dev/null",
-            "apt-get": RECORD + f'\nroom="${{0%/fake-bin/*}}"; [ -e "$room/policy-rc.d" ] || exit 99\n{apt}',
+            "apt-get": f'[ "$1" != -s ] || exec cat simulation\n{RECORD}\n'
+            f"[ -e policy-rc.d ] || exit 99\n{apt}",
         },
         call="debian_install",
     )
@@ -49,6 +55,33 @@ def test_only_what_is_missing_is_installed_and_from_the_cache_first(tmp_path: Pa
     status, apt, _ = install(tmp_path, there="chrony", apt="exit 0")
     assert (status, apt) == (0, ["apt-get install --no-download docker.io btrfs-progs"])
     assert not (tmp_path / "policy-rc.d").exists(), "services may start again"
+
+
+def test_docker_from_another_package_is_not_replaced(tmp_path: Path) -> None:
+    status, apt, _ = install(tmp_path, there="docker-ce chrony", apt="exit 0", dockerd=True)
+    assert (status, apt) == (0, ["apt-get install --no-download btrfs-progs"])
+
+
+@pytest.mark.parametrize(
+    ("simulation", "is_existing", "hit"),
+    [
+        ("Remv docker-ce [5:29.8.0]\nRemv containerd.io [2.1]", False, "docker-ce containerd.io"),
+        ("Inst docker.io [26.1.4] (26.1.5 Debian:13/stable [amd64])", False, "docker.io"),
+        ("Remv nginx [1.22]", True, "nginx"),
+        ("Remv systemd-timesyncd [252]", False, ""),
+        ("Inst docker-cli (26.1.5 Debian:13/stable [amd64])\nInst libc6 [2.36] (2.36-9)", True, ""),
+    ],
+)
+def test_apt_may_remove_neither_docker_nor_a_package_of_the_owner(
+    tmp_path: Path, simulation: str, is_existing: bool, hit: str
+) -> None:
+    (tmp_path / "simulation").write_text(f"{simulation}\n")
+    (tmp_path / "state").mkdir()
+    if is_existing:
+        (tmp_path / "state/claim").touch()
+    status, apt, stderr = install(tmp_path, there="btrfs-progs", apt="exit 0", dockerd=True)
+    assert (status, len(apt)) == ((1, 0) if hit else (0, 1))
+    assert (f"installing chrony would remove or replace {hit};" in stderr) == bool(hit)
 
 
 def test_a_release_with_a_client_package_gets_it(tmp_path: Path) -> None:
@@ -134,7 +167,7 @@ def redhat(
             "repository_file": str(room / "repos/docker-ce.repo"),
             "modules_dir": str(room / "modules"),
         },
-        overrides=f"engine_runs() {{ {str(engine).lower()}; }}",
+        overrides=f"engine_runs() {{ {str(engine).lower()}; }}\n{commands(dockerd=engine)}",
         fakes={
             "rpm": f'case " {there} " in *" $last "*) exit 0 ;; *) exit 1 ;; esac',
             "uname": "echo 6.12",
@@ -156,6 +189,10 @@ def test_the_other_family_gets_the_engine_from_its_repository(tmp_path: Path) ->
 
 def test_the_other_family_too_leaves_alone_what_is_there(tmp_path: Path) -> None:
     assert redhat(tmp_path, there="docker-ce iproute iptables", dnf="exit 1")[:2] == (0, [])
+
+
+def test_the_other_family_too_keeps_docker_from_another_package(tmp_path: Path) -> None:
+    assert redhat(tmp_path, there="moby-engine iptables", engine=True)[:2] == (0, ["dnf install iproute"])
 
 
 def test_the_other_family_too_gives_up_in_one_sentence(tmp_path: Path) -> None:

@@ -81,12 +81,12 @@ class FakeSshd:
                 transport.add_server_key(key)
             self.transports.append(transport)
             with contextlib.suppress(paramiko.SSHException, EOFError):
-                transport.start_server(event=threading.Event(), server=_Door(self))
+                transport.start_server(event=threading.Event(), server=_Door(self, transport))
 
 
 class _Door(paramiko.ServerInterface):
-    def __init__(self, sshd: FakeSshd) -> None:
-        self._sshd = sshd
+    def __init__(self, sshd: FakeSshd, transport: paramiko.Transport) -> None:
+        self._sshd, self._transport = sshd, transport
         self._allowed = key_of(sshd.client_key).asbytes()
 
     def get_allowed_auths(self, username: str) -> str:
@@ -117,12 +117,13 @@ class _Door(paramiko.ServerInterface):
         return paramiko.OPEN_SUCCEEDED
 
     def _forward(self, chanid: int, target: socket.socket) -> None:
-        channel = self._sshd.transports[-1].accept(5)
+        channel = self._transport.accept(5)
         if channel is None:
             return
         threading.Thread(target=_pump, args=(channel.recv, target.sendall), daemon=True).start()
         _pump(target.recv, channel.sendall)
-        channel.close()
+        with contextlib.suppress(OSError, EOFError):
+            channel.close()
         target.close()
 
 

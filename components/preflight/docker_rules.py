@@ -1,0 +1,87 @@
+"""What Docker on a server must be like, whether it is there or `up` will install it."""
+
+from collections.abc import Iterator, Sequence
+
+from components.preflight.contact import Contact
+from components.preflight.finding import Finding
+from providers.swarm import docker_releases
+from settings import Settings
+
+_OWN_PACKAGES = "install Docker's own packages before the first `up` (docs/how-to/upgrade-docker.md)"
+OLDEST_DOCKER = (20, 10)
+_DAEMON_KEYS = {
+    "dns": "dns",
+    "search_domains": "searchDomains",
+    "labels": "labels",
+    "log_max_size": "logMaxSize",
+    "log_max_files": "logMaxFiles",
+}
+
+
+def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Finding]:
+    """A Docker daemon that is there can carry a swarm."""
+    name, facts, info = server.name, server.facts, server.facts.info
+    if facts.one("engine") in ("snap", "other"):
+        problem = "its docker command is a snap, Podman, or a client without a daemon"
+        yield Finding(name, "Docker", problem, "replace it with Docker Engine from a deb or rpm package")
+    elif not info and (facts.has_foreign_engine or not is_new):
+        yield Finding(name, "Docker", "its daemon does not answer", "start it: `sudo systemctl start docker`")
+    yield from _release(server)
+    if not info:
+        yield from _installation(server)
+        return
+    if str((info.get("FirewallBackend") or {}).get("Driver")).startswith("nftables"):
+        fix = "remove firewall-backend from /etc/docker/daemon.json and restart Docker"
+        yield Finding(name, "Docker", "it uses the nftables backend, which Docker refuses in a swarm", fix)
+    if facts.one("socket-group") == "root" and server.login.user != "root":
+        fix = "give the socket the group docker, or log in as root"
+        yield Finding(name, "Docker", "only root may use /var/run/docker.sock", fix)
+    if info.get("LiveRestoreEnabled"):
+        fix = "set it to false in /etc/docker/daemon.json and run `sudo systemctl reload docker`"
+        yield Finding(name, "Docker", "live-restore is on, which Docker refuses in a swarm", fix)
+    if facts.has_foreign_engine and settings.config.servers.existing:
+        yield from _daemon_settings(server, settings)
+
+
+def _release(server: Contact) -> Iterator[Finding]:
+    name, version, runs = server.name, server.facts.docker_version, bool(server.facts.info)
+    release = version if runs else f"`up` would install {version}, which"
+    if version and docker_releases.numbers_of(version) < OLDEST_DOCKER:
+        fix = "upgrade to 20.10 or newer" if runs else _OWN_PACKAGES
+        yield Finding(name, "Docker", f"{release} is too old", fix, is_warning=not runs)
+    if docker_releases.loses_names(version):
+        problem = f"{release} can lose DNS names of containers for hours after a network outage"
+        fix = "upgrade to 29.8 or newer (docs/how-to/upgrade-docker.md)" if runs else _OWN_PACKAGES
+        yield Finding(name, "Docker", problem, fix, is_warning=True)
+
+
+def _installation(server: Contact) -> Iterator[Finding]:
+    if conflicts := ", ".join(server.facts.all("conflict")):
+        problem = f"installing docker.io would remove {conflicts}"
+        yield Finding(server.name, "Docker", problem, f"remove that yourself, or {_OWN_PACKAGES}")
+    if source := server.facts.one("no-source"):
+        problem = f"Docker cannot be installed, since it does not reach {source}"
+        yield Finding(server.name, "Docker", problem, "check its DNS, its proxy and its internet access")
+
+
+def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
+    name, facts, host = server.name, server.facts, settings.host
+    by_hand = "set that in /etc/docker/daemon.json there and restart Docker when it suits you"
+    if unused := [f"host.{key}" for field, key in _DAEMON_KEYS.items() if field in host.model_fields_set]:
+        problem = f"its daemon keeps its own settings, so {', '.join(unused)} will not apply"
+        yield Finding(name, "Docker", problem, by_hand, is_warning=True)
+    if facts.info.get("LoggingDriver") == "json-file" and not facts.one("logs-rotate"):
+        problem = "its daemon does not rotate container logs (log-opts max-size)"
+        yield Finding(name, "Docker", problem, by_hand, is_warning=True)
+    flags = facts.one("dockerd").replace("--config-file=/etc/docker/daemon.json", "")
+    if host.registry_mirrors and ("--registry-mirror" in flags or "--config-file" in flags):
+        problem = "its daemon takes mirrors from its command line or another file than daemon.json"
+        yield Finding(name, "Docker", problem, "add the mirrors there, and remove host.registryMirrors")
+
+
+def encryption(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
+    """All Docker releases derive the same IPsec keys."""
+    versions = {one.name: one.facts.docker_version for one in servers if one.facts.docker_version}
+    for name in docker_releases.cut_off_by_encryption(versions) if settings.network.encrypted else ():
+        problem = "its release cannot share an encrypted network with the other servers' releases"
+        yield Finding(name, "Docker", problem, "upgrade it to 29.2.1 or newer")

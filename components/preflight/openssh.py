@@ -1,0 +1,42 @@
+"""The login with OpenSSH, which the Docker provider, the lock and `sql` use. The preflight uses paramiko."""
+
+import subprocess
+from dataclasses import replace
+from pathlib import Path
+
+from components.preflight.contact import Contact
+from components.preflight.finding import Finding
+from providers.ssh import Login
+
+_SECONDS = 60
+_FIXES = {
+    "UNPROTECTED PRIVATE KEY": "run `chmod 600` on that key",
+    "Bad configuration option": "install OpenSSH 8.5 or newer on this workstation",
+}
+
+
+def tried_with_openssh(server: Contact, root: Path, *, is_new: bool) -> Contact:
+    """The server with a tunnel in its login where it needs one, or with the reason why OpenSSH fails."""
+    login, tunnel_failure = server.login, ""
+    if tunnel := login.tunnel or server.limited_at:
+        if not (tunnel_failure := _failure(replace(login, tunnel=tunnel), root)):
+            return replace(server, login=replace(login, tunnel=tunnel))
+        server = replace(server, login=replace(login, tunnel=None))
+    if said := _failure(server.login, root):
+        fix = next((fix for words, fix in _FIXES.items() if words in said), "correct what OpenSSH names")
+        return replace(server, findings=[Finding(server.name, "login", f"OpenSSH fails ({said})", fix)])
+    if tunnel_failure:
+        problem = f"its firewall limits SSH connections, and they cannot be shared ({tunnel_failure})"
+        fix = f"let {login.user} log in from the server's own address too, or replace the limit with an allow"
+        return replace(server, findings=[Finding(server.name, "login", problem, f"{fix} rule", not is_new)])
+    return server
+
+
+def _failure(login: Login, root: Path) -> str:
+    command = ["ssh", *login.openssh_options(root), "-T", *login.destination, "true"]
+    try:
+        done = subprocess.run(command, input=b"", capture_output=True, timeout=_SECONDS, check=False)
+    except (OSError, subprocess.TimeoutExpired) as exc:
+        return f"ssh: {exc.strerror}" if isinstance(exc, OSError) else f"no answer within {_SECONDS} s"
+    said = " ".join(word for word in done.stderr.decode(errors="replace").split() if word.strip("@"))
+    return (said[:400] or f"exit status {done.returncode}") if done.returncode else ""
