@@ -101,11 +101,8 @@ def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 def test_doctor_refuses_a_limit_whose_connection_cannot_be_shared(site: Site) -> None:
     assert "let root log in from the server's own address too" in site.run("doctor", status=2)
-    site.on(
-        "db-2",
-        "echo AllowUsers root@$(hostname -I | sed 's/ $//; s/ / root@/g') >/etc/ssh/sshd_config.d/30-own.conf",
-    )
-    site.on("db-2", "service ssh reload")
+    own = " ".join(f"root@{address}" for address in site.on("db-2", "hostname -I").split())
+    site.on("db-2", f"echo AllowUsers {own} >/etc/ssh/sshd_config.d/30-own.conf; service ssh reload")
 
 
 def test_doctor_up_and_the_daily_commands_stay_below_the_limit(site: Site) -> None:
