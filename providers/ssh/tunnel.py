@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
+from itertools import chain
 from pathlib import Path
 
 from providers.ssh.errors import SshError
@@ -59,9 +60,8 @@ def open_tunnel(command: Sequence[str], seconds: float) -> socket.socket:
             raise ConnectionError(attempts.failure)
         ours, theirs = socket.socketpair()
         with theirs:  # in a session of its own: after Ctrl-C, Pulumi finishes its steps
-            ssh = subprocess.Popen(
-                command, stdin=theirs, stdout=theirs, stderr=errors, start_new_session=True
-            )
+            end = theirs.fileno()
+            ssh = subprocess.Popen(command, stdin=end, stdout=end, stderr=errors, start_new_session=True)
         threading.Thread(target=ssh.wait, daemon=True).start()
         ours.settimeout(seconds)
         with suppress(OSError):
@@ -110,7 +110,7 @@ def local_port(command: tuple[str, ...], name: str) -> int:
         allow_reuse_address = daemon_threads = True
 
     start = zlib.crc32(name.encode()) % len(_LOCAL_PORTS)
-    for port in (*_LOCAL_PORTS[start:], *_LOCAL_PORTS[:start]):
+    for port in chain(_LOCAL_PORTS[start:], _LOCAL_PORTS[:start]):
         with suppress(OSError):
             threading.Thread(target=Server(("127.0.0.1", port), Handler).serve_forever, daemon=True).start()
             return port

@@ -1,5 +1,6 @@
 """Rules of section `cloud`, and that no secret lies open in the stack's file."""
 
+import os
 import re
 import shlex
 from collections.abc import Iterator
@@ -112,7 +113,11 @@ def ssh_key_file(context: Context) -> Iterator[Problem]:
         text = f"cannot be read: {error.strerror}"
         yield Problem(key="cloud.sshKeyFile", value=show(given), text=text)
         return
-    fault = _key_fault(content, given)
+    fault, status = _key_fault(content, given), path.stat()
+    # OpenSSH's rule. With the public key beside the file, an agent may still sign.
+    is_open = status.st_mode & 0o077 and status.st_uid == os.getuid()
+    if fault is None and is_open and not path.with_name(f"{path.name}.pub").exists():
+        fault = f"is open to other users, so OpenSSH ignores it; run: chmod 600 {shlex.quote(given)}"
     if fault is not None:
         yield Problem(key="cloud.sshKeyFile", value=show(given), text=fault)
 

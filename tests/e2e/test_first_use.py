@@ -15,6 +15,8 @@ from pathlib import Path
 
 import pytest
 
+from components.host import DiskPlan
+from components.preflight.facts import Facts, facts_script
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
@@ -33,6 +35,13 @@ sed -i 's/^IPV6=.*/IPV6=no/; s/^IPT_SYSCTL=.*/IPT_SYSCTL=/' /etc/default/ufw
 ufw logging off; ufw limit 22/tcp
 for address in PEERS; do ufw allow from $address; done
 ufw --force enable
+"""
+CONFLICT_AND_NO_MIRROR = r"""
+mkdir -p /tmp/p/DEBIAN; cd /tmp
+printf 'Package: containerd.io\nVersion: 1\nArchitecture: all\nConflicts: containerd\n' >p/DEBIAN/control
+dpkg-deb --build p p.deb 2>&1; dpkg -i p.deb 2>&1
+echo 'Acquire::http::Proxy "http://127.0.0.1:9";' >/etc/apt/apt.conf.d/zz-proxy
+echo 'Acquire::https::Proxy "http://127.0.0.1:9";' >>/etc/apt/apt.conf.d/zz-proxy
 """
 REJECTED = "iptables -L ufw-user-limit -nvx | awk '/REJECT/ { print $1 }'"
 RUNNING = "cat /run/docker.pid; docker ps -q --filter name=galera-"
@@ -97,6 +106,20 @@ def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
         subprocess.run(forget, cwd=ROOT, env=environment, capture_output=True, check=False)
         file.config_file.unlink(missing_ok=True)
         sandbox("plain", "remove", *(f"{NAME}-{name}" for name in ("jump", *SHAPES)))
+
+
+def test_the_preflight_asks_apt_whether_docker_can_be_installed(site: Site) -> None:
+    def facts_after(change: str) -> Facts:
+        site.on("jump", change)
+        command = ["docker", "exec", "-i", site.container("jump"), "bash", "-s"]
+        script = facts_script(DiskPlan(filesystem="none"), [])
+        return Facts.parse(subprocess.check_output(command, input=script, text=True))
+
+    sound = facts_after("apt-get clean; apt-get update -qq")
+    assert re.fullmatch(r"\d+\.\d+\.\d+", sound.one("offered"))
+    assert [sound.one(key) for key in ("conflict", "no-source", "kernel-lacks", "counted")] == [""] * 4
+    broken = facts_after(CONFLICT_AND_NO_MIRROR)
+    assert (broken.one("conflict"), broken.one("no-source")) == ("containerd.io", "apt's package sources")
 
 
 def test_doctor_refuses_a_limit_whose_connection_cannot_be_shared(site: Site) -> None:

@@ -57,8 +57,9 @@ KEYS: list[tuple[str, bytes, str | None]] = [
 ]
 
 
-def found_with(content: bytes, root: Path) -> list[Problem]:
+def found_with(content: bytes, root: Path, mode: int = 0o600) -> list[Problem]:
     (root / "my key").write_bytes(content)
+    (root / "my key").chmod(mode)
     return problems_of(spoil({"cloud.sshKeyFile": "my key"}), root)
 
 
@@ -71,6 +72,11 @@ def test_a_key_file_that_is_there_opens_without_a_question(
         [] if words is None else [("cloud.sshKeyFile", "error")]
     )
     assert words is None or words in found[0].text
+
+
+def test_a_key_that_others_may_read_is_refused(tmp_path: Path) -> None:
+    (problem,) = found_with(PLAIN, tmp_path, 0o644)
+    assert problem.text.endswith("run: chmod 600 'my key'")
 
 
 def test_the_stacks_own_key_file_as_well(tmp_path: Path) -> None:
