@@ -193,7 +193,7 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
-    Module("first_use", 7, 13, _FIRST_USE),
+    Module("first_use", 7, 23, _FIRST_USE),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.

@@ -69,7 +69,7 @@ tell_disk() {
     ! -name metadata.db ! -name backingFsBlockDev -print -quit | tell would-hide
 }
 
-apt_dry() { timeout 40 apt-get -qq -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o APT::Install-Recommends=false "$@"; }
+apt_dry() { timeout 40 apt-get -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o APT::Install-Recommends=false "$@"; }
 
 # With apt's own proxy and credentials. Sources of other kinds than HTTP are not judged.
 apt_source_answers() {
@@ -92,7 +92,7 @@ tell_obstacles() {
   ! has_engine || return 0
   if [ "$(os_family)" = debian ]; then
     apt_dry -s install docker.io | sed -n -E 's/^Remv ([^ ]*).*/conflict \1/p; s/^Inst docker\.io \(([0-9]+:)?([0-9.]+).*/offered \2/p'
-    { downloads="$(apt_dry --print-uris install docker.io)" && [ -z "$downloads" ]; } || apt_source_answers || echo "no-source apt's package sources"
+    { downloads="$(apt_dry -qq --print-uris install docker.io)" && [ -z "$downloads" ]; } || apt_source_answers || echo "no-source apt's package sources"
   elif [ "$(os_family)" = redhat ] && [ ! -e /etc/yum.repos.d/docker-ce.repo ]; then
     curl -fsSL --max-time 20 -o /dev/null "$engine_repository" || echo "no-source $engine_repository"
   fi
