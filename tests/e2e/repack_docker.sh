@@ -9,7 +9,7 @@ repack() {
   shift 2
   mkdir -p "$name/DEBIAN"
   for file in $([ $# -eq 0 ] || dpkg -L "$@"); do
-    if [ ! -d "$file" ] && [ -e "$file" ] && [[ "$file" != /etc/* ]]; then cp -a --parents "$file" "$name"; fi
+    if [ ! -d "$file" ] && [ -e "$file" ] && [[ "$file" != /etc/* ]]; then mkdir -p "$name${file%/*}" && cp -a "$file" "$name$file"; fi
   done
   printf 'Package: %s\nVersion: 99\nArchitecture: all\nMaintainer: nobody\nDescription: repacked\n%b\n' "$name" "$relations" >"$name/DEBIAN/control"
   printf '#!/bin/sh\nsystemctl unmask docker.service docker.socket containerd.service\nsystemctl daemon-reload\n' >"$name/DEBIAN/postinst"

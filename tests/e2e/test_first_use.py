@@ -44,6 +44,7 @@ echo 'Acquire::http::Proxy "http://127.0.0.1:9";' >/etc/apt/apt.conf.d/zz-proxy
 echo 'Acquire::https::Proxy "http://127.0.0.1:9";' >>/etc/apt/apt.conf.d/zz-proxy
 """
 REJECTED = "iptables -L ufw-user-limit -nvx | awk '/REJECT/ { print $1 }'"
+ACCEPTED = "iptables -L ufw-user-limit-accept -nvx | awk '/ACCEPT/ { print $1 }'"
 RUNNING = "cat /run/docker.pid; docker ps -q --filter name=galera-"
 
 
@@ -137,7 +138,10 @@ def test_doctor_up_and_the_daily_commands_stay_below_the_limit(site: Site) -> No
         list(pool.map(lambda words: site.run(*words), at_once))
     assert "would change nothing" in site.run("preview")
     site.assert_never_rejected()
-    assert all("src=" in site.on(name, "cat /proc/net/xt_recent/DEFAULT") for name in LIMITED)
+    # A slow machine spreads connections out, so their total counts too. A pause of a minute costs one more.
+    totals = [int(site.on(name, ACCEPTED)) for name in LIMITED]
+    print(f"connections from the workstation: {totals}")
+    assert all(0 < total < 12 for total in totals)
 
 
 def test_docker_is_upgraded_as_the_manual_says_and_a_later_up_leaves_it_running(site: Site) -> None:
