@@ -86,7 +86,7 @@ class Dialer:
         login = replace(login, host_key=entry.pinned_host_key or (before.host_key if before else None))
         try:
             # Before the first `up` has recorded it, `doctor` and a preview may have left one open.
-            if tunnel := (before and before.tunnel) or open_now(login.destination, self.root):
+            if tunnel := (before and before.tunnel) or open_now(login.shared_socket, self.root):
                 with suppress(ContactError):
                     return self.with_any_key(replace(login, tunnel=tunnel), [entry.key_file], before)
             return self.with_any_key(login, [entry.key_file], before)

@@ -60,8 +60,8 @@ def _installation(server: Contact) -> Iterator[Finding]:
         problem = f"installing docker.io would remove {conflicts}"
         yield Finding(server.name, "Docker", problem, f"remove that yourself, or {_OWN_PACKAGES}")
     if source := server.facts.one("no-source"):
-        problem = f"Docker cannot be installed, since it does not reach {source}"
-        yield Finding(server.name, "Docker", problem, "check its DNS, its proxy and its internet access")
+        problem = f"Docker cannot be installed ({source})"
+        yield Finding(server.name, "Docker", problem, "check its package sources, DNS and internet access")
 
 
 def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:

@@ -125,12 +125,14 @@ note_replaced_engine() {
 # Without purging, which could delete Docker's data. A package that another one needs by now stays.
 remove_packages() {
   local added
-  [ ! -e "$state/before/engine" ] || sed -i -E '/^(docker|containerd|runc|moby-)/d' "$state/packages.added" 2>/dev/null
+  [ ! -e "$state/before/engine" ] || sed -i -E '/^(docker|containerd|runc|moby-|apparmor)/d' "$state/packages.added" 2>/dev/null
   mapfile -t added < <(sort -u "$state/packages.added" 2>/dev/null)
   [ ${#added[@]} -gt 0 ] || return 0
   echo "removing the packages that were installed for the stack: ${added[*]}"
   if command -v dpkg >/dev/null; then dpkg --remove "${added[@]}"; else rpm -e "${added[@]}"; fi >/dev/null 2>&1 9>&- ||
     echo "some of these packages stay installed: ${added[*]}"
+  # docker.io leaves this behind, and a later purge of its remains would run it and delete the volumes.
+  rm -f "$data_root/nuke-graph-directory.sh"
 }
 
 remove_engine() {

@@ -155,7 +155,7 @@ def _attempt(
 
 def _socket(target: Target, seconds: float) -> socket.socket:
     if target.tunnel:
-        return open_tunnel(target.tunnel, ATTEMPT_SECONDS)
+        return open_tunnel(target.tunnel)
     sock = socket.create_connection((target.host, target.port), timeout=seconds)
     if hasattr(socket, "TCP_USER_TIMEOUT"):  # only Linux has it
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _SILENT_PEER_SECONDS * 1000)

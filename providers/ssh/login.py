@@ -9,7 +9,7 @@ from typing import Any
 
 from providers.ssh.agent import DEFAULT_KEYS, read_key
 from providers.ssh.target import Target
-from providers.ssh.tunnel import SHARING, STARTER
+from providers.ssh.tunnel import STARTER, socket_path
 
 _CONNECT_SECONDS = 20
 
@@ -87,8 +87,15 @@ class Login:
         """Leads its stdin and stdout to sshd through the shared connection; empty without a tunnel."""
         if not self.tunnel:
             return ()
-        ssh = ("ssh", *replace(self, tunnel=None).openssh_options(root), *SHARING, "-W", self.tunnel)
-        return (*STARTER, str(root or "."), *ssh, *self.destination)
+        options = (*replace(self, tunnel=None).openssh_options(root), "-W", self.tunnel, *self.destination)
+        return ("sh", "-c", STARTER, str(root or "."), self.shared_socket, *options)
+
+    @property
+    def shared_socket(self) -> str:
+        """Servers behind different jump hosts may have the same address."""
+        return socket_path(
+            " ".join(f"{one.user}@{one.address}:{one.port}" for one in (self, self.jump) if one)
+        )
 
     def openssh_options(self, root: Path | None) -> list[str]:
         """Options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH config says.

@@ -10,12 +10,9 @@ import socketserver
 import subprocess
 import tempfile
 import threading
-import time
 import zlib
-from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
 from functools import cache
 from itertools import chain
 from pathlib import Path
@@ -23,14 +20,17 @@ from pathlib import Path
 from providers.ssh.errors import SshError
 from providers.ssh.local_end import pump
 
-#: Relative to the project, since the path of a socket is limited to about 100 bytes.
-_SOCKETS = ".pulumi-home/tunnels"
-#: Its arguments are the project and a command to start there.
-STARTER = ("sh", "-c", f'cd "$0" && mkdir -p -m 700 {_SOCKETS} && exec "$@"')
-#: The connection ends by itself a minute after its last channel.
-SHARING = ("-oControlMaster=auto", f"-oControlPath={_SOCKETS}/%C", "-oControlPersist=60")
-#: ufw counts a rejected attempt twice, and rejects from six in 30 s on. Quicker retries would never get in.
-PAUSE_SECONDS = 12.0
+#: Runs `ssh` in the project ($0) with a shared connection ($1), which ends a minute after its last channel.
+#: The path is relative, since a socket's is limited to about 100 bytes. While there is no connection, one
+#: process in 12 s may try: ufw counts a rejected attempt twice, so quicker ones would never get in again.
+#: It is shell because the Docker provider's options must work without this package.
+STARTER = (
+    'cd "$0" && mkdir -p -m 700 "${1%/*}" && [ -w "${1%/*}" ] && s=$1 && shift || exit;'
+    ' until [ -S "$s" ] || mkdir "$s.$(($(date +%s) / 12))" 2>/dev/null; do sleep 1; done;'
+    ' [ -S "$s" ] || find "${s%/*}" -name "*.*[0-9]" -type d -mmin +1 -delete 2>/dev/null;'
+    ' exec ssh -oControlMaster=auto -oControlPersist=60 -oControlPath="$s" "$@"'
+)
+_OPEN_SECONDS = 15.0
 _REFUSALS = ("Host key verification failed", "Permission denied", "Too many authentication failures")
 #: Below the ports that Linux and macOS give to outgoing connections.
 _LOCAL_PORTS = range(20000, 32000)
@@ -40,30 +40,20 @@ class TunnelRefusedError(SshError):
     """OpenSSH's login or the host key was refused; a direct connection tells more exactly why."""
 
 
-@dataclass
-class _Attempts:
-    """One at a time, since each would open a connection of its own while there is none to share."""
-
-    turn: threading.Lock = field(default_factory=threading.Lock)
-    paused_until: float = 0.0
-    failure: str = ""
+def socket_path(identity: str) -> str:
+    """Of the shared connection, relative to the project. tools/driver/servers.py has the same."""
+    return f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
 
 
-_attempts = defaultdict[tuple[str, ...], _Attempts](_Attempts)
-
-
-def open_tunnel(command: Sequence[str], seconds: float) -> socket.socket:
+def open_tunnel(command: Sequence[str]) -> socket.socket:
     """A socket at which the server's sshd answers. Raises OSError or TunnelRefusedError."""
-    attempts = _attempts[tuple(command)]
-    with attempts.turn, tempfile.TemporaryFile() as errors:
-        if time.monotonic() < attempts.paused_until:
-            raise ConnectionError(attempts.failure)
-        ours, theirs = socket.socketpair()
+    ours, theirs = socket.socketpair()
+    with tempfile.TemporaryFile() as errors:
         with theirs:  # in a session of its own: after Ctrl-C, Pulumi finishes its steps
             end = theirs.fileno()
             ssh = subprocess.Popen(command, stdin=end, stdout=end, stderr=errors, start_new_session=True)
         threading.Thread(target=ssh.wait, daemon=True).start()
-        ours.settimeout(seconds)
+        ours.settimeout(_OPEN_SECONDS)
         with suppress(OSError):
             if ours.recv(1, socket.MSG_PEEK):
                 return ours
@@ -71,23 +61,20 @@ def open_tunnel(command: Sequence[str], seconds: float) -> socket.socket:
         ssh.terminate()
         errors.seek(0)
         said = " ".join(errors.read().decode(errors="replace").split())
-        if any(words in said for words in _REFUSALS):
-            raise TunnelRefusedError(said)
-        attempts.paused_until, attempts.failure = time.monotonic() + PAUSE_SECONDS, said[-300:] or "timed out"
-        raise ConnectionError(attempts.failure)
+    if any(words in said for words in _REFUSALS):
+        raise TunnelRefusedError(said)
+    raise ConnectionError(said[-300:] or "timed out")
 
 
-def open_now(destination: Sequence[str], root: Path) -> str | None:
-    """`Login.tunnel` of a server to which a shared connection is still open. It opens no other."""
-    if not any((root / _SOCKETS).glob("*")):
-        return None
-    options = ["-F/dev/null", "-oProxyCommand=false", "-oControlMaster=no", *SHARING]
-    command = ["ssh", *options, *destination, "echo $SSH_CONNECTION"]
+def open_now(path: str, root: Path) -> str | None:
+    """`Login.tunnel` of the server whose shared connection is still open at `path`. It opens no other."""
+    command = ["ssh", "-F/dev/null", "-oProxyCommand=false", "-S", path, "server", "echo $SSH_CONNECTION"]
     with suppress(OSError, subprocess.SubprocessError, ValueError):
-        *_, address, port = subprocess.check_output(
-            command, cwd=root, input="", stderr=subprocess.DEVNULL, text=True, timeout=10
-        ).split()
-        return f"[{address}]:{port}"
+        if (root / path).is_socket():
+            *_, address, port = subprocess.check_output(
+                command, cwd=root, input="", stderr=subprocess.DEVNULL, text=True, timeout=10
+            ).split()
+            return f"[{address}]:{port}"
     return None
 
 
@@ -100,7 +87,7 @@ def local_port(command: tuple[str, ...], name: str) -> int:
 
     class Handler(socketserver.BaseRequestHandler):
         def handle(self) -> None:
-            with suppress(OSError, SshError), open_tunnel(command, 20.0) as tunnel:  # the plugin retries
+            with suppress(OSError, SshError), open_tunnel(command) as tunnel:  # the plugin retries
                 tunnel.settimeout(None)
                 upward = (self.request.recv, tunnel.sendall, tunnel)
                 threading.Thread(target=pump, args=upward, daemon=True).start()

@@ -9,6 +9,7 @@ from urllib.parse import SplitResult, urlsplit
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 
+from providers.ssh.agent import agent_keys, public_key
 from settings.checks.check import Check, Context
 from settings.checks.existing import for_ordered_servers
 from settings.model.cloud import LOOPBACK_HOSTS
@@ -114,10 +115,10 @@ def ssh_key_file(context: Context) -> Iterator[Problem]:
         yield Problem(key="cloud.sshKeyFile", value=show(given), text=text)
         return
     fault, status = _key_fault(content, given), path.stat()
-    # OpenSSH's rule. With the public key beside the file, an agent may still sign.
-    is_open = status.st_mode & 0o077 and status.st_uid == os.getuid()
-    if fault is None and is_open and not path.with_name(f"{path.name}.pub").exists():
-        fault = f"is open to other users, so OpenSSH ignores it; run: chmod 600 {shlex.quote(given)}"
+    if fault is None and status.st_mode & 0o077 and status.st_uid == os.getuid():  # OpenSSH's rule
+        with agent_keys(public_key(path)) as held:
+            if not held:
+                fault = f"is open to other users, so OpenSSH ignores it; run: chmod 600 {shlex.quote(given)}"
     if fault is not None:
         yield Problem(key="cloud.sshKeyFile", value=show(given), text=fault)
 

@@ -36,13 +36,12 @@ ufw logging off; ufw limit 22/tcp
 for address in PEERS; do ufw allow from $address; done
 ufw --force enable
 """
-CONFLICT_AND_NO_MIRROR = r"""
+CONFLICT = r"""
 mkdir -p /tmp/p/DEBIAN; cd /tmp
 printf 'Package: containerd.io\nVersion: 1\nArchitecture: all\nConflicts: containerd\n' >p/DEBIAN/control
 dpkg-deb --build p p.deb 2>&1; dpkg -i p.deb 2>&1
-echo 'Acquire::http::Proxy "http://127.0.0.1:9";' >/etc/apt/apt.conf.d/zz-proxy
-echo 'Acquire::https::Proxy "http://127.0.0.1:9";' >>/etc/apt/apt.conf.d/zz-proxy
 """
+DEAD_SOURCE = "echo deb file:/no-such-source stable main >/etc/apt/sources.list.d/zz.list"
 REJECTED = "iptables -L ufw-user-limit -nvx | awk '/REJECT/ { print $1 }'"
 ACCEPTED = "iptables -L ufw-user-limit-accept -nvx | awk '/ACCEPT/ { print $1 }'"
 RUNNING = "cat /run/docker.pid; docker ps -q --filter name=galera-"
@@ -116,11 +115,12 @@ def test_the_preflight_asks_apt_whether_docker_can_be_installed(site: Site) -> N
         script = facts_script(DiskPlan(filesystem="none"), [])
         return Facts.parse(subprocess.check_output(command, input=script, text=True))
 
-    sound = facts_after("apt-get clean; apt-get update -qq")
-    assert re.fullmatch(r"\d+\.\d+\.\d+", sound.one("offered"))
-    assert [sound.one(key) for key in ("conflict", "no-source", "kernel-lacks", "counted")] == [""] * 4
-    broken = facts_after(CONFLICT_AND_NO_MIRROR)
-    assert (broken.one("conflict"), broken.one("no-source")) == ("containerd.io", "apt's package sources")
+    fresh = facts_after(f"apt-get clean; rm -r /var/lib/apt/lists/*; {CONFLICT}")
+    assert re.fullmatch(r"\d+\.\d+\.\d+", fresh.one("offered"))
+    told = [fresh.one(key) for key in ("conflict", "no-source", "kernel-lacks", "counted")]
+    assert told == ["containerd.io", "", "", ""]
+    assert site.on("jump", "ls /var/lib/apt/lists") == ""
+    assert "no-such-source" in facts_after(DEAD_SOURCE).one("no-source")
 
 
 def test_doctor_refuses_a_limit_whose_connection_cannot_be_shared(site: Site) -> None:
@@ -147,8 +147,11 @@ def test_doctor_up_and_the_daily_commands_stay_below_the_limit(site: Site) -> No
 def test_docker_is_upgraded_as_the_manual_says_and_a_later_up_leaves_it_running(site: Site) -> None:
     site.on("db-1", Path(__file__).with_name("repack_docker.sh").read_text())
     page = (ROOT / "docs/how-to/upgrade-docker.md").read_text()
-    for line in re.findall(r"^galera-swarm (.*)", page, re.MULTILINE):
+    lines = re.findall(r"^galera-swarm (.*)", page, re.MULTILINE)
+    for line in lines:
         site.run(*line.split())
+    site.on("db-1", "DEBIAN_FRONTEND=noninteractive dpkg --purge docker.io 2>&1; ls /var/lib/docker/volumes")
+    site.run(*lines[-1].split())
     site.await_health()
     assert site.run("sql", "--member=galera-1", "-e", "SELECT id FROM demo.kept").split()[-1] == "7"
     before = [site.on(name, RUNNING) for name in SHAPES]
@@ -175,6 +178,10 @@ def test_down_removes_only_the_docker_that_up_installed(site: Site) -> None:
     site.run("down", "--yes")
     assert site.on("db-1", "docker info >/dev/null; cat /run/docker.pid") == engine
     assert [site.on(name, "command -v dockerd || true") for name in ("db-2", "db-3")] == ["", ""]
+    assert (
+        site.on("db-3", "cd /var/lib/docker; ls -d volumes/galera-data nuke* || true")
+        == "volumes/galera-data"
+    )
     assert site.on("db-2", REJECTED) == "0"
     sockets = ROOT / ".pulumi-home/tunnels"
     assert sockets.stat().st_mode & 0o777 == 0o700

@@ -5,6 +5,7 @@ repeats the options of providers/ssh/login.py and tunnel.py.
 """
 
 import shlex
+import zlib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -21,8 +22,12 @@ _OPTIONS = (
     *("BatchMode=yes", "ConnectTimeout=8", "LogLevel=ERROR", "PreferredAuthentications=publickey"),
     *("ServerAliveInterval=15", "UserKnownHostsFile=/dev/null", "GlobalKnownHostsFile=/dev/null"),
 )
-_STARTER = ("sh", "-c", 'cd "$0" && mkdir -p -m 700 .pulumi-home/tunnels && exec "$@"')
-_SHARING = ("-oControlMaster=auto", "-oControlPath=.pulumi-home/tunnels/%C", "-oControlPersist=60")
+_STARTER = (
+    'cd "$0" && mkdir -p -m 700 "${1%/*}" && [ -w "${1%/*}" ] && s=$1 && shift || exit;'
+    ' until [ -S "$s" ] || mkdir "$s.$(($(date +%s) / 12))" 2>/dev/null; do sleep 1; done;'
+    ' [ -S "$s" ] || find "${s%/*}" -name "*.*[0-9]" -type d -mmin +1 -delete 2>/dev/null;'
+    ' exec ssh -oControlMaster=auto -oControlPersist=60 -oControlPath="$s" "$@"'
+)
 
 
 def stack_outputs(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -65,8 +70,17 @@ def _ssh(server: Server, other_keys: Sequence[str] | None) -> list[str]:
         options += ["StrictHostKeyChecking=no"]
     port = str(int(server.get("port") or 22))
     if server.get("tunnel") and other_keys is None:
-        shared = [*_ssh({**server, "tunnel": None}, None), *_SHARING, "-W", server["tunnel"]]
-        through = [*_STARTER, str(ROOT), *shared, "--", server["address"]]
+        hops = (one for one in (server, server.get("jumpHost")) if one)
+        identity = " ".join(f"{one['user']}@{one['address']}:{int(one['port'])}" for one in hops)
+        socket = f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
+        shared = [
+            *_ssh({**server, "tunnel": None}, None)[1:],
+            "-W",
+            server["tunnel"],
+            "--",
+            server["address"],
+        ]
+        through = ["sh", "-c", _STARTER, str(ROOT), socket, *shared]
         options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
     elif jump := server.get("jumpHost"):
         through = [*_ssh(jump, other_keys), "-W", f"[{server['address']}]:{port}", "--", jump["address"]]

@@ -26,10 +26,13 @@ install_tools() {
   fi
 }
 
+# The owner may install packages while apt waits for its lock.
+only_planned() { if [ "$(os_family)" = debian ]; then awk -F : -v planned="$planned " 'index(planned, " " $1 " ")'; else cat; fi; }
+
 # Runs its arguments, and notes the packages that came meanwhile, also after a failure. What comes between two attempts is the owner's.
 noting_packages() (
-  before="$(installed_packages)"
-  trap 'installed_packages | comm -13 <(echo "$before") - >>"$state_dir/packages.added"' EXIT
+  before="$(installed_packages)" planned=""
+  trap 'installed_packages | comm -13 <(echo "$before") - | only_planned >>"$state_dir/packages.added"' EXIT
   "$@"
 )
 

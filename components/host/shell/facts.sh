@@ -69,32 +69,32 @@ tell_disk() {
     ! -name metadata.db ! -name backingFsBlockDev -print -quit | tell would-hide
 }
 
-apt_dry() { timeout 40 apt-get -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o APT::Install-Recommends=false "$@"; }
+apt_dry() { timeout 80 apt-get -qq -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o APT::Install-Recommends=false "$@" 2>&1; }
 
-# With apt's own proxy and credentials. Sources of other kinds than HTTP are not judged.
-apt_source_answers() {
-  local url file status=0
-  file="$(mktemp)"
-  for url in $(apt_dry --print-uris update | sed -n "s/^'\(http[^']*InRelease\)'.*/\1/p" | head -n 4); do
-    rm -f "$file"
-    timeout 12 /usr/lib/apt/apt-helper -o Acquire::Retries=0 download-file "$url" "$file" >/dev/null && status=0 && break
-    status=1
-  done
-  rm -f "$file"
-  return "$status"
+# As host preparation does: from the cache if that is complete, else after an update, here of temporary lists and without apt's hooks.
+tell_docker_package() {
+  local room said lists=() status=0
+  room="$(mktemp -d)" && chmod 0755 "$room" && echo '#clear APT::Update;' >"$room/conf" && mkdir "$room/lists" || return 0
+  if ! said="$(apt_dry --print-uris install docker.io)" || [[ "$said" = *://* ]]; then
+    lists=(-c "$room/conf" -o "Dir::State::Lists=$room/lists" -o Acquire::Retries=1 -o Acquire::http::Timeout=20)
+    said="$(apt_dry "${lists[@]}" update)" || status=$?
+  fi
+  [ "$status" -ne 0 ] || said+=$'\n'"$(apt_dry "${lists[@]}" -s install docker.io)" || status=$?
+  sed -n -E 's/^Remv ([^ ]*).*/conflict \1/p; s/^Inst docker\.io \(([0-9]+:)?([0-9.]+).*/offered \2/p' <<<"$said"
+  [ "$status" -ne 100 ] || { grep -E '^(E: |W: Failed)' <<<"$said" || echo apt fails; } | head -n 1 | tell no-source
+  rm -rf "$room"
 }
 
 # What host preparation would stumble over.
 tell_obstacles() {
-  local i downloads
+  local i
   [ ! -s "$state_dir/prepared" ] || return 0
   for i in "${!features[@]}"; do has_feature "${features[$i]}" || echo "kernel-lacks ${features[$i]}"; done
   ! has_engine || return 0
   if [ "$(os_family)" = debian ]; then
-    apt_dry -s install docker.io | sed -n -E 's/^Remv ([^ ]*).*/conflict \1/p; s/^Inst docker\.io \(([0-9]+:)?([0-9.]+).*/offered \2/p'
-    { downloads="$(apt_dry -qq --print-uris install docker.io)" && [ -z "$downloads" ]; } || apt_source_answers || echo "no-source apt's package sources"
+    tell_docker_package
   elif [ "$(os_family)" = redhat ] && [ ! -e /etc/yum.repos.d/docker-ce.repo ]; then
-    curl -fsSL --max-time 20 -o /dev/null "$engine_repository" || echo "no-source $engine_repository"
+    curl -fsSL --max-time 20 -o /dev/null "$engine_repository" || echo "no-source $engine_repository does not answer"
   fi
 }
 

@@ -80,11 +80,13 @@ debian_wanted() {
 }
 
 # apt resolves a conflict by removing a package. That may hit neither Docker nor, on an existing server, anything else.
+# Adds what apt is going to install to `planned`.
 refuse_replacements() {
-  local hit guarded='(docker|containerd|runc|moby-)' removed
+  local plan hit guarded='(docker|containerd|runc|moby-)' removed
   if [ -e "$state_dir/claim" ]; then removed=""; elif has_engine; then removed="$guarded"; else return 0; fi
-  hit="$(apt-get -s -o APT::Install-Recommends=false install "$@" 2>/dev/null |
-    awk -v removed="^Remv $removed" -v upgraded="^Inst ${guarded}[^ ]* [[]" '$0 ~ removed || $0 ~ upgraded { printf " %s", $2 }')" || true
+  plan="$(apt-get -s -o APT::Install-Recommends=false install "$@" 2>/dev/null)" || true
+  planned+="$(awk '$1 == "Inst" { printf " %s", $2 }' <<<"$plan")"
+  hit="$(awk -v removed="^Remv $removed" -v upgraded="^Inst ${guarded}[^ ]* [[]" '$0 ~ removed || $0 ~ upgraded { printf " %s", $2 }' <<<"$plan")"
   [ -z "$hit" ] || fail "installing $* would remove or replace$hit; resolve that conflict with apt on the server and run again"
 }
 

@@ -26,7 +26,7 @@ OTHERS = (
     ("engine", "added", "calls"),
     [
         ("docker.io", "docker.io kmod runc", ["stop", "docker.io kmod runc"]),
-        pytest.param("docker-ce", "docker.io kmod runc", ["kmod"], id="replaced by the owner"),
+        pytest.param("docker-ce", "apparmor docker.io kmod runc", ["kmod"], id="replaced by the owner"),
         pytest.param("docker.io", "kmod", ["kmod"], id="installed by the owner after a failure"),
         pytest.param("docker-ce", "containerd.io docker-ce kmod", ["kmod"], id="noted by an earlier release"),
         pytest.param("", "kmod runc", ["kmod runc"], id="never installed"),

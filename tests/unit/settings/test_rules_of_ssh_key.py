@@ -75,6 +75,7 @@ def test_a_key_file_that_is_there_opens_without_a_question(
 
 
 def test_a_key_that_others_may_read_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "my key.pub").touch()
     (problem,) = found_with(PLAIN, tmp_path, 0o644)
     assert problem.text.endswith("run: chmod 600 'my key'")
 

@@ -62,7 +62,7 @@ PROBLEMS: list[tuple[dict[str, Any], dict[str, Any], str]] = [
     ),
     ({"kernel-lacks": "vxlan"}, {}, "its kernel has no vxlan"),
     ({"conflict": "containerd.io"}, {}, "installing docker.io would remove containerd.io"),
-    ({"no-source": "apt's package sources"}, {}, "does not reach apt's package sources"),
+    ({"no-source": "E: no Release file"}, {}, "Docker cannot be installed (E: no Release file)"),
     (
         {**with_docker(), "socket-group": "root"},
         {"servers.existing[0].user": "deploy"},

@@ -103,9 +103,12 @@ def attempt(room: Path, installing: str) -> int:
 
 def test_only_packages_that_the_preparation_added_are_noted(tmp_path: Path) -> None:
     (tmp_path / "installed").write_text("installed bash\nconfig-files docker.io\n")
-    added = r"printf 'installed docker.io\ninstalled linux-image-7\n' >>installed"
+    added = (
+        r"planned=' docker.io libx linux-image-7'; printf 'installed %s\n' docker.io libx:amd64 linux-image-7"
+    )
+    added += " nginx-installed-meanwhile >>installed"
     assert [attempt(tmp_path, added), attempt(tmp_path, added)] == [0, 0]
-    assert (tmp_path / "state/packages.added").read_text() == "docker.io\n"
+    assert (tmp_path / "state/packages.added").read_text() == "docker.io\nlibx:amd64\n"
     assert not (tmp_path / "state/before/engine").exists()
 
 
@@ -117,8 +120,13 @@ def test_what_the_owner_installs_after_a_failed_attempt_is_the_owners(
 ) -> None:
     installed = tmp_path / "installed"
     installed.write_text("installed bash\n")
-    assert attempt(tmp_path, "echo unpacked runc >>installed; fail the mirror is down") == 1
+    assert (
+        attempt(
+            tmp_path, "planned=' runc docker.io'; echo unpacked runc >>installed; fail the mirror is down"
+        )
+        == 1
+    )
     installed.write_text(f"installed bash\ninstalled runc\ninstalled {owners}\n")
-    assert attempt(tmp_path, "echo installed docker.io >>installed") == 0
+    assert attempt(tmp_path, "planned=' docker.io'; echo installed docker.io >>installed") == 0
     assert (tmp_path / "state/packages.added").read_text().split() == noted
     assert (tmp_path / "state/before/engine").exists() == owners.startswith("docker")

@@ -87,6 +87,7 @@ class FakeSshd:
 class _Door(paramiko.ServerInterface):
     def __init__(self, sshd: FakeSshd, transport: paramiko.Transport) -> None:
         self._sshd, self._transport = sshd, transport
+        self._accepting = threading.Lock()
         self._allowed = key_of(sshd.client_key).asbytes()
 
     def get_allowed_auths(self, username: str) -> str:
@@ -117,7 +118,8 @@ class _Door(paramiko.ServerInterface):
         return paramiko.OPEN_SUCCEEDED
 
     def _forward(self, chanid: int, target: socket.socket) -> None:
-        channel = self._transport.accept(5)
+        with self._accepting:  # paramiko loses a channel among several waiters
+            channel = self._transport.accept(5)
         if channel is None:
             return
         threading.Thread(target=_pump, args=(channel.recv, target.sendall), daemon=True).start()

@@ -1,5 +1,6 @@
 """All clients share one connection. `outer` counts as a firewall would; `inner` is its sshd from inside."""
 
+import os
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -28,11 +29,20 @@ class Limited:
 
     @property
     def sockets(self) -> list[Path]:
-        return list((self.root / ".pulumi-home/tunnels").iterdir())
+        return [one for one in (self.root / ".pulumi-home/tunnels").iterdir() if not one.is_dir()]
+
+    def forget_attempts(self) -> None:
+        """As if the pause after an attempt were over."""
+        for mark in (self.root / ".pulumi-home/tunnels").glob("*.*"):
+            mark.rmdir()
 
 
 @pytest.fixture
-def limited(tmp_path: Path) -> Iterator[Limited]:
+def limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Limited]:
+    """The starter's clock stands still."""
+    (tmp_path / "date").write_text("#!/bin/sh\necho 120\n")
+    (tmp_path / "date").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     root = tmp_path / f"100% {'long ' * 25}it's"
     root.mkdir()
     with (
@@ -77,20 +87,27 @@ def test_a_broken_connection_is_opened_again(limited: Limited) -> None:
     limited.echo()
     limited.outer.cut()
     await_condition("the end of the shared connection", lambda: not limited.sockets, 60, every=0.05)
+    limited.forget_attempts()
     assert (limited.echo(), len(limited.outer.transports)) == ("ours\n", 2)
 
 
-def test_a_refused_connection_is_not_tried_again_at_once(
-    limited: Limited, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(tunnel, "PAUSE_SECONDS", 600)
+def test_no_process_tries_again_during_the_pause(limited: Limited, monkeypatch: pytest.MonkeyPatch) -> None:
     limited.outer.close()
     with pytest.raises(UnreachableError, match="Connection refused"):
         limited.echo(0.1)
     limited.outer.open()
-    with pytest.raises(UnreachableError, match="Connection refused"):
-        limited.echo(0.5)
+    monkeypatch.setattr(tunnel, "_OPEN_SECONDS", 0.5)
+    with pytest.raises(UnreachableError, match="timed out"):
+        limited.echo(0.1)
     assert limited.outer.transports == []
+
+
+def test_servers_behind_different_jump_hosts_share_nothing() -> None:
+    logins = [Login(address="10.0.0.2", jump=Login(address=name)) for name in ("east", "west")]
+    assert logins[0].shared_socket != logins[1].shared_socket
+    for login in logins:
+        command = servers.ssh_command(replace(login, tunnel="[10.0.0.2]:22").as_output(), ["true"])
+        assert login.shared_socket in " ".join(command)
 
 
 def test_another_host_key_is_reported_as_such(limited: Limited) -> None:
@@ -103,9 +120,9 @@ def test_an_open_connection_is_found_without_a_state(
     limited: Limited, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SSH_CONNECTION", "198.51.100.7 50000 192.0.2.1 22")
-    destination, root = limited.login.destination, limited.root
-    assert tunnel.open_now(destination, root) is None
+    path, root = limited.login.shared_socket, limited.root
+    assert tunnel.open_now(path, root) is None
     limited.echo()
-    assert tunnel.open_now(destination, root) == "[192.0.2.1]:22"
-    assert tunnel.open_now(replace(limited.login, user="other").destination, root) is None
+    assert tunnel.open_now(path, root) == "[192.0.2.1]:22"
+    assert tunnel.open_now(replace(limited.login, user="other").shared_socket, root) is None
     assert len(limited.outer.transports) == 1
