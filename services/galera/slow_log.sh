@@ -4,6 +4,7 @@
 #   slow-log         the path of the current file       slow-log.1   the previous file
 
 : "${slow_log_limit:=100000000}" "${slow_log_pace:=5}" # bytes, seconds
+readonly without_quorum='SET SESSION wsrep_dirty_reads = ON'
 
 keep_slow_log() {
     local file="" due=0 must_reopen=""
@@ -14,18 +15,28 @@ keep_slow_log() {
         if [[ -f $file && -s $file ]] && (($(stat -c %s "$file") > slow_log_limit)); then
             as_mysql mv -f "$file" "$keep_dir/slow-log.1" && must_reopen=yes
         fi
-        [[ -z $must_reopen || $(ask_locally 'FLUSH LOCAL SLOW LOGS; SELECT @@error_count') != 0 ]] || must_reopen=""
+        [[ -n $must_reopen ]] || continue
+        if reopen_slow_log mysql monitor || reopen_slow_log root root; then # on Percona, only root may
+            must_reopen=""
+        elif [[ $must_reopen == yes ]]; then
+            say "Cannot reopen the slow log yet; the server writes to $keep_dir/slow-log.1"
+            must_reopen=said
+        fi
     done
+}
+
+reopen_slow_log() { # USER SECRET
+    local client login=$run_dir/slow-log.cnf
+    client=$(program mariadb mysql) && client_config "$login" "$1" "$secrets_dir/galera_$2_password" &&
+        as_mysql timeout 4 "$client" --defaults-file="$login" -e "$without_quorum; FLUSH LOCAL SLOW LOGS" 2>/dev/null
 }
 
 # The server is asked, since several options and SET GLOBAL can name the file.
 find_slow_log() { # sets file
     local is_on name
-    read -r is_on name <<<"$(ask_locally 'SELECT @@global.slow_query_log, @@global.slow_query_log_file')"
+    read -r is_on name <<<"$(as_supervisor "$without_quorum; SELECT @@global.slow_query_log, @@slow_query_log_file" 4)"
     [[ $is_on != 0 ]] || return 0
     [[ $is_on == 1 ]] || return 1
     file=$(cd "$data_dir" && realpath -m -- "$name")
     [[ $file == "$(noted "$keep_dir/slow-log")" ]] || note "$keep_dir/slow-log" "$file"
 }
-
-ask_locally() { as_supervisor "SET SESSION wsrep_dirty_reads = ON; $1" 4; } # STATEMENTS, also without quorum

@@ -99,7 +99,7 @@ account_statements() {
 		CREATE USER galera_swarm_monitor@localhost IDENTIFIED BY $monitor;
 		CREATE USER galera_swarm_monitor@'127.0.0.1' IDENTIFIED BY $monitor;
 		CREATE USER mysql@localhost IDENTIFIED BY $monitor;
-		GRANT PROCESS, RELOAD, CONNECTION_ADMIN, SYSTEM_USER ON *.* TO mysql@localhost;
+		GRANT PROCESS, CONNECTION_ADMIN, SYSTEM_USER ON *.* TO mysql@localhost;
 		ALTER USER root@localhost IDENTIFIED BY $root ACCOUNT UNLOCK;
 	SQL
 }

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
 
+import pymysql
 import pytest
 
 from tests.e2e.cloud import build_image
@@ -33,7 +34,9 @@ def balancers(
     build_image(IMAGE)
     build_image("mariadb:11.8")
     scratch = tmp_path_factory.mktemp("client-address")
-    for members in closed_at_the_end(Members(scratch, image="mariadb:11.8"), request):
+    for members in closed_at_the_end(
+        Members(scratch, "mariadb:11.8", settings=["GALERA_SEGMENT=1"]), request
+    ):
         made = Balancers(members, scratch)
         try:
             members.born(1, 2)
@@ -56,11 +59,11 @@ def trusted(members: Members, n: int) -> set[str]:
 
 
 def switch(balancers: Balancers, *, on: bool) -> None:
-    """One after the other, under clients that try the next address only if a port is closed."""
+    """One after the other. The second has the configuration for several datacenters."""
     password = balancers.members.password
     with reconnecting(balancers.doors, password):
         for number in (1, 2):
-            balancers.replace(number, client_address=on)
+            balancers.replace(number, 1 if number == 2 else None, client_address=on)
             eventually("its writer", lambda: "nobody" not in balancers.writers())
 
 
@@ -71,6 +74,7 @@ def test_switching_it_on_refuses_no_connection_and_shows_the_client(balancers: B
     for door in balancers.doors:
         for port in (6446, 6447):
             assert seen_as(replace(door, port=port), members.password) == own_address(door)
+    assert ",DOWN" not in balancers.statistics()
     members.sql(1, f"CREATE USER here@'{own_address(door)}' IDENTIFIED BY 'word'")
     assert ask(door, "word", "SELECT CURRENT_USER()", user="here") == [(f"here@{own_address(door)}",)]
 
@@ -83,6 +87,18 @@ def test_another_container_cannot_claim_an_address_even_with_a_copied_proof(bala
     assert "does not accept client addresses" in answer
     assert "Proxy header is not accepted" in answer
     assert trusted(members, 1) == {door.host for door in balancers.doors}
+
+
+def test_a_client_can_forge_its_address_as_the_manual_warns(balancers: Balancers) -> None:
+    """MDEV-40878. When this fails, the image has the fix: name that release in the manual."""
+    door, password = balancers.doors[0], balancers.members.password.encode()
+    raw = socket.create_connection((door.host, door.port), timeout=30)
+    raw.sendall(b"PROXY TCP4 192.0.2.7 192.0.2.1 4000 3306\r\n")
+    session = pymysql.connect(user="root", password=password, defer_connect=True, ssl_disabled=True)
+    session.connect(raw)
+    with session, session.cursor() as cursor:
+        cursor.execute("SELECT USER()")
+        assert cursor.fetchall() == (("root@192.0.2.7",),)
 
 
 def test_a_load_balancer_that_stops_closes_its_own_sessions_and_no_others(balancers: Balancers) -> None:

@@ -2,39 +2,45 @@
 
 import re
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
 
 from operations.shell import logs
+from providers.galera.accounts import password_hash
 from settings.logs import server_options
+from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.conftest import closed_at_the_end
+from tests.e2e.galera_service.declared_user import App
 from tests.e2e.galera_service.members import NOTES, Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 Read = Callable[[int, str], str]
 LIMIT = 2_000_000
-#: Logs every statement.
+#: Logs every statement, so that a password in any of ours would show.
 EVERYTHING = f"""[mysqld]
 long_query_time = 0
 server_audit_events = CONNECT,QUERY
 server_audit_file_rotate_size = {LIMIT}
 server_audit_file_rotations = 2
 """
+OPTIONS = EVERYTHING + server_options(
+    Database.model_validate({"myCnf": EVERYTHING, "slowLog": True, "auditLog": True})
+)
 
 
-@pytest.fixture(scope="module", params=["mariadb:11.8"])
+@pytest.fixture(scope="module", params=["mariadb:10.11", "mariadb:11.8"])
 def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
     build_image(request.param)
     limits = [f"slow_log_limit={LIMIT}", "slow_log_pace=1"]
     made = Members(scratch=tmp_path_factory.mktemp("logs"), image=request.param, settings=limits)
-    database = Database.model_validate({"myCnf": EVERYTHING, "slowLog": True, "auditLog": True})
-    (made.scratch / "user.cnf").write_text(EVERYTHING + server_options(database))
+    (made.scratch / "user.cnf").write_text(OPTIONS)
     for members in closed_at_the_end(made, request):
         members.born(1, 2)
         for n in (1, 2):
@@ -63,6 +69,16 @@ def read(pair: Members, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.Cap
         return printed.out.decode(errors="replace")
 
     return read
+
+
+def test_our_statements_leave_no_password(pair: Members, read: Read, monkeypatch: pytest.MonkeyPatch) -> None:
+    App(pair, monkeypatch, 1).declare("the-new-word", previous_password="the-old-word")
+    assert re.search(r",root,[\d.:]+,.*ALTER USER .*app", read(1, "audit"))
+    words = ["the-new-word", "the-old-word", "monitor-word", "r für 100"]
+    for n, kind in ((1, "audit"), (2, "audit"), (1, "slow"), (2, "slow")):
+        # No setting keeps an applier's statements, which hold hashes, out of the slow log.
+        secrets = words if (n, kind) == (2, "slow") else [*words, *map(password_hash, words)]
+        assert [line for line in read(n, kind).splitlines() if any(one in line for one in secrets)] == []
 
 
 def test_logs_survive_a_new_container_and_an_sst_and_stay_on_their_member(pair: Members, read: Read) -> None:
@@ -102,6 +118,7 @@ def test_both_logs_are_rotated_and_read_in_order(pair: Members, read: Read) -> N
 
 
 def test_a_slow_log_under_the_users_own_name_is_rotated(pair: Members, read: Read) -> None:
+    pair.sql(1, "REVOKE RELOAD ON *.* FROM mysql@localhost")  # as on Percona XtraDB Cluster
     pair.sql(1, "SET GLOBAL slow_query_log_file = 'my own.log'")
     await_slow_log(pair, 1, "/var/lib/mysql/my own.log")
     pair.sql(1, f"SELECT 'large' /* {'x' * LIMIT} */")
@@ -109,3 +126,14 @@ def test_a_slow_log_under_the_users_own_name_is_rotated(pair: Members, read: Rea
     eventually("a rotation", lambda: bool(pair.inside(1, small, check=False)))
     pair.sql(1, "SELECT 'afterwards'")
     assert re.findall("SELECT '(large|afterwards)'", read(1, "slow")) == ["large", "afterwards"]
+
+
+def test_a_restore_test_passes_and_writes_to_neither_log(members: Members) -> None:
+    members.entrypoint, members.mounts = "/opt/beside", [BESIDE]
+    (members.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(""))
+    members.born(1)
+    with closing(Agents(members)) as agents:
+        agents.start(1)
+        agents.await_first_test()
+    kept = f"{NOTES}/logs/var/log/galera-swarm"
+    assert members.inside(1, f"grep -aci 'für 100\\|GRANT ALL' {kept}/* | cut -d : -f 2 | sort -u") == "0"

@@ -9,12 +9,11 @@ def test_a_server_that_missed_the_flush_is_asked_until_it_has_reopened_the_log(s
         """
         slow_log_limit=3; echo large >"$data_dir/own.log"; : >"$run_dir/was_primary"
         pause() { ((++turns <= 6)); }
-        as_supervisor() {
-            [[ $1 == *FLUSH* ]] || { printf '1\\town.log\\n' && return; }
-            echo flush >>"$run_dir/asked"
-            case $turns in 1) ;; 2) echo 1 ;; *) echo 0 ;; esac
-        }
+        as_supervisor() { printf '1\\town.log\\n'; }
+        reopen_slow_log() { echo "$1" >>"$run_dir/asked"; ((turns == 3)); }
         turns=0; keep_slow_log; cat "$keep_dir/slow-log.1" "$run_dir/asked"
         """
     )
-    assert done.split() == ["large", "flush", "flush", "flush"]
+    said, *rest = done.splitlines()
+    assert "Cannot reopen the slow log" in said
+    assert rest == ["large", "mysql", "root", "mysql", "root", "mysql"]
