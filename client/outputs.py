@@ -38,6 +38,7 @@ class AccessHost(SshLogin):
     jumpHost: NotRequired[SshLogin]
     tunnel: NotRequired[str]
     nodeId: NotRequired[str]
+    number: NotRequired[int]
     member: NotRequired[str | None]
     members: NotRequired[list[HostedMember]]
 

@@ -39,6 +39,7 @@ def existing_fleet(settings: Settings) -> Fleet:
         mtu=settings.network.mtu or listed.survey.apply(lambda found: found.mtu),
         buffer_pool_mb=listed.survey.apply(lambda found: buffer_pool_mb(settings.config, found.memory_mb)),
         joint_firewall=settings.host.firewall,
+        lost=listed.survey.apply(lambda found: found.lost),
     )
 
 
@@ -150,4 +151,5 @@ class _Listed:
             access=self.of(name, lambda one: one.login.as_output()),
             docker_host=self.of(name, lambda one: one.login.url),
             docker_options=lambda _alone: self.of(name, lambda one: one.login.openssh_options(None)),
+            disks_gb=self.of(name, lambda one: [0, one.record["diskGb"] or 0]),
         )

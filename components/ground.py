@@ -20,7 +20,7 @@ from settings import Settings
 class ServiceHost:
     """A server that carries containers of a service.
 
-    hostname: the server's, and the one that containers are pinned to.
+    hostname: the server's, and the one that containers are pinned to. number: the server's, for life.
     server_id: the cloud's. node_id: of its swarm node; a new one means that containers start on a new server.
     shape: the server's; another one means a reboot.
     engine: the settings of its Docker engine. A change of them can restart it, and containers with it.
@@ -29,6 +29,7 @@ class ServiceHost:
     """
 
     hostname: str
+    number: int
     ssh: SshInputs
     server_id: pulumi.Output[str]
     node_id: pulumi.Output[str]
@@ -70,6 +71,7 @@ class Ground:
         return {
             server.hostname: ServiceHost(
                 hostname=server.hostname,
+                number=planned.number,
                 ssh=server.ssh,
                 server_id=server.server_id,
                 node_id=node.node_id,
@@ -78,7 +80,9 @@ class Ground:
                 private_ip=server.private_ip,
                 ready=[server, node],
             )
-            for server, node in zip(self.servers, self.swarm.nodes, strict=True)
+            for planned, server, node in zip(
+                self.settings.servers, self.servers, self.swarm.nodes, strict=True
+            )
         }
 
     @cached_property

@@ -20,7 +20,7 @@ class Machine:
     access: the same without secrets, as the keys of its entry in the output `access.hosts`.
     docker_host, docker_options: `host` and `ssh_opts` of a Docker provider. The options are asked for with
         whether the provider ignores the user's SSH config (`components/swarm_api.py`).
-    disks_gb: the sizes of its disks, where they were ordered.
+    disks_gb: the sizes of its disks, the system's first. The filesystem follows a data disk that grows.
     """
 
     server_id: pulumi.Output[str]
@@ -59,6 +59,7 @@ class Fleet:
     mtu: of the network between them; None for Docker's default.
     buffer_pool_mb: of each member, where it follows from measured memory.
     joint_firewall: whether each server's firewall has to know a new server before that one may join.
+    lost: servers that the swarm and the database have already given up.
     """
 
     identities: Sequence[ServerIdentity]
@@ -68,3 +69,4 @@ class Fleet:
     mtu: pulumi.Input[int] | None = None
     buffer_pool_mb: pulumi.Output[int] | None = None
     joint_firewall: bool = False
+    lost: pulumi.Input[Sequence[str]] = ()

@@ -71,14 +71,16 @@ class Replication(pulumi.ComponentResource):
         ReplicationStarted(
             f"{name}-started",
             ReplicationStartedArgs(
-                ssh=[host.ssh for host in args.hosts], triggers=[one.spec_digest for one in agents]
+                ssh=[host.ssh for host in args.hosts],
+                members=args.members,
+                triggers=[one.spec_digest for one in agents],
             ),
             pulumi.ResourceOptions(parent=self, depends_on=agents),
         )
         self.register_outputs({})
 
     def _agent(self, index: int, args: ReplicationArgs, files: Sequence[SwarmFile]) -> SwarmService:
-        name, host = agent_name(index), args.hosts[index]
+        name, host = agent_name(args.members[index]), args.hosts[index]
         return SwarmService(
             name,
             SwarmServiceArgs(
@@ -153,8 +155,8 @@ def declare_replication(ground: Ground, galera: Cluster, accounts: pulumi.Resour
         absent=settings.database.absent,
     )
     agents = [
-        {"member": member.name, "server": member.server.name, "service": agent_name(index)}
-        for index, member in enumerate(settings.members)
+        {"member": member.name, "server": member.server.name, "service": agent_name(member.name)}
+        for member in settings.members
     ]
     pulumi.export("replication", {"source": list(source.host), "port": source.port, "agents": agents})
     after = pulumi.ResourceOptions(depends_on=[galera, accounts])

@@ -129,6 +129,7 @@ def _guard(
         settled=settled,
         start_empty=start_empty,
         orders=fleet.orders,
+        lost=fleet.lost,
         max_monthly_cost=settings.cloud.max_monthly_cost if fleet.orders else None,
     )
     return TopologyGuard("topology", args)

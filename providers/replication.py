@@ -52,9 +52,9 @@ class AgentReport:
         return f"{sizes}, {self.table}" if self.table else sizes
 
 
-def agent_name(index: int) -> str:
-    """The service of the agent beside a member: `replication-1` is beside the first."""
-    return f"replication-{index + 1}"
+def agent_name(member: str) -> str:
+    """The service of the agent beside a member: `replication-1` is beside `galera-1`."""
+    return f"replication-{member.rpartition('-')[2]}"
 
 
 def ask_agent(session: Session, server: str, service: str) -> AgentReport:
@@ -97,9 +97,10 @@ def holders_report(reports: Sequence[AgentReport]) -> AgentReport:
 
 @dataclass(frozen=True, kw_only=True)
 class ReplicationStartedArgs:
-    """ssh: the members' servers, in order. triggers: change when the agents restart."""
+    """ssh: the members' servers, in order. members: their names. triggers: change when the agents restart."""
 
     ssh: Sequence[SshInputs]
+    members: Sequence[str]
     triggers: Sequence[pulumi.Input[str]]
 
 
@@ -107,7 +108,7 @@ class ReplicationStartedProvider(StatelessProvider):
     """Changes nothing itself: the agents check, copy and follow, also when no `up` runs."""
 
     INPUTS: ClassVar = inputs_of(ReplicationStartedArgs)
-    COMPARED: ClassVar = all_but(INPUTS, "ssh")
+    COMPARED: ClassVar = all_but(INPUTS, "ssh", "members")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Raises ReplicationRefusedError with all that is wrong with the source."""
@@ -131,10 +132,10 @@ class ReplicationStarted(Resource, module="replication", name="ReplicationStarte
 
 def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
     patience, checks, warned = Patience(ANSWER_SECONDS), set[float](), set[str]()
-    targets = [Target.from_inputs(ssh) for ssh in props["ssh"]]
+    agents = list(zip(map(Target.from_inputs, props["ssh"]), map(agent_name, props["members"]), strict=True))
 
     def look() -> AgentReport | NotYet:
-        report = holders_report([reach_agent(one, agent_name(n), seconds=8) for n, one in enumerate(targets)])
+        report = holders_report([reach_agent(target, service, seconds=8) for target, service in agents])
         patience.saw("progress", (report.state, report.copied))
         for warning in [one for one in report.warnings if one not in warned]:
             patience.report("replication", f"warning: {warning}")

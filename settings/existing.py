@@ -1,7 +1,7 @@
-"""What a stack remembers of its existing servers, and the order in which it numbers their members.
+"""What a stack remembers of its existing servers, and the numbers that it has given them.
 
-Members, managers and voters are numbered by the position of their server. That position comes from the state,
-never from the list, so that reordering the list moves nothing.
+A server's number names its member and the services beside it, and orders the servers. It comes from the
+state, never from the list, so that reordering the list or removing an entry moves nothing.
 """
 
 import re
@@ -25,22 +25,26 @@ def records(resources: Sequence[Mapping[str, Any]]) -> Records:
     return {outputs["name"]: outputs["record"] for outputs in found if "record" in outputs}
 
 
-def recorded_order(recorded: Records) -> list[str]:
-    """The names in their positions. After an interrupted run the records differ, and the longest has all."""
-    return max((list(record["order"]) for record in recorded.values()), key=len, default=[])
+def recorded_numbers(recorded: Records) -> dict[str, int]:
+    """By name, in order. From all records, since they differ after an interrupted run."""
+    found = {name: at for one in recorded.values() for at, name in enumerate(one["order"], 1) if name}
+    return dict(sorted(found.items(), key=lambda item: item[1]))
+
+
+def order_of(config: StackConfig) -> list[str]:
+    """For the records: each name at its number, and an empty one where a server was removed."""
+    names = {server.number: server.name for server in config.servers.expanded}
+    return [names.get(number, "") for number in range(1, max(names) + 1)]
 
 
 def in_order(config: StackConfig, recorded: Records) -> StackConfig:
     """The configuration with known servers in their positions, new ones behind them by name, and `count`."""
     if config.servers.existing is None:
         return config
-    known = recorded_order(recorded)
-    ordered = sorted(
-        config.servers.existing,
-        key=lambda one: (known.index(one.name) if one.name in known else len(known), _naturally(one.name)),
-    )
-    servers = config.servers.model_copy(update={"existing": tuple(ordered), "count": len(ordered)})
-    return config.model_copy(update={"servers": servers})
+    numbers = recorded_numbers(recorded)
+    for name in sorted((one.name for one in config.servers.existing), key=_naturally):
+        numbers.setdefault(name, max(numbers.values(), default=0) + 1)
+    return config.model_copy(update={"servers": config.servers.numbered(numbers)})
 
 
 def _naturally(name: str) -> str:

@@ -48,7 +48,9 @@ class BalancerNow:
 def balancer_services(outputs: Outputs) -> dict[str, str]:
     """Server to the service of its load balancer; none while it is off."""
     doors = outputs.get("loadBalancer", {}).get("writer", ())
-    return {door["server"]: f"load-balancer-{number}" for number, door in enumerate(doors, 1)}
+    numbers = {one["hostname"]: one.get("number") for one in outputs.get("access", {}).get("hosts", ())}
+    servers = enumerate((door["server"] for door in doors), 1)
+    return {server: f"load-balancer-{int(numbers.get(server) or at)}" for at, server in servers}
 
 
 def ask_balancer(session: Session, hostname: str, service: str, outputs: Outputs) -> BalancerNow:

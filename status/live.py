@@ -109,11 +109,12 @@ class _Answer:
 def ask_stack(outputs: Outputs) -> StackNow:
     """Query every server of the stack. An unreachable server is a line in `problems`, not an error."""
     now = _ask_servers(outputs)
-    if "replication" not in outputs and any(one.get("Name") == agent_name(0) for one in now.services):
+    names = {agent_name(one["member"]) for one in outputs.get("database", {}).get("endpoints", ())}
+    if "replication" not in outputs and any(one.get("Name") in names for one in now.services):
         # An `up` that refused the source has left its agents running, and has exported no output of them.
         agents = [
-            BackupAgent(member=one.name, server=one.server, service=agent_name(n))
-            for n, one in enumerate(members_of(outputs))
+            BackupAgent(member=one.name, server=one.server, service=agent_name(one.name))
+            for one in members_of(outputs)
         ]
         return _ask_servers({**outputs, "replication": {"agents": agents}})
     return now

@@ -239,9 +239,9 @@ class Backup(pulumi.ComponentResource):
 
     def _agent(self, index: int, files: Sequence[SwarmFile], tools: BackupTools) -> SwarmService:
         """The agent beside a member, and the prover that it gives its proofs to."""
-        args, host, name = self._args, self._args.hosts[index], agent_name(index)
+        args, host = self._args, self._args.hosts[index]
+        name, proving = agent_name(host.number), f"backup-proof-{host.number}"
         options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, self._accepted])
-        proving = f"backup-proof-{index + 1}"
         SwarmService(proving, self._beside_member(index, proving, files, "prover"), options)
         keep = args.keep
         has_store = self._has_directory and host.hostname == args.store_host.hostname
@@ -311,9 +311,9 @@ class Backup(pulumi.ComponentResource):
         )
 
 
-def agent_name(index: int) -> str:
-    """Name of the agent beside a member, and of its service: `backup-1` is beside the first."""
-    return f"backup-{index + 1}"
+def agent_name(number: int) -> str:
+    """Name of the agent beside a member, and of its service: `backup-1` is beside `galera-1`."""
+    return f"backup-{number}"
 
 
 def _directory(store: BackupStore, target: str, *, read_only: bool = False) -> Volume:

@@ -74,8 +74,8 @@ def _export(settings: Settings, backup: Backup, store_host: str, source_host: st
         "backup",
         {
             "agents": [
-                {"member": member.name, "server": member.server.name, "service": agent_name(index)}
-                for index, member in enumerate(settings.members)
+                {"member": one.name, "server": one.server.name, "service": agent_name(one.server.number)}
+                for one in settings.members
             ],
             "kind": section.to.kind,
             "place": f"{store_host}:{where}" if section.to.kind == "directory" else where,

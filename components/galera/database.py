@@ -16,6 +16,7 @@ from components.ground import Ground
 from providers.galera import InitScripts
 from settings import Settings
 from settings.binary_log import SERVER_ID_VARIABLE
+from settings.existing import recorded_numbers
 
 #: Either mode; both have the same outputs.
 Cluster = Galera | HomogeneousGalera
@@ -37,6 +38,11 @@ def declare_database(ground: Ground, etcd: Etcd | None, after: Sequence[pulumi.R
             hosts=[ground.hosts[member.server.name] for member in settings.members],
             port=settings.database.port,
             segments=segments_of_servers(settings),
+            leaving=[
+                f"{cluster.name}-{number}"
+                for name, number in recorded_numbers(settings.records).items()
+                if name not in ground.hosts
+            ],
         )
         return Galera(cluster.name, args, opts)
     door = _door(ground, etcd) if etcd is not None else None

@@ -39,12 +39,14 @@ class GaleraArgs:
     """hosts: one for each member, the first member first. port: on each of them, for SQL.
 
     segments: the Galera segment of each host by its name; empty in one datacenter.
+    leaving: members that this run removes at its end. Nobody waits for them, since they may be dead.
     """
 
     cluster: ClusterArgs
     hosts: Sequence[ServiceHost]
     port: int = 3306
     segments: Mapping[str, int] = field(default_factory=dict)
+    leaving: Sequence[str] = ()
 
 
 class Galera(pulumi.ComponentResource):
@@ -114,7 +116,7 @@ class Galera(pulumi.ComponentResource):
         self.register_outputs({"cluster_uuid": self.cluster_uuid, "size": self.size})
 
     def _member(self, index: int) -> str:
-        return member_name(self._args.cluster.name, index)
+        return f"{self._args.cluster.name}-{self._args.hosts[index].number}"
 
     def _index(self, member: str | None) -> int | None:
         names = [self._member(index) for index in range(len(self._args.hosts))]
@@ -213,7 +215,7 @@ class Galera(pulumi.ComponentResource):
                     *(args.cluster.tls.triggers if args.cluster.tls else ()),
                 ],
                 restarts=service.restarts,
-                absent=args.cluster.absent,
+                absent=[*args.cluster.absent, *args.leaving],
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[service, *before]),
         )
@@ -233,11 +235,6 @@ def member_ports(port: int, *, publish_health: bool) -> list[Port]:
     """What a member opens on its server."""
     health = [Port(target=HEALTH_PORT, published=HEALTH_PORT)] if publish_health else []
     return [Port(target=3306, published=port), *health]
-
-
-def member_name(cluster_name: str, index: int) -> str:
-    """Name of a member, and of its service: `galera-1` is the first."""
-    return f"{cluster_name}-{index + 1}"
 
 
 def volume_name(cluster_name: str) -> str:

@@ -25,7 +25,7 @@ def disk_check(plan: DiskPlan, ordered_gb: Sequence[int] = ()) -> Part:
     filesystem of this product), `interrupted` (a formatting of this product that did not end) or `blank`.
 
     `ordered_gb` are the sizes of the server's disks. No function reads them: they make a script of their own,
-    which runs again once a larger disk was ordered.
+    which runs again once a disk is larger.
     """
     data_disks = ordered_gb[1:] if plan.filesystem != "none" else ()
     return Part(

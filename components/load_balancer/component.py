@@ -88,10 +88,10 @@ class LoadBalancer(pulumi.ComponentResource):
         self.stats_password = self._stats_password()
         self._files = self._container_files()
         self.serving = []
-        for number, host in enumerate(args.hosts, 1):
+        for host in args.hosts:
             before = self.serving[-1:]
-            service = self._service(number, host, before)
-            self.serving.append(self._proof(f"{name}-{number}", host, service, before))
+            service = self._service(host.number, host, before)
+            self.serving.append(self._proof(f"{name}-{host.number}", host, service, before))
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
             lambda addresses: {
                 door: [

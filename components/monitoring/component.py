@@ -96,8 +96,8 @@ class Monitoring(pulumi.ComponentResource):
         self.password = (
             made_password(f"{name}-password", self._child) if given is None else pulumi.Output.secret(given)
         )
-        for index, host in enumerate(args.hosts, 1):
-            self._on_server(f"{SERVER}-{index}", host)
+        for host in args.hosts:
+            self._on_server(f"{SERVER}-{host.number}", host)
         self.asks_members = self._of_members()
         page = pulumi.Output.all(self.password, self._salt).apply(lambda both: config.page_access(*both))
         self._access = self._hidden("page-access", config.PAGE_ACCESS, page)

@@ -21,9 +21,9 @@ COMMAND = (
 
 def relay_engines(ground: Ground, image: pulumi.Input[str], parent: pulumi.Resource) -> None:
     """One relay on each server. image: the members', which is there already, and has socat."""
-    for number, host in enumerate(ground.hosts.values(), 1):
+    for host in ground.hosts.values():
         args = SwarmServiceArgs(
-            service_name=f"{SERVICE}-{number}",
+            service_name=f"{SERVICE}-{host.number}",
             image=image,
             command=COMMAND,
             user="0",

@@ -1,6 +1,6 @@
 """Monitoring of a stack: whom its Prometheus asks, and by which account."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 import pulumi
@@ -90,11 +90,12 @@ def _output(section: MonitoringSection, place: ServiceHost) -> dict[str, pulumi.
 def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
     settings, names = ground.settings, [*ground.hosts]
     managers = {server.name for server in settings.managers}
+    numbers, voters = {one.name: one.number for one in settings.servers}, settings.voters.get("etcd", [])
 
-    def numbered(service: str, port: int, servers: Sequence[str]) -> list[Target]:
+    def numbered(service: str, port: int, servers: Mapping[str, int]) -> list[Target]:
         return [
             Target(name=f"{service}-{number}", server=server, address=f"{service}-{number}:{port}")
-            for number, server in enumerate(servers, 1)
+            for server, number in servers.items()
         ]
 
     def told(members: Sequence[str], addresses: Sequence[str]) -> Targets:
@@ -109,14 +110,16 @@ def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
             place=monitoring_place(settings.config),
             servers=[
                 replace(one, labels={"manager": "yes" if one.server in managers else "no"})
-                for one in numbered(SERVER, config.SERVER_PORT, names)
+                for one in numbered(SERVER, config.SERVER_PORT, numbers)
             ],
             engines=[
-                replace(one, name=f"docker-{number}")
-                for number, one in enumerate(numbered(engine.SERVICE, engine.PORT, names), 1)
+                replace(one, name=f"docker-{numbers[one.server]}")
+                for one in numbered(engine.SERVICE, engine.PORT, numbers)
             ],
-            balancers=numbered("load-balancer", STATS_PORT, names if settings.load_balancer.enabled else ()),
-            etcd=numbered("etcd", ETCD_PORT, names[: settings.etcd.members] if settings.etcd.enabled else ()),
+            balancers=numbered(
+                "load-balancer", STATS_PORT, numbers if settings.load_balancer.enabled else {}
+            ),
+            etcd=numbered("etcd", ETCD_PORT, {name: at for at, name in enumerate(voters, 1)}),
             # The agents are on the servers' own network.
             consul=[
                 Target(

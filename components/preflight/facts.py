@@ -39,7 +39,8 @@ def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False)
     values |= {"state_dir": STATE_DIR, "firewall_path": PROGRAM_PATH, "images": images}
     values |= {"engine_repository": plan.engine.repository}
     lines = [assignment(name, value) for name, value in values.items()]
-    return "\n".join([*lines, *(part.functions for part in parts), shell("facts"), "tell_facts </dev/null\n"])
+    functions = [*(part.functions for part in parts), shell("disk_grow"), shell("facts")]
+    return "\n".join([*lines, *functions, "tell_facts </dev/null\n"])
 
 
 @dataclass(frozen=True)
@@ -93,6 +94,11 @@ class Facts:
     def is_counting(self, client: str) -> bool:
         """Whether a firewall rule such as `ufw limit` has counted a connection from that address."""
         return any(ip_address(one) == ip_address(client) for one in self.all("counted"))
+
+    @property
+    def disk_gb(self) -> int | None:
+        """Whole GiB of the data disk; None without one."""
+        return (sum(map(int, self.all("disk-sectors"))) * 512) >> 30 or None
 
     @property
     def addresses(self) -> list[Address]:

@@ -8,7 +8,7 @@ from ipaddress import ip_address
 from typing import Any
 
 from components.host import DiskPlan
-from components.preflight import docker_rules, reach, rules, virtual_ip
+from components.preflight import docker_rules, lost, reach, rules, virtual_ip
 from components.preflight.contact import (
     Contact,
 )
@@ -17,6 +17,7 @@ from components.server_plan import host_plan
 from providers.ssh import Login
 from settings import Settings
 from settings.checks.names import is_address
+from settings.existing import order_of
 from settings.model import buffer_pool_mb
 from settings.model.existing import ExistingServer
 from settings.ports import ports_of
@@ -47,8 +48,9 @@ class Surveyed:
 
 
 def disk_of(settings: Settings, name: str) -> DiskPlan:
-    """The data disk of one server."""
-    return host_plan(settings, next(one for one in settings.servers if one.name == name)).disk
+    """The data disk of one server; none for a server that was removed from the list."""
+    plans = (host_plan(settings, one).disk for one in settings.servers if one.name == name)
+    return next(plans, DiskPlan(filesystem="none"))
 
 
 class Group:
@@ -73,6 +75,15 @@ class Group:
         # The overlay network cannot be changed under a running cluster, so the first measurement stays.
         self.mtu = settings.network.mtu or recorded or min([DEFAULT_MTU, *links])
 
+    @property
+    def staying(self) -> list[Contact]:
+        """The machines that the stack runs on already."""
+        return [one for one in self._contacts.values() if self._is_claimed(one)]
+
+    @property
+    def new(self) -> list[Contact]:
+        return [self._contacts[name] for name in self._new]
+
     def findings(self, *, thorough: bool) -> list[Finding]:
         found, twins = [], []
         for server in self._contacts.values():
@@ -81,6 +92,7 @@ class Group:
                 twins.append(server)
             else:
                 found += self._of_server(server, thorough=thorough)
+        found += lost.returned(self.staying, self._settings)
         if not thorough and not self._new:
             return found
         usable = [one for one in self._contacts.values() if one not in twins and self._ips[one.name]]
@@ -99,6 +111,8 @@ class Group:
         server_id = before.get("serverId", "")
         if server and (name in self._new or private_ip != before["privateIp"]):
             server_id = _new_id(server, private_ip, server_id)
+        # A disk that is missing at a reboot must not make host preparation run again.
+        is_measured = server and (name in self._new or server.facts.one("disk") == "mounted")
         record = {
             "login": login.as_output(),
             "serverId": server_id,
@@ -106,8 +120,9 @@ class Group:
             "memoryMb": self.memory_mb[name],
             "mtu": self.mtu,
             "dataDisk": self._entries[name].data_disk or "",
+            "diskGb": server.facts.disk_gb if server and is_measured else before.get("diskGb"),
             "ports": [str(port) for port in ports_of(self._settings.config, name)],
-            "order": list(self._settings.config.servers.names),
+            "order": order_of(self._settings.config),
         }
         return Surveyed(login=login, server_id=server_id, private_ip=private_ip, record=record)
 

@@ -18,6 +18,7 @@ from components.preflight.contact import (
 from components.preflight.facts import facts_script
 from components.preflight.finding import Finding
 from components.preflight.group import DEFAULT_MTU, Group, Surveyed, disk_of
+from components.preflight.lost import has_only_staying_voters, obstacles
 from components.preflight.openssh import tried_with_openssh
 from providers.ssh import HostKeyChangedError, Login
 from settings import Settings
@@ -29,12 +30,16 @@ ANSWER_SECONDS, BOOT_SECONDS = 8.0, 180.0
 
 @dataclass(frozen=True, kw_only=True)
 class Survey:
-    """mtu: of the network between the servers. memory_mb: of each, as measured when it was new."""
+    """mtu: of the network between the servers. memory_mb: of each, as measured when it was new.
+
+    lost: servers that are replaced or removed, and without which the swarm and the database run already.
+    """
 
     findings: Sequence[Finding]
     servers: Mapping[str, Surveyed] = field(default_factory=dict)
     mtu: int = DEFAULT_MTU
     memory_mb: Mapping[str, int] = field(default_factory=dict)
+    lost: Sequence[str] = ()
 
     @property
     def problems(self) -> list[Finding]:
@@ -73,10 +78,12 @@ def survey_existing(
                 findings.append(failure.finding)
         findings += group.findings(thorough=thorough)
         findings.sort(key=lambda finding: list(by_name).index(finding.server))
+        if lost := _lost(settings, group, sessions):
+            findings += obstacles(lost, group.staying, group.new, settings)
         if any(not finding.is_warning for finding in findings):
             return Survey(findings=findings)
         servers = {name: group.surveyed(name) for name in by_name}
-        return Survey(findings=findings, servers=servers, mtu=group.mtu, memory_mb=group.memory_mb)
+        return Survey(findings=findings, servers=servers, mtu=group.mtu, memory_mb=group.memory_mb, lost=lost)
 
 
 def survey_ordered(settings: Settings, logins: Mapping[str, Login], private_ips: Mapping[str, str]) -> Survey:
@@ -95,6 +102,27 @@ def survey_ordered(settings: Settings, logins: Mapping[str, Login], private_ips:
         contacts, failures = _contact_all(list(logins), enter)
         group = Group(settings, contacts, {}, private_ips)
         return Survey(findings=[*(one.finding for one in failures.values()), *group.findings(thorough=True)])
+
+
+def _lost(settings: Settings, group: Group, sessions: ExitStack) -> list[str]:
+    """Replaced or removed servers whose recorded machines are gone. A single one needs no exception."""
+    records, kept = settings.records, set(settings.config.servers.names) - {one.name for one in group.new}
+    leaving = sorted(set(records) - kept)
+    if len(leaving) < 2 or settings.database.mode != "ordered" or not has_only_staying_voters(group.staying):
+        return []
+    contacts, failures = _contact_all(
+        leaving, lambda name: _enter(settings, _recorded_entry(name, records[name]), sessions, thorough=False)
+    )
+    lost = [one.name for one in contacts if one.facts.claim.get("id") != records[one.name]["serverId"]]
+    lost += [name for name, one in failures.items() if one.is_unreachable or one.finding.check == "host key"]
+    return sorted(lost) if len(lost) > 1 else []
+
+
+def _recorded_entry(name: str, record: Mapping[str, Any]) -> ExistingServer:
+    login = Login.from_output(record["login"])
+    jump = login.jump and f"{login.jump.user}@[{login.jump.address}]:{login.jump.port}"
+    known = {"name": name, "host": login.address, "port": login.port, "user": login.user}
+    return ExistingServer.model_validate({**known, "keyFile": login.key_file, "jumpHost": jump})
 
 
 def _contact_all(

@@ -23,9 +23,7 @@ class Agents:
 
     def __init__(self, outputs: Outputs) -> None:
         self._hosts = hosts(outputs)
-        self._services = {
-            member.server: agent_name(index) for index, member in enumerate(members_of(outputs))
-        }
+        self._services = {member.server: agent_name(member.name) for member in members_of(outputs)}
         self._are_declared = "replication" in outputs
 
     def _ask(self, server: str) -> AgentReport:

@@ -8,6 +8,7 @@ state=/var/lib/galera-swarm
 data_root=/var/lib/docker
 daemon_json=/etc/docker/daemon.json
 firewall=/usr/local/sbin/galera-swarm-firewall
+stop_containers=/usr/local/sbin/galera-swarm-stop-containers
 virtual_ip=/usr/local/sbin/galera-swarm-virtual-ip
 
 fail() {
@@ -36,7 +37,11 @@ remove_swarm_objects() {
     [ $# -eq 0 ] || ! command -v dockerd >/dev/null || fail "Docker is not running, so no data was deleted; start it"
     return
   fi
-  [ "$(docker info -f '{{.Swarm.LocalNodeState}}')" = inactive ] || docker swarm leave --force >/dev/null || fail "cannot leave the swarm"
+  if [ "$(docker info -f '{{.Swarm.LocalNodeState}}')" != inactive ]; then
+    # Leaving the swarm cuts the overlay network first. To the other members that is a crash, which may cost their quorum.
+    [ ! -x "$stop_containers" ] || MAINPID="$(engine_pid)" "$stop_containers" hold
+    docker swarm leave --force >/dev/null || fail "cannot leave the swarm"
+  fi
   docker ps -aq --filter label=com.docker.swarm.task | xargs -r docker rm -f >/dev/null 2>&1
   [ -e "$state/before/gwbridge" ] || docker network rm docker_gwbridge >/dev/null 2>&1
   for volume; do

@@ -98,12 +98,14 @@ class TopologyGuardArgs(TopologyArgs):
     Without it the guard compares with the last deployment that began, and cannot know that the change of a
     killed `up` is still under way.
     start_empty: the files that users uploaded may be left behind.
+    lost: servers that the swarm and the database have given up, so that replacing them costs no vote.
     orders: each server as it would be ordered, in properties of a guest; kept nowhere.
     max_monthly_cost: the most that all of them may cost; kept nowhere.
     """
 
     settled: pulumi.Input[Mapping[str, Any] | None] = None
     start_empty: bool = False
+    lost: pulumi.Input[Sequence[str]] = ()
     orders: Sequence[Mapping[str, Any]] = ()
     max_monthly_cost: int | None = None
 
@@ -119,7 +121,7 @@ class TopologyGuardProvider(StatelessProvider):
 
     INPUTS: ClassVar = (
         *inputs_of(TopologyArgs),
-        *("start_empty", "settled", "orders", "budget", "attempt", "in_flux"),
+        *("start_empty", "settled", "orders", "budget", "attempt", "in_flux", "lost"),
     )
     COMPARED: ClassVar = all_but(inputs_of(TopologyArgs), "stepwise")
 
@@ -142,7 +144,11 @@ class TopologyGuardProvider(StatelessProvider):
         record = {} if holds_unknown(inputs.get("settled")) else inputs.get("settled") or {}
         is_settled = not record or record.get("attempt") == _olds.get("attempt")
         new = Topology.from_props(inputs)
+        # The next run after an unfinished rebuild finds new machines in the places of the lost ones.
+        lost = {*(inputs.pop("lost", None) or ()), *(() if is_settled else _olds.get("lost") or ())}
+        inputs |= {"lost": sorted(lost)} if lost else {}
         verdict = judge(
+            lost=frozenset(lost),
             began=Topology.from_props(_olds) if _olds.get("servers") else None,
             settled=None if is_settled else Topology.from_props(record["topology"]),
             in_flux=frozenset(_olds.get("in_flux") or ()),
@@ -202,6 +208,7 @@ class TopologyGuard(Resource, module="topology", name="TopologyGuard"):
             **args.props(),
             "settled": args.settled,
             "start_empty": start_empty,
+            "lost": pulumi.Output.from_input(args.lost).apply(lambda names: list(names) or None),
             "attempt": None,
             "orders": [dict(order) for order in args.orders] or None,
             "budget": args.max_monthly_cost

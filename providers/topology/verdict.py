@@ -16,7 +16,7 @@ before it goes, so a single removal is fine even where the loss of one would not
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from providers.softlayer.guest_diff import Effect, compare
@@ -145,19 +145,29 @@ class Verdict:
 
 
 def judge(
-    *, began: Topology | None, settled: Topology | None, in_flux: frozenset[str], new: Topology
+    *,
+    began: Topology | None,
+    settled: Topology | None,
+    in_flux: frozenset[str],
+    new: Topology,
+    lost: frozenset[str] = frozenset(),
 ) -> Verdict:
     """Whether the way from what is deployed to the new topology keeps every quorum.
 
     began: the topology of the last deployment that began; None before the first.
     settled: that of the last one that came to its end, if it is another one than `began`.
     in_flux: servers touched by deployments that began and did not come to their end.
+    lost: servers that no longer vote among the members and managers; in other groups they still do.
     """
     base = settled or began
     if base is None:
         return Verdict(in_flux=frozenset(), refusal=None)
     unfinished = in_flux if settled else frozenset()
     touched = dict.fromkeys(unfinished, FINISHING) | (began.moved(new) if began else {}) | base.moved(new)
+    voting = {
+        one: tuple(name for name in base.groups[one] if name not in lost) for one in (MEMBERS, MANAGERS)
+    }
+    base = replace(base, groups={**base.groups, **voting})
     losses = [_loss(group, base, new, touched) for group in base.groups]
     unbearable = [loss for loss in losses if not loss.bearable]
     refusal = _sentence(unbearable, unfinished) if unbearable else None
@@ -232,6 +242,8 @@ def _remedy(loss: Loss) -> str:
     if not loss.changed and loss.stays > 0:
         way = " → ".join(str(size) for size in steps(loss.size, loss.stays))
         return f"go in steps, one `galera-swarm up` for each: {way}"
+    if not loss.changed and loss.group == MANAGERS:
+        return "give the swarm three managers first"
     if not loss.changed:
         return "keep at least one, or destroy the stack to remove them all"
     if loss.copies == 1:

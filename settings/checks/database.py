@@ -128,7 +128,7 @@ def absent(context: Context) -> Iterator[Problem]:
     for index, name in enumerate(given):
         key = f"database.absent[{index}]"
         if name not in names:
-            text = f"is not a member; the members are {names[0]} to {names[-1]}"
+            text = f"is not a member; remove it, or name one of {', '.join(names)}"
             yield Problem(key=key, value=show(name), text=text)
         elif name in given[:index]:
             yield Problem(key=key, value=show(name), text="is named twice")

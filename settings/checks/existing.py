@@ -115,26 +115,33 @@ def unused_keys(context: Context) -> Iterator[Problem]:
 
 
 def positions(context: Context) -> Iterator[Problem]:
-    """No member gets another server's number, and with it another server's data."""
+    """A removal moves no data of the services that are still placed by their position among the servers."""
     if not context.listed or not all(one.name for one in context.listed):
         return
-    known, now = existing.recorded_order(context.records), context.config.servers.names
-    for was, would_be in zip(known, now, strict=False):
-        if was == would_be:
-            continue
-        shrink = (
-            f"To retire its machine, first remove the last server ({known[-1]}) and run `galera-swarm up`,"
-            f" then give {was} the host of {known[-1]}"
-            if was != known[-1]
-            else f"To add {would_be} instead, first run `galera-swarm up` without both"
-        )
+    config = context.config
+    known, now = list(existing.recorded_numbers(context.records)), config.servers.names
+    at = next((at for at, name in enumerate(known[: len(now)]) if name not in now), None)
+    if at is None:
+        return
+    was, store = known[at], config.backup.to
+    reach = {
+        "etcd": config.etcd.members if config.etcd.enabled else 0,
+        "Consul": len(now) if config.consul.enabled else 0,
+        "Aerospike": config.aerospike.replicas if config.aerospike.enabled else 0,
+        "database.mode homogeneous": len(now) if config.database.mode == "homogeneous" else 0,
+    }
+    if moved := [service for service, servers in reach.items() if at < servers]:
         text = (
-            f"lacks {was}, whose members would move to {would_be}: servers leave from the end of their order"
-            f" ({', '.join(known)}). To replace the machine, keep the name {was} and change its host."
-            f" {shrink}"
+            f"lacks {was}, but with {' and '.join(moved)} servers leave from the end of their order"
+            f" ({', '.join(known)}). To retire its machine, keep the name {was} and change its host"
         )
         yield Problem(key="servers.existing", text=text)
-        return
+    elif at == 0 and config.backup.enabled and store.kind == "directory" and not store.server:
+        text = (
+            f"lacks {was}, which holds the backup repository; name another server in backup.to.server,"
+            " where a new repository begins"
+        )
+        yield Problem(key="servers.existing", text=text)
 
 
 CHECKS = tuple(

@@ -277,7 +277,7 @@ def member_names(config: StackConfig) -> tuple[str, ...]:
     """Names of the members, in order: numbered, or in mode `homogeneous` by their servers."""
     if config.database.mode == "ordered":
         cluster = config.database.cluster_name
-        return tuple(f"{cluster}-{number}" for number in range(1, member_count(config) + 1))
+        return tuple(f"{cluster}-{one.number}" for one in config.servers.expanded[: member_count(config)])
     return tuple(
         f"{service}-{server}" for service, _, servers in member_services(config) for server in servers
     )

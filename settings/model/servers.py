@@ -89,6 +89,8 @@ class Server:
 
     name: str
     """Host name without the domain, for example `db-1`."""
+    number: int
+    """From 1, and kept for life: 2 in `galera-2`. A removed existing server leaves a gap."""
     domain: str
     datacenter: str
     cpus: int | None
@@ -240,6 +242,15 @@ class Servers(Section):
     overrides: Mapping[str, ServerOverride] = Field(default_factory=dict)
     """Settings of single servers, by host name: `{db-2: {datacenter: tor04}}`."""
 
+    _numbers: Mapping[str, int] = {}
+
+    def numbered(self, numbers: Mapping[str, int]) -> "Servers":
+        """A copy in which the existing servers have these numbers, and are in their order."""
+        ordered = tuple(sorted(self.existing or (), key=lambda one: numbers[one.name]))
+        copy = self.model_copy(update={"existing": ordered, "count": len(ordered)})
+        copy._numbers = numbers
+        return copy
+
     @property
     def names(self) -> tuple[str, ...]:
         """Host names without the domain, in order."""
@@ -251,7 +262,7 @@ class Servers(Section):
     def expanded(self) -> tuple[Server, ...]:
         """Each server with its defaults and overrides resolved, in order."""
         if self.existing:
-            return tuple(self._listed(one) for one in self.existing)
+            return tuple(self._listed(index, one) for index, one in enumerate(self.existing))
         return tuple(self._expand(index, name) for index, name in enumerate(self.names))
 
     def places(self, count: int) -> dict[str, str]:
@@ -260,8 +271,8 @@ class Servers(Section):
         servers = self.expanded if self.existing else map(self._expand, range(count), names)
         return {server.name: server.datacenter for server in servers}
 
-    def _listed(self, entry: ExistingServer) -> Server:
-        named = self._expand(0, entry.name)
+    def _listed(self, index: int, entry: ExistingServer) -> Server:
+        named = replace(self._expand(0, entry.name), number=self._numbers.get(entry.name, index + 1))
         where = entry.datacenter or named.datacenter
         return replace(
             named, existing=entry, datacenter=where, cpus=None, memory_mb=None, os=None, disks_gb=()
@@ -277,6 +288,7 @@ class Servers(Section):
         transient = self.transient if own.transient is None else own.transient
         return Server(
             name=name,
+            number=index + 1,
             domain=self.domain,
             datacenter=own.datacenter or self._datacenter(index),
             cpus=cpus,

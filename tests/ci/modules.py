@@ -6,7 +6,7 @@ from dataclasses import dataclass
 STORY = "tests/e2e/test_story.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 25
+SHIFTS = 26
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -194,6 +194,12 @@ MODULES = (
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
     Module("first_use", 7, 23, _FIRST_USE),
+    Module(
+        "existing_repairs",
+        8,
+        25,
+        "components/preflight/lost.py settings/existing.py components/host/shell/disk_grow.sh",
+    ),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.

@@ -18,7 +18,7 @@ _MARKS = {"create": "+", "update": "~", "replace": "±", "delete": "-"}
 _WORDS = {"create": "new", "update": "changed", "replace": "replaced", "delete": "deleted"}
 _OF_EXISTING = {
     "create": "prepared",
-    "update": "its login, ports or peers change",
+    "update": "its login, ports, peers or recorded facts change",
     "replace": "cleaned up, and prepared again as a new server",
     "delete": "cleaned up; its data stays",
 }
@@ -125,7 +125,7 @@ def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> I
         if kind.title == "server":
             told = _of_server(step, prices)
         elif kind.title == "existing server":
-            told = _OF_EXISTING.get(how, told)
+            told = _of_existing(step)
         elif kind.suffix and how == "update":
             # Others of a proof's inputs tell where to ask, and restart nobody.
             if not _differs(step, "triggers"):
@@ -151,6 +151,14 @@ def _of_server(step: Mapping[str, Any], prices: Mapping[str, str]) -> str:
     told = ", ".join(f"{_camel(key)} {_short(old.get(key))} → {_short(new.get(key))}" for key in differing)
     told = ("reboots: " if _REBOOTING & {*differing} else "") + (told or "changed")
     return f"{told}, {price}" if price else told
+
+
+def _of_existing(step: Mapping[str, Any]) -> str:
+    records = (_inputs({**step, "newState": None}).get("record"), _inputs(step).get("record"))
+    old, new = (one.get("diskGb") if isinstance(one, Mapping) else None for one in records)
+    if step["op"] == "update" and old and new and new > old:
+        return f"its data disk has grown from {old} to {new} GiB; the filesystem is extended"
+    return _OF_EXISTING.get(step["op"], str(step["op"]))
 
 
 def _differs(step: Mapping[str, Any], key: str) -> bool:

@@ -128,6 +128,11 @@ def _destroy(
         remedy = f"set servers.protect to false, run galera-swarm up --stack {stack.name}, then down again"
         raise ToolError(message, remedy)
     if resources:
+        if keeps_data and not kept_data.can_start_again(resources):
+            say(
+                "warning: servers were replaced or removed, so a later `up` may be unable to start from the"
+                " kept data; make a dump or a backup first (docs/how-to/existing-servers.md)"
+            )
         confirm()
         announce()
         if keeps_data:

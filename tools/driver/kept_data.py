@@ -19,6 +19,7 @@ _EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _MEMBERS_PASSWORD = re.compile(
     r"::galera-swarm:galera:(?!SqlObjects)\w+\$[^$]+:RandomPassword::.+-(root|monitor)-password$"
 )
+_BIRTH = "pulumi-python:dynamic/galera:ClusterBirth"
 _SERVICE = "docker:index/service:Service"
 
 Resources = Sequence[Mapping[str, Any]]
@@ -40,6 +41,14 @@ def repository_of(resources: Resources) -> str:
     backup = (root.get("outputs") or {}).get("backup") or {}
     is_kept = backup.get("kind") == "directory" and any(one.get("type") == _EXISTING for one in resources)
     return str(backup["place"]) if is_kept else ""
+
+
+def can_start_again(resources: Resources) -> bool:
+    """Kept data needs the machine that bootstrapped the cluster, and members that get their names again."""
+    servers = [one["outputs"] for one in resources if one.get("type") == _EXISTING and one.get("outputs")]
+    firsts = [one["outputs"]["ssh_of_members"][0] for one in resources if one.get("type") == _BIRTH]
+    has_first = {one["ssh"]["hostKey"] for one in firsts} <= {one["ssh"]["hostKey"] for one in servers}
+    return has_first and all(all(one["record"]["order"]) for one in servers if "record" in one)
 
 
 def keep_passwords(stack: EngineStack) -> None:

@@ -56,5 +56,7 @@ grow_disk() {
   [ $((after - before)) -ge "$grow_from" ] || return 0
   grow_filesystem "$volume" ||
     fail_with_log "cannot grow the $disk_type filesystem on $volume to the size of its disk; see the lines above and run again"
+  after="$(filesystem_bytes "$volume")" && [ "${after:-0}" -gt "$before" ] ||
+    fail_with_log "the $disk_type filesystem on $volume has not grown, although its disk has; see the lines above and 'dmesg | tail'"
   say "the $disk_type filesystem on $volume grew from $((before >> 30)) to $((after >> 30)) GiB"
 }

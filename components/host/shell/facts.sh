@@ -45,6 +45,7 @@ tell_engine() {
   if pid="$(engine_pid)"; then
     { tr '\0' ' ' <"/proc/$pid/cmdline"; echo; } | tell dockerd
     timeout 20 docker info -f '{{json .}}' | tell info
+    [ ! -e "$state_dir/claim" ] || timeout 20 docker node ls --format '{{if .ManagerStatus}}{{.ID}}{{end}}' | tell voter
     timeout 20 docker ps --format '{{.Names}} {{.Ports}}' | tell container
     for image in "${images[@]}"; do timeout 20 docker image inspect -f x "$image" >/dev/null || echo "$image" | tell missing-image; done
     root="$(timeout 20 docker info -f '{{.DockerRootDir}}')"
@@ -55,8 +56,16 @@ tell_engine() {
     printf '%s\n' "${images[@]}" | tell missing-image
   fi
   find "$root/volumes" -mindepth 3 -maxdepth 3 -name grastate.dat -printf '%P\n' | cut -d / -f 1 | tell galera-volume
+  (cd "$root/volumes" && grep -H . -- */_data/.galera-swarm/view) | tell view
   until [ -d "$root" ]; do root="$(dirname "$root")"; done
   df -P -m "$root" | awk 'NR == 2 { print "free", $4 }'
+}
+
+# Of what is mounted, since a disk's name may change at a reboot. A logical volume has not grown yet; its disk has.
+data_sectors() {
+  local volume="$disk_device"
+  [ ! -e "$data_root/$disk_mark" ] || volume="$(mounted_volume)"
+  if is_our_logical_volume "$volume"; then cat "$(sysfs_of "$volume")"/slaves/*/size; else disk_sectors "$volume"; fi
 }
 
 tell_disk() {
@@ -65,6 +74,7 @@ tell_disk() {
   elif ! is_block "$disk_device"; then echo missing
   elif is_among "$disk_device" "$(numbers_in_use)"; then echo used
   else content_or_interrupted "$disk_device"; fi | tell disk
+  data_sectors | tell disk-sectors
   find "$data_root/volumes" "$data_root/containers" "$data_root/swarm" -mindepth 1 -maxdepth 1 \
     ! -name metadata.db ! -name backingFsBlockDev -print -quit | tell would-hide
 }

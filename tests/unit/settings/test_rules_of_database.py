@@ -77,7 +77,12 @@ REFUSED: Refused = [
         "database.myCnf",
         "line 2 sets loose-ssl-mode, which is not allowed: database.tls.members encrypts SST",
     ),
-    ("absent stranger", {"database.absent": ["galera-9"]}, "database.absent[0]", "galera-1 to galera-3"),
+    (
+        "absent stranger",
+        {"database.absent": ["galera-9"]},
+        "database.absent[0]",
+        "galera-1, galera-2, galera-3",
+    ),
     (
         "absent twice",
         {"database.absent": ["galera-3", "galera-3"]},

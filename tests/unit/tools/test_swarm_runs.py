@@ -38,6 +38,35 @@ def test_existing_servers_keep_the_data_unless_told_and_no_cloud_is_asked(
     )
 
 
+@pytest.mark.parametrize(("host_key", "warns"), [("first", False), ("another", True)])
+def test_down_warns_when_the_next_up_may_not_start_from_the_kept_data(
+    monkeypatch: pytest.MonkeyPatch,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+    host_key: str,
+    warns: bool,
+) -> None:
+    birth = {
+        "urn": "urn::galera-birth",
+        "type": "pulumi-python:dynamic/galera:ClusterBirth",
+        "outputs": {"ssh_of_members": [{"ssh": {"hostKey": "first"}}]},
+    }
+    further = [
+        SERVER | {"outputs": {"ssh": {"hostKey": host_key}}},
+        SERVICE,
+        birth,
+    ]
+    with playing(monkeypatch, tmp_path, local=False, existing=True, further=further):
+        assert main(["down", "--stack", "prod"]) == 0
+    assert ("unable to start from the kept data" in capsys.readouterr().out) is warns
+
+
+@pytest.mark.parametrize(("order", "starts"), [(["db-1", "db-2"], True), (["db-1", "", "db-3"], False)])
+def test_a_gap_in_the_numbers_renames_the_members_of_kept_data(order: list[str], starts: bool) -> None:
+    server = SERVER | {"outputs": {"ssh": {"hostKey": "first"}, "record": {"order": order}}}
+    assert kept_data.can_start_again([server]) is starts
+
+
 @pytest.mark.parametrize(
     ("words", "stored"),
     [

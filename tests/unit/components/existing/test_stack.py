@@ -7,49 +7,12 @@ from typing import Any
 import pulumi
 import pytest
 
-from components.stack import deploy
-from settings import load
-from tests.unit.components.existing.fake_servers import FakeServer, FakeServers, listed
-from tests.unit.components.fake_engine import FakeEngine, run
+from tests.unit.components.existing.fake_servers import FakeServer, listed
+from tests.unit.components.existing.project import EXISTING, Project, places
 from tests.unit.components.fake_plan import RefusedError
 from tests.unit.components.fake_wire import Secret
 from tests.unit.components.stacks import COMMAND, NETWORK, NODE, SERVICE, touched
 from tests.unit.providers.ssh.fake_sshd import ed25519_text
-
-EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
-
-
-class Project:
-    """Deploys lists of servers one after another, as a user would."""
-
-    def __init__(self, root: Path, servers: FakeServers) -> None:
-        self.root, self.servers = root, servers
-        self.last: FakeEngine | None = None
-
-    def up(self, existing: list[dict[str, Any]], *, preview: bool = False, **sections: Any) -> FakeEngine:
-        config = {"servers": {"existing": existing}, **sections}
-
-        def program() -> None:
-            pulumi.runtime.set_all_config(
-                {f"galera-swarm:{key}": json.dumps(one) for key, one in config.items()}
-            )
-            deploy(load("dev", root=self.root))
-
-        engine = run(program, previous=self.last, preview=preview)
-        if not preview:
-            self.last = engine
-            for claimed in engine.of_type(EXISTING):
-                self.servers.claim(claimed.plain)
-        return engine
-
-
-@pytest.fixture
-def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Project:
-    return Project(tmp_path, FakeServers().answer(monkeypatch))
-
-
-def places(engine: FakeEngine) -> dict[str, str]:
-    return {host["member"]: host["hostname"] for host in engine.outputs["access"]["hosts"]}
 
 
 def test_nothing_is_ordered_and_what_was_measured_reaches_the_cluster(project: Project) -> None:
@@ -128,12 +91,6 @@ def test_a_new_server_goes_last_whatever_its_name_and_joins_after_all_firewalls_
     assert touched(project.up(listed(5, 6, 7)))[f"{EXISTING} db-1"] == "delete"
 
 
-def test_a_server_from_the_middle_cannot_hand_its_number_to_the_next(project: Project) -> None:
-    project.up(listed(1, 2, 3))
-    with pytest.raises(Exception, match="lacks db-2, whose members would move to db-3"):
-        project.up(listed(1, 3))
-
-
 def test_a_reinstalled_server_is_a_new_one(project: Project) -> None:
     before = project.up(listed(1, 2, 3))
     project.servers["192.0.2.2"] = FakeServer()
@@ -155,9 +112,9 @@ def test_another_address_of_the_same_machine_replaces_nothing(project: Project) 
 @pytest.mark.parametrize("preview", [True, False])
 def test_the_quorum_guard_sees_two_servers_that_are_new_at_once(project: Project, preview: bool) -> None:
     project.up(listed(1, 2, 3))
-    project.servers.update({"192.0.2.2": FakeServer(), "192.0.2.3": FakeServer()})
+    others = [listed(12)[0] | {"name": "db-2"}, listed(13)[0] | {"name": "db-3"}]
     with pytest.raises(RefusedError, match="replacing db-2 and db-3 would take 2 of 3 Galera members"):
-        project.up(listed(1, 2, 3), preview=preview)
+        project.up([*listed(1), *others], preview=preview)
 
 
 def test_the_quorum_guard_sees_two_servers_that_leave_at_once(project: Project) -> None:

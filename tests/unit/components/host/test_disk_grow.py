@@ -77,6 +77,7 @@ def test_killed_on_its_way_it_is_finished_by_the_next_run(plan: str, program: st
     ("plan", "fakes", "words"),
     [
         ("ext4", {"resize2fs": "exit 1"}, "cannot grow the ext4 filesystem on"),
+        ("ext4", {"resize2fs": "exit 0"}, "has not grown, although its disk has"),
         ("ext4", {"dumpe2fs": "exit 1"}, "cannot read the size of the ext4 filesystem on"),
         ("btrfs", {"btrfs": ""}, "cannot read the size of the btrfs filesystem on"),
         ("lvm-btrfs", {"pvs": "exit 5"}, "cannot extend the logical volume of"),

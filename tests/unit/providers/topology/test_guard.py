@@ -23,9 +23,9 @@ class FakeStack:
         checked = TopologyGuardProvider().check(self.guard, self._inputs(identities))
         return checked.failures[0].reason if checked.failures else None
 
-    def begins(self, identities: str) -> None:
+    def begins(self, identities: str, **further: Any) -> None:
         """An `up` that is killed after the guard."""
-        checked = TopologyGuardProvider().check(self.guard, self._inputs(identities))
+        checked = TopologyGuardProvider().check(self.guard, self._inputs(identities) | further)
         assert checked.failures == []
         self.guard = checked.inputs
 
@@ -64,6 +64,15 @@ def test_a_killed_up_that_is_taken_back_still_has_to_settle() -> None:
     assert stack.refuses("aba") is not None
     stack.up("aaa")
     assert stack.refuses("aba") is None
+
+
+def test_a_killed_rebuild_can_be_finished_but_never_replaces_the_survivor() -> None:
+    stack = FakeStack()
+    stack.up("aaa")
+    stack.begins("bba", lost=["db1", "db2"])
+    assert stack.refuses("bbb") is not None
+    stack.up("bba")
+    assert stack.refuses("cca") is not None
 
 
 def test_several_killed_ups_add_up() -> None:

@@ -1,0 +1,70 @@
+"""Rebuilding around a survivor: which machines are lost already, and which of them have come back.
+
+The quorum guard refuses to replace a majority. It leaves a machine out of its count only when that machine is
+gone, and the operator has made both the swarm and the database go on without it. Until then the new, empty
+members could let a survivor bootstrap beside a cluster that is merely cut off.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from components.preflight.contact import Contact
+from components.preflight.finding import Finding
+from settings import Settings
+from settings.existing import recorded_numbers
+
+_RUNBOOK = "docs/runbooks/servers.md"
+
+
+def has_only_staying_voters(staying: Sequence[Contact]) -> bool:
+    """False while the swarm has a leader, and counts on a manager that is not among these."""
+    nodes = {_swarm(server).get("NodeID") for server in staying}
+    return all(voter in nodes for server in staying for voter in server.facts.all("voter"))
+
+
+def obstacles(
+    lost: Collection[str], staying: Sequence[Contact], new: Sequence[Contact], settings: Settings
+) -> Iterator[Finding]:
+    """Why the servers `lost`, whose machines no longer answer, cannot be given up yet."""
+    names, volume = ", ".join(lost), f"{settings.database.cluster_name}-data"
+    views = [view for server in staying if (view := _last_view(server, settings))]
+    fix = f'start them again, or follow "Most servers are lost" in {_RUNBOOK}'
+    if not views:
+        yield Finding(names, "lost", "no remaining server has a member with data", "restore a backup")
+    elif any(name in view for name in lost for view in views):
+        yield Finding(
+            names, "lost", "the remaining members have not formed a Primary component without them", fix
+        )
+    if not any(server.facts.all("voter") for server in staying):
+        yield Finding(names, "lost", "the swarm has no leader without them", fix)
+    for server in (one for one in new if volume in one.facts.all("galera-volume")):
+        problem = f"the volume {volume} holds a database that could compete with the survivor's"
+        yield Finding(server.name, "data", problem, "save what you need of it, and delete that Docker volume")
+
+
+def returned(staying: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
+    """Managers that another manager has given up by `--force-new-cluster`. They may run a second swarm."""
+    leading = {one.name: voters for one in staying if (voters := one.facts.all("voter"))}
+    for server in (one for one in staying if _swarm(one).get("ControlAvailable")):
+        if without := [
+            name for name, voters in leading.items() if _swarm(server).get("NodeID") not in voters
+        ]:
+            problem, view = (
+                f"the swarm was rebuilt around {without[0]} without it",
+                _last_view(server, settings),
+            )
+            if view and without[0] not in view:
+                problem += f", and its member may hold transactions that {without[0]} lacks"
+            yield Finding(server.name, "swarm", problem, f'follow "A lost server comes back" in {_RUNBOOK}')
+
+
+def _swarm(server: Contact) -> Mapping[str, Any]:
+    return server.facts.info.get("Swarm") or {}
+
+
+def _last_view(server: Contact, settings: Settings) -> set[str]:
+    """The servers whose members were in the last Primary view of the member on this one."""
+    cluster, numbers = settings.database.cluster_name, recorded_numbers(settings.records)
+    notes = [line for line in server.facts.all("view") if line.startswith(f"{cluster}-data/")]
+    members = notes[0].split()[-1].split(",") if notes else []
+    return {name for name, number in numbers.items() if f"{cluster}-{number}" in members}

@@ -1,0 +1,42 @@
+"""A project with existing servers, on the fake engine."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pulumi
+
+from components.stack import deploy
+from settings import load
+from tests.unit.components.existing.fake_servers import FakeServers
+from tests.unit.components.fake_engine import FakeEngine, run
+
+EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
+
+
+class Project:
+    """Deploys lists of servers one after another, as a user would."""
+
+    def __init__(self, root: Path, servers: FakeServers) -> None:
+        self.root, self.servers = root, servers
+        self.last: FakeEngine | None = None
+
+    def up(self, existing: list[dict[str, Any]], *, preview: bool = False, **sections: Any) -> FakeEngine:
+        config = {"servers": {"existing": existing}, **sections}
+
+        def program() -> None:
+            pulumi.runtime.set_all_config(
+                {f"galera-swarm:{key}": json.dumps(one) for key, one in config.items()}
+            )
+            deploy(load("dev", root=self.root))
+
+        engine = run(program, previous=self.last, preview=preview)
+        if not preview:
+            self.last = engine
+            for claimed in engine.of_type(EXISTING):
+                self.servers.claim(claimed.plain)
+        return engine
+
+
+def places(engine: FakeEngine) -> dict[str, str]:
+    return {host["member"]: host["hostname"] for host in engine.outputs["access"]["hosts"]}
