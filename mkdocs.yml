@@ -76,6 +76,7 @@ nav:
       - reference/ports.md
       - reference/alerts.md
       - reference/member.md
+      - reference/sizing.md
       - reference/versions.md
       - reference/replication-sources.md
       - reference/untested.md

@@ -8,10 +8,13 @@ from dataclasses import dataclass
 from bench import event_log, phases
 from bench.backups import backups, replay, restore_test
 from bench.crowd import crowd
+from bench.database.binary_log import binary_log
 from bench.database.contest import contest
 from bench.database.encryption import encryption
+from bench.database.freezes import freezes
 from bench.database.query_statistics import query_statistics
 from bench.database.row_comparison import row_comparison
+from bench.database.sizes import sizes
 from bench.existing import existing
 from bench.idle import idle, monitoring
 from bench.import_time import import_time
@@ -183,6 +186,9 @@ ALONE = (
     Step("import", "import of the program, by python -X importtime", imports),
     Step("load", "the stand-in's API with 200 servers under 20 clients", crowd),
     Step("sql", "sysbench at our members and at the same image as its makers have it", contest),
+    Step("sizing", "sysbench with derived and with fixed sizes, on small and on large data", sizes),
+    Step("binary-log", "sysbench with the binary log, and where its cost comes from", binary_log),
+    Step("freezes", "members frozen for 1 to 10 s, under both kinds of failure detection", freezes),
     Step("tls", "sysbench through load balancers, in clear text and with TLS", encryption),
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
     Step("rows", "sysbench while cluster-checks compares rows", row_comparison),

@@ -19,7 +19,6 @@ from providers.ssh.key_server import serve_keys
 from providers.ssh.tunnel import local_port
 from providers.topology import ServerIdentity, TopologyGuard
 from settings import Settings
-from settings.model import buffer_pool_mb
 from settings.model.existing import ExistingServer as Entry
 
 T = TypeVar("T")
@@ -37,7 +36,7 @@ def existing_fleet(settings: Settings) -> Fleet:
         identities=identities,
         sources=listed.sources,
         mtu=settings.network.mtu or listed.survey.apply(lambda found: found.mtu),
-        buffer_pool_mb=listed.survey.apply(lambda found: buffer_pool_mb(settings.config, found.memory_mb)),
+        hardware=listed.survey.apply(lambda found: found.hardware),
         joint_firewall=settings.host.firewall,
         lost=listed.survey.apply(lambda found: found.lost),
     )

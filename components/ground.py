@@ -14,6 +14,7 @@ from components.swarm import Swarm
 from providers.ssh import SshInputs
 from providers.swarm import PinnedImage, PinnedImageArgs
 from settings import Settings
+from settings.sizing import Hardware
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,7 +46,7 @@ class Ground:
 
     servers: in the order of the configuration, as `swarm.nodes` is.
     on_swarm: the provider of the swarm's API, for every Docker object.
-    buffer_pool_mb: of each member, where it follows from measured memory and not from the settings.
+    hardware: of each server by its name, where it is measured.
     """
 
     settings: Settings
@@ -53,7 +54,7 @@ class Ground:
     swarm: Swarm
     network: OverlayNetwork
     on_swarm: pulumi.ResourceOptions
-    buffer_pool_mb: pulumi.Output[int] | None = None
+    hardware: pulumi.Output[Mapping[str, Hardware]] | None = None
 
     @property
     def managers(self) -> list[SshInputs]:

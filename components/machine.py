@@ -9,6 +9,7 @@ from pulumi_command import remote
 
 from providers.ssh import SshInputs
 from providers.topology import ServerIdentity, TopologyGuard
+from settings.sizing import Hardware
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,7 +58,7 @@ class Fleet:
     sources: declares what the servers share, after the guard, and gives each server's source, in order.
     key_file: the one SSH key of all servers, if they have one.
     mtu: of the network between them; None for Docker's default.
-    buffer_pool_mb: of each member, where it follows from measured memory.
+    hardware: of each server by its name, where it is measured.
     joint_firewall: whether each server's firewall has to know a new server before that one may join.
     lost: servers that the swarm and the database have already given up.
     """
@@ -67,6 +68,6 @@ class Fleet:
     orders: Sequence[Mapping[str, Any]] = ()
     key_file: str | None = None
     mtu: pulumi.Input[int] | None = None
-    buffer_pool_mb: pulumi.Output[int] | None = None
+    hardware: pulumi.Output[Mapping[str, Hardware]] | None = None
     joint_firewall: bool = False
     lost: pulumi.Input[Sequence[str]] = ()

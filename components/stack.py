@@ -65,7 +65,7 @@ def deploy(settings: Settings, onlooker: Onlooker = lambda *_: None) -> Ground:
         swarm=swarm,
         network=_network(settings, fleet, on_swarm),
         on_swarm=on_swarm,
-        buffer_pool_mb=fleet.buffer_pool_mb,
+        hardware=fleet.hardware,
     )
     etcd = declare_etcd(ground) if settings.etcd.enabled else None
     trial = try_monitoring(ground) if settings.monitoring.enabled else None

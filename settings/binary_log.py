@@ -17,22 +17,19 @@ _LOGGED = {"log_slave_updates": "ON", "sync_binlog": "1", "wsrep_gtid_mode": "ON
 #: A member replicates only when its agent says so, and its container's host name changes with each start.
 _AS_REPLICA = {"skip_slave_start": "ON", "relay_log": "galera-swarm-relay"}
 #: A backup fails if the redo log wraps while the repository stalls: MariaDB's 96 MB last 20 s at 5 MB/s. So
-#: it is as large as the buffer pool, up to this size.
+#: without `database.autoSize` it is as large as the buffer pool, up to this size.
 _REDO_MB, _SMALL_POOL_MB = 1024, 128
 
 
 def option_names(user_text: str) -> set[str]:
     """The options that `database.myCnf` sets."""
-    return {_name(one) for one in my_cnf.read(user_text)[0]}
-
-
-def _name(option: my_cnf.Option) -> str:
-    return option.name.lower().replace("-", "_").removeprefix("loose_")
+    return {my_cnf.plain_name(one) for one in my_cnf.read(user_text)[0]}
 
 
 def cluster_domain(text: str) -> int | None:
     """The `wsrep_gtid_domain_id` of an option file; None unless it is a plain number."""
-    values = [one.value or "" for one in my_cnf.read(text)[0] if _name(one) == "wsrep_gtid_domain_id"]
+    options = my_cnf.read(text)[0]
+    values = [one.value or "" for one in options if my_cnf.plain_name(one) == "wsrep_gtid_domain_id"]
     found = re.fullmatch(r"""["']?([0-9]+)["']?\s*(#.*)?""", values[-1]) if values else None
     return int(found[1]) if found else None
 

@@ -9,7 +9,7 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
-from settings import binary_log, datacenters, default_tls, running
+from settings import binary_log, datacenters, default_tls, running, sizing
 from settings.checks import Check
 from settings.deployed import deployed_resources
 from settings.existing import records
@@ -55,6 +55,7 @@ def load(
         prometheus=running.prometheus_server(deployed),
         records=records(deployed),
         unaware=datacenters.runs_unaware(deployed),
+        fixed=sizing.runs_fixed(deployed),
     )
     if isinstance(outcome, list):
         raise pulumi.RunError(report(stack, [problem for problem in outcome if problem.severity == "error"]))

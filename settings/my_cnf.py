@@ -27,9 +27,11 @@ _SET_BY_KEY: Final = {
     "port": "use database.port",
     "require_secure_transport": "use database.tls.clients: required",
     "wsrep_cluster_name": "use database.clusterName",
-    "wsrep_provider_options": "use database.gcacheMb for the gcache; galera-swarm manages the rest",
     "wsrep_sst_method": "it follows from database.flavor",
 }
+
+#: The server's own groups that name no version.
+SERVER_GROUPS: Final = frozenset({"mysqld", "server", "galera", "mariadb", "mariadbd"})
 
 OURS: Final = "galera-swarm sets it itself"
 
@@ -206,6 +208,19 @@ def read(text: str) -> tuple[list[Option], list[Fault]]:
     return options, faults
 
 
+def plain_name(option: Option) -> str:
+    """Its name as the manual spells it."""
+    return option.name.lower().replace("-", "_").removeprefix("loose_")
+
+
+def longest_idle_seconds(text: str) -> int:
+    """The largest `wait_timeout` or `interactive_timeout` of an option file; 0 without any."""
+    names = ("wait_timeout", "interactive_timeout")
+    values = [one.value or "" for one in read(text)[0] if plain_name(one) in names]
+    found = [re.match(r"""['"]?([0-9]{1,20})([kmg]?)""", value.lower()) for value in values]
+    return max((int(one[1]) * 1024 ** " kmg".index(one[2] or " ") for one in found if one), default=0)
+
+
 def _option_fault(option: Option) -> str | None:
     value = option.value or ""
     if _NAME.fullmatch(option.name) is None:
@@ -314,6 +329,8 @@ def faults(
     """Everything for which an option file text is refused, by line; the rest as in `owned`."""
     options, found = read(text)
     for option in options:
+        if plain_name(option) == "wsrep_provider_options":
+            continue  # settings/provider_options.py judges it
         reason = owned(option.name, user_wsrep=user_wsrep, more=more)
         if reason is not None and _NAME.fullmatch(option.name):
             found.append(Fault(line=option.line, text=f"sets {option.name}, which is not allowed: {reason}"))

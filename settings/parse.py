@@ -5,7 +5,7 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
-from settings import checks, datacenters, default_tls, existing, running
+from settings import checks, datacenters, default_tls, existing, running, sizing
 from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
@@ -25,6 +25,7 @@ def parse(
     prometheus: str | None = None,
     records: existing.Records | None = None,
     unaware: bool = False,
+    fixed: bool = False,
     today: date | None = None,
 ) -> Settings | list[Problem]:
     """Checks a whole configuration without touching anything but the files that it names.
@@ -36,7 +37,7 @@ def parse(
     nothing is wrong with what it reads. `images` are those that the stack runs, as `running.images` has them:
     where the configuration names none, they stay. So does `tls`, what its members run (`default_tls.py`), and
     Prometheus on the server `prometheus`. `records` are those of its existing servers. `unaware`: its members
-    run without segments (`datacenters.py`).
+    run without segments (`datacenters.py`). `fixed`: they run without derived sizes (`sizing.py`).
     """
     given: dict[str, Any] = {}
     encrypted: list[str] = []
@@ -46,7 +47,7 @@ def parse(
     shape = read_shape(given)
     config, kept = running.kept(existing.in_order(shape.config, records or {}), images or {})
     config, without_tls = default_tls.settled(running.kept_in_place(config, prometheus), tls)
-    config = datacenters.kept(config, unaware=unaware)
+    config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed)
     context = checks.Context(
         config=config,
         stack=stack,

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import IO
 
-from settings import datacenters, default_tls, existing, running, stack_file
+from settings import datacenters, default_tls, existing, running, sizing, stack_file
 from settings.model import Settings
 from settings.parse import parse
 from settings.problems import report
@@ -48,6 +48,7 @@ def checked(stack: str, root: Path, state: IO[str] | None) -> Settings | None:
         prometheus=running.prometheus_server(deployed or ()),
         records=existing.records(deployed or ()),
         unaware=datacenters.runs_unaware(deployed or ()),
+        fixed=sizing.runs_fixed(deployed or ()),
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)
     for problem in problems:

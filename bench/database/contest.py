@@ -31,7 +31,6 @@ from bench.database.sysbench import (
     writing_transactions,
 )
 from bench.stage import Stage
-from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE as BALANCER
 from tests.e2e.galera_service.balancers import Balancers
@@ -54,7 +53,6 @@ UNIT = "a second"
 OURS, THEIRS = "through the writer's port", "as its makers have it, through a load balancer"
 DIRECT = "at the member itself"
 LAZY = "with innodb_flush_log_at_trx_commit=2"
-LOGGED = "with the binary log of backups"
 _Found = TypeVar("_Found")
 
 
@@ -86,7 +84,7 @@ def contest(stage: Stage) -> None:
     build_image(BALANCER)
     for image in IMAGES:
         build_image(image)
-        with _ours(image) as (members, ours):
+        with our_cluster(image) as (members, ours):
             beside = beside_percent(ours.members)
             stage.note(
                 "sql",
@@ -97,13 +95,11 @@ def contest(stage: Stage) -> None:
             )
             with _makers(image) as theirs:
                 _note_pair(stage, image, in_sliced_turns({OURS: ours, THEIRS: theirs}))
-            with _ours(image, Backup(enabled=True).server_options("")) as (_, logged):
-                others = {
-                    DIRECT: replace(ours, door=replace(ours.door, host=members.address(1), port=3306)),
-                    LAZY: replace(ours, meanwhile=functools.partial(_unflushed, members)),
-                    LOGGED: logged,
-                }
-                turns = in_turns({OURS: ours, **others})
+            others = {
+                DIRECT: replace(ours, door=replace(ours.door, host=members.address(1), port=3306)),
+                LAZY: with_variables(ours, members, innodb_flush_log_at_trx_commit=2),
+            }
+            turns = in_turns({OURS: ours, **others})
         for what in others:
             times = mean_of(turns[what]).rate / mean_of(turns[OURS]).rate
             stage.note("sql", f"{image}: transactions {what}, for one {OURS}", times, unit="times")
@@ -142,16 +138,18 @@ def in_turns(ways: Mapping[str, Way], turns: int = TURNS) -> dict[str, list[Turn
     return {name: all_turns[1:] for name, all_turns in found.items()}
 
 
-def in_sliced_turns(ways: Mapping[str, Way], turns: int = PAIRED_TURNS) -> dict[str, list[Turn]]:
+def in_sliced_turns(
+    ways: Mapping[str, Way], turns: int = PAIRED_TURNS, slices: int = SLICES
+) -> dict[str, list[Turn]]:
     """The same, but the ways have each turn together, slice by slice."""
     found = []
     for turn in range(turns + 1):
         ordered = dict(ways.items() if turn % 2 else reversed([*ways.items()]))
-        found.append(_attempted(functools.partial(_sliced_turn, ordered), *ways.values()))
+        found.append(_attempted(functools.partial(_sliced_turn, ordered, slices), *ways.values()))
     return {name: [turn[name] for turn in found[1:]] for name in ways}
 
 
-def _sliced_turn(ways: Mapping[str, Way]) -> dict[str, Turn]:
+def _sliced_turn(ways: Mapping[str, Way], slices: int) -> dict[str, Turn]:
     with ExitStack() as stack:
         sides = {}
         for name, way in ways.items():
@@ -161,7 +159,7 @@ def _sliced_turn(ways: Mapping[str, Way]) -> dict[str, Turn]:
             send([clients], signal.SIGSTOP)
             sides[name] = Side(clients, beside_servers(way.beside))
         before = {name: _done(way) for name, way in ways.items()}
-        seconds = in_slices(sides, SLICES)
+        seconds = in_slices(sides, slices)
         after = {name: _done(way) for name, way in ways.items()}
     turns = {}
     for name in ways:
@@ -219,23 +217,31 @@ def _answers(door: Door) -> bool:
     return True
 
 
-@contextmanager
-def _unflushed(members: Members) -> Iterator[None]:
-    """No member waits for its disk meanwhile."""
-    try:
+def with_variables(way: Way, members: Members, **variables: int) -> Way:
+    """The same way, with these global variables set on all members while it is measured."""
+
+    def assign(values: Mapping[str, object]) -> None:
         for n in members.started:
-            members.sql(n, "SET GLOBAL innodb_flush_log_at_trx_commit=2")
-        yield
-    finally:
-        for n in members.started:
-            members.sql(n, "SET GLOBAL innodb_flush_log_at_trx_commit=1")
+            for name, value in values.items():
+                members.sql(n, f"SET GLOBAL {name} = {value}")
+
+    @contextmanager
+    def meanwhile() -> Iterator[None]:
+        before = {name: members.sql(1, f"SELECT @@GLOBAL.{name}")[0][0] for name in variables}
+        try:
+            assign(variables)
+            yield
+        finally:
+            assign(before)
+
+    return replace(way, meanwhile=meanwhile)
 
 
 @contextmanager
-def _ours(image: str, options: str = "") -> Iterator[tuple[Members, Way]]:
+def our_cluster(image: str, options: str = "", settings: Sequence[str] = ()) -> Iterator[tuple[Members, Way]]:
     """Three members with the tables, and the way through their load balancer. options: further ones."""
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
-        members = Members(Path(room), image=image)
+        members = Members(Path(room), image=image, settings=settings)
         stack.callback(members.close)
         (Path(room) / "user.cnf").write_text(BUFFER_POOL + options)
         members.born(1, 2, 3)

@@ -21,7 +21,7 @@ from tests.e2e.galera_service.members import docker
 IMAGE = "galera-swarm-sysbench"
 CLIENTS = 8
 #: Small enough for the buffer pool: what is measured is the way of a transaction, not the disk's way to read.
-TABLES, ROWS = 4, 10000
+TABLES, ROWS = 1, 10000
 SECONDS = 4
 #: Few enough that no port is used up, which the kernel keeps for a minute after each.
 CONNECTIONS = 2000
@@ -44,12 +44,15 @@ class Door:
 
     certificates: a directory with what a client with TLS has: `cacert.pem`, `client-cert.pem` and
         `client-key.pem`, the names that sysbench looks for where it runs. None for clear text.
+    rows: of each table.
     """
 
     host: str
     port: int
     password: str
     certificates: Path | None = None
+    tables: int = TABLES
+    rows: int = ROWS
 
 
 def build(image: str = IMAGE, context: Path = Path(__file__).parent) -> None:
@@ -195,13 +198,13 @@ def _call(
         "threads": CLIENTS,
         "time": seconds,
         "events": events,
-        "tables": TABLES,
-        "table-size": ROWS,
         "rand-type": "uniform",
     }
     place = []
     if door.certificates:
         options["mysql-ssl"] = "on"
         place = [f"--volume={door.certificates}:/certificates:ro", "--workdir=/certificates"]
-    arguments = [*place, IMAGE, "--config-file=/dev/stdin", work, command]
+    # sysbench ignores a script's own options in the file.
+    size = [f"--tables={door.tables}", f"--table-size={door.rows}"] if work.startswith("oltp") else []
+    arguments = [*place, IMAGE, "--config-file=/dev/stdin", work, *size, command]
     return arguments, "".join(f"{name}={value}\n" for name, value in options.items())

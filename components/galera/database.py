@@ -1,20 +1,22 @@
 """The stack's database: the Galera cluster in the mode that the config asks for."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import groupby
+from operator import itemgetter
 
 import pulumi
 
 from components.etcd import Etcd
 from components.galera.cluster_args import ClusterArgs
-from components.galera.datacenters import WAN_ENVIRONMENT, segment_template, segments_of_servers
+from components.galera.datacenters import segment_template, segments_of_servers
 from components.galera.homogeneous import EtcdDoor, HomogeneousGalera, HomogeneousGaleraArgs
 from components.galera.ordered import Galera, GaleraArgs, volume_name
 from components.galera.places import SeatedService
+from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
 from components.ground import Ground
 from providers.galera import InitScripts
-from settings import Settings
+from settings import Settings, sizing
 from settings.binary_log import SERVER_ID_VARIABLE
 from settings.existing import recorded_numbers
 
@@ -54,9 +56,8 @@ def declare_database(ground: Ground, etcd: Etcd | None, after: Sequence[pulumi.R
 
 def _cluster(ground: Ground) -> ClusterArgs:
     settings, database = ground.settings, ground.settings.database
-    measured = {"GALERA_BUFFER_POOL_MB": ground.buffer_pool_mb.apply(str)} if ground.buffer_pool_mb else {}
     recorded = {SERVER_ID_VARIABLE: str(settings.server_id)} if settings.server_id else {}
-    wan = WAN_ENVIRONMENT if segments_of_servers(settings) else {}
+    timeouts = galera_environment(database, wan=bool(segments_of_servers(settings)))
     return ClusterArgs(
         name=database.cluster_name,
         image=ground.pinned("database", database.effective_image),
@@ -65,7 +66,7 @@ def _cluster(ground: Ground) -> ClusterArgs:
         network_id=ground.network.network_id,
         search_domains=ground.search_domains,
         my_cnf=settings.my_cnf,
-        options={**database.environment(settings.buffer_pool_mb), **measured, **recorded, **wan},
+        options={**database.environment(), **_sizes(ground), **recorded, **timeouts},
         memory_mb=database.memory_mb,
         init_scripts=_init_scripts(settings),
         absent=database.absent,
@@ -76,6 +77,15 @@ def _cluster(ground: Ground) -> ClusterArgs:
         tls=member_tls(ground),
         backed_up=settings.backup.enabled,
     )
+
+
+def _sizes(ground: Ground) -> Mapping[str, pulumi.Input[str]]:
+    """Those of existing servers are known only after their survey."""
+    config = ground.settings.config
+    if ground.hardware is None:
+        return sizing.environment(config)
+    measured = ground.hardware.apply(lambda found: sizing.environment(config, found))
+    return {name: measured.apply(itemgetter(name)) for name in sizing.environment(config)}
 
 
 def _init_scripts(settings: Settings) -> InitScripts:

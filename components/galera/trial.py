@@ -10,6 +10,7 @@ from components.galera.script_bundle import bundle
 from providers.galera import MemberVolume, TriedConfiguration, TriedConfigurationArgs
 from providers.galera.tried_configuration import WITHOUT_TLS
 from settings.flavors import Name
+from settings.sizing import GCACHE, REDO_LOG
 
 #: The scripts that write a configuration, and make data.
 _NEEDED = ("member.sh", "flavor.sh", "server.sh", "birth.sh", "scripts.sh")
@@ -21,7 +22,9 @@ def tried(
     name: str, cluster: ClusterArgs, members: Sequence[MemberVolume], parent: pulumi.Resource
 ) -> TriedConfiguration:
     """The proof that the server takes it: whatever starts or restarts a member has to wait for that."""
-    settings = {"GALERA_CLUSTER_NAME": "trial", "GALERA_MEMBER": "trial", **cluster.options}
+    # Derived files would take gigabytes beside those of the running member.
+    options = {name: value for name, value in cluster.options.items() if name not in (REDO_LOG, GCACHE)}
+    settings = {"GALERA_CLUSTER_NAME": "trial", "GALERA_MEMBER": "trial", **options}
     return TriedConfiguration(
         f"{name}-configuration",
         TriedConfigurationArgs(

@@ -34,6 +34,7 @@ from providers.load_balancer import ServingBalancer, ServingBalancerArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.model.load_balancer import ALIAS
+from settings.my_cnf import longest_idle_seconds
 
 _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "load_balancer"
 _INSIDE = "/opt/galera-swarm"
@@ -213,7 +214,7 @@ def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None
     site: the web site that every server answers with, if there is one.
     """
     settings, balancer = ground.settings, ground.settings.load_balancer
-    segments = segments_of_servers(settings)
+    database, segments = settings.database, segments_of_servers(settings)
     balancing = LoadBalancer(
         "load-balancer",
         LoadBalancerArgs(
@@ -223,7 +224,7 @@ def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None
             network_id=ground.network.network_id,
             search_domains=ground.search_domains,
             plan=BalancerPlan(
-                members_name=f"{settings.database.cluster_name}-members",
+                members_name=f"{database.cluster_name}-members",
                 members=len(settings.members),
                 max_connections=balancer.max_connections,
                 site=site,
@@ -231,6 +232,8 @@ def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None
                 reader_balance=balancer.reader_balance,
                 wan=bool(segments),
                 client_address=balancer.client_address,
+                tolerant=database.failure_detection == "tolerant",
+                idle_seconds=0 if database.auto_size is False else longest_idle_seconds(database.my_cnf),
             ),
             site_port=settings.wordpress.port if site else None,
             ports=dict(balancer.ports.items()),

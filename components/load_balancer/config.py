@@ -57,6 +57,8 @@ class BalancerPlan:
     members: how many there are; the places for them are more, so that growth changes no configuration.
     image: HAProxy's, as configured. reader_balance: as `loadBalancer.readerBalance`.
     wan: whether the members are in several datacenters. client_address: as `loadBalancer.clientAddress`.
+    tolerant: as `database.failureDetection`.
+    idle_seconds: how long the members keep an idle connection, if that was chosen.
     """
 
     members_name: str
@@ -67,6 +69,8 @@ class BalancerPlan:
     reader_balance: str = "leastconn"
     wan: bool = False
     client_address: bool = False
+    tolerant: bool = False
+    idle_seconds: int = 0
 
 
 def configuration(plan: BalancerPlan) -> str:
@@ -122,6 +126,8 @@ def _common(plan: BalancerPlan) -> str:
     # A connection to a member that has just died is tried again elsewhere, half a second later.
     nearby = f"\n    lua-load {NEARBY}" if plan.wan else ""
     trust = f"\n    lua-load {client_address.AWAIT_TRUST}" if plan.client_address else ""
+    # Never below MariaDB's default, since it also cuts a long query; HAProxy takes up to 24 days.
+    hours = min(max(8, math.ceil(plan.idle_seconds / 3600)), 24 * 24)
     return f"""\
 global
     log stdout format raw local0 notice
@@ -140,8 +146,8 @@ defaults
     timeout connect 500ms
     timeout check 3s
     timeout queue 1s
-    timeout client 8h
-    timeout server 8h
+    timeout client {hours}h
+    timeout server {hours}h
     retries 6
     option redispatch 1
     option clitcpka
@@ -186,11 +192,11 @@ def _writer(plan: BalancerPlan) -> str:
     (services/load_balancer/writer.lua). HAProxy has no Lua in every build, and then only those wait who come
     in its first seconds, when a member counts as up until it was first asked.
 
-    Across datacenters a writer keeps its connections for 5 s without an answer, as long as Galera waits.
+    Where Galera waits 5 s for a silent member, a writer keeps its connections as long without an answer.
     """
-    failing = "fastinter 1s fall 4" if plan.wan else "fastinter 250ms fall 2"
     rules, header = client_address.additions(plan.client_address)
     delay = "" if rules else "    tcp-request inspect-delay 3s\n"
+    failing = "fastinter 1s fall 4" if plan.wan or plan.tolerant else "fastinter 250ms fall 2"
     return f"""\
 listen writer
     bind :{WRITER_PORT}
@@ -211,8 +217,8 @@ listen writer
 def _reader(plan: BalancerPlan) -> str:
     """A consistent hash moves only the clients of a member that leaves or returns."""
     balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
-    pace = f"inter 1s fastinter 300ms fall {3 if plan.wan else 2} rise 1"
     rules, header = client_address.additions(plan.client_address)
+    pace = f"inter 1s fastinter 300ms fall {3 if plan.wan or plan.tolerant else 2} rise 1"
     return f"""\
 listen reader
     bind :{READER_PORT}

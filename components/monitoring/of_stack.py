@@ -22,6 +22,9 @@ from settings.model import monitoring_place
 from settings.model.monitoring import ACCOUNT
 from settings.model.monitoring import Monitoring as MonitoringSection
 
+#: It answers when clients have used up their connections (services/galera/flavor.sh).
+_EXTRA_PORT = 3316
+
 
 def declare_monitoring(
     ground: Ground, trial: Trial, galera: Cluster, balancer: LoadBalancer | None, consul: Consul | None
@@ -132,7 +135,8 @@ def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
 
     addresses = pulumi.Output.all(*[host.private_ip for host in ground.hosts.values()])
     if settings.database.mode == "ordered":
-        members = [f"{member.name}:3306" for member in settings.members]
+        port = _EXTRA_PORT if settings.database.flavor == "mariadb" else 3306
+        members = [f"{member.name}:{port}" for member in settings.members]
         return addresses.apply(lambda known: told(members, known))
     # Members without a name of their own on the overlay network.
     return pulumi.Output.all(galera.endpoints, addresses).apply(

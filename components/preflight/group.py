@@ -8,17 +8,16 @@ from ipaddress import ip_address
 from typing import Any
 
 from components.host import DiskPlan
-from components.preflight import docker_rules, lost, reach, rules, virtual_ip
+from components.preflight import docker_rules, hardware, lost, reach, rules, virtual_ip
 from components.preflight.contact import (
     Contact,
 )
 from components.preflight.finding import Finding
 from components.server_plan import host_plan
 from providers.ssh import Login
-from settings import Settings
+from settings import Settings, sizing
 from settings.checks.names import is_address
 from settings.existing import order_of
-from settings.model import buffer_pool_mb
 from settings.model.existing import ExistingServer
 from settings.ports import ports_of
 
@@ -67,9 +66,14 @@ class Group:
         self._contacts = {one.name: one for one in contacts}
         self._new = [one.name for one in contacts if entries and not self._is_claimed(one)]
         self._ips = private_ips or {one.name: self._private_ip(one) for one in contacts}
-        measured = {name: self._contacts[name].facts.number("memory") for name in self._new}
-        kept = {name: int(one["memoryMb"]) for name, one in self._records.items() if name in entries}
-        self.memory_mb = kept | measured
+        kept = {name: hardware.recorded(one) for name, one in self._records.items() if name in entries}
+        self.hardware = dict(kept)
+        for one in contacts if entries else ():
+            before = None if one.name in self._new else self.hardware[one.name]
+            self.hardware[one.name] = hardware.to_size_by(one, before, settings)
+        self._sizes, self._sizes_before = (
+            sizing.environment(settings.config, one) for one in (self.hardware, kept)
+        )
         links = [at.mtu for one in contacts for at in one.facts.addresses if at.ip == self._ips[one.name]]
         recorded = next((int(one["mtu"]) for one in self._records.values()), None)
         # The overlay network cannot be changed under a running cluster, so the first measurement stays.
@@ -117,7 +121,7 @@ class Group:
             "login": login.as_output(),
             "serverId": server_id,
             "privateIp": private_ip,
-            "memoryMb": self.memory_mb[name],
+            **hardware.record(self.hardware[name], self._settings),
             "mtu": self.mtu,
             "dataDisk": self._entries[name].data_disk or "",
             "diskGb": server.facts.disk_gb if server and is_measured else before.get("diskGb"),
@@ -164,10 +168,12 @@ class Group:
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
+        members = sum(one.server.name == name for one in settings.members)
+        yield from hardware.room(server, self._sizes, {} if is_new else self._sizes_before, members)
         if is_new or thorough:
             yield from rules.system(server)
             yield from rules.memory(
-                server, buffer_pool_mb(settings.config, self.memory_mb), settings, is_new=is_new
+                server, int(self._sizes["GALERA_BUFFER_POOL_MB"]), settings, is_new=is_new
             )
             yield from docker_rules.engine(server, settings, is_new=is_new)
         if is_new:
@@ -181,6 +187,8 @@ class Group:
             return
         if record := self._records.get(name):
             yield from rules.unchanged(server, record, disk_of(settings, name))
+            if thorough or settings.database.auto_size is not False:
+                yield from hardware.changed(server, record, settings)
             yield from rules.ports(
                 server, [one for one in ports_of(settings.config, name) if str(one) not in record["ports"]]
             )

@@ -11,8 +11,8 @@ from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from providers.existing import UNINSTALL
 from settings import Settings
-from settings.checks.memory import SYSTEM_MB
 from settings.ports import OpenPort
+from settings.sizing import SYSTEM_MB
 
 #: Seconds. Certificates go by this workstation's clock, point-in-time recovery by the servers'.
 CLOCK_WARNING, CLOCK_LIMIT = 2, 60

@@ -23,6 +23,7 @@ from components.preflight.openssh import tried_with_openssh
 from providers.ssh import HostKeyChangedError, Login
 from settings import Settings
 from settings.model.existing import ExistingServer
+from settings.sizing import Hardware
 
 #: Seconds for a server to answer; one that another provider has just created may still be booting.
 ANSWER_SECONDS, BOOT_SECONDS = 8.0, 180.0
@@ -30,7 +31,7 @@ ANSWER_SECONDS, BOOT_SECONDS = 8.0, 180.0
 
 @dataclass(frozen=True, kw_only=True)
 class Survey:
-    """mtu: of the network between the servers. memory_mb: of each, as measured when it was new.
+    """mtu: of the network between the servers. hardware: of each, by which the members are sized.
 
     lost: servers that are replaced or removed, and without which the swarm and the database run already.
     """
@@ -38,8 +39,8 @@ class Survey:
     findings: Sequence[Finding]
     servers: Mapping[str, Surveyed] = field(default_factory=dict)
     mtu: int = DEFAULT_MTU
-    memory_mb: Mapping[str, int] = field(default_factory=dict)
     lost: Sequence[str] = ()
+    hardware: Mapping[str, Hardware] = field(default_factory=dict)
 
     @property
     def problems(self) -> list[Finding]:
@@ -83,7 +84,7 @@ def survey_existing(
         if any(not finding.is_warning for finding in findings):
             return Survey(findings=findings)
         servers = {name: group.surveyed(name) for name in by_name}
-        return Survey(findings=findings, servers=servers, mtu=group.mtu, memory_mb=group.memory_mb, lost=lost)
+        return Survey(findings=findings, servers=servers, mtu=group.mtu, hardware=group.hardware, lost=lost)
 
 
 def survey_ordered(settings: Settings, logins: Mapping[str, Login], private_ips: Mapping[str, str]) -> Survey:

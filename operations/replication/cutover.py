@@ -19,7 +19,7 @@ _CLIENT = """set -o pipefail
 for part in member server; do . "/opt/galera-swarm/$part.sh"; done
 client_config "$run_dir/cutover.cnf" root "$secrets_dir/galera_root_password" || exit
 trap 'rm -f "$run_dir/cutover.cnf"' EXIT
-mariadb --defaults-file="$run_dir/cutover.cnf" """
+mariadb --defaults-file="$run_dir/cutover.cnf" --host=localhost """
 #: Arguments for that client.
 _READ_BACK = "-N -e 'SELECT @@global.read_only' </dev/null\n"
 _MAKE_WRITABLE = """-e "BEGIN NOT ATOMIC

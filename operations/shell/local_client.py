@@ -16,6 +16,11 @@ from providers.galera.sql import ROOTS_FILE
 #: Gives the command line that runs a program in the member's container; valid inside its block.
 InMember = Callable[..., AbstractContextManager[list[str]]]
 
+#: To the extra port while the member is nearly full of clients (services/galera/writer.sh).
+_RELAY = """port=$(sed -n 's/^port=//p' /dev/shm/galera-swarm/crowded.cnf 2>/dev/null)
+[[ -z $port ]] || exec socat - "TCP4:127.0.0.1:$port,nodelay"
+exec socat - UNIX-CONNECT:/run/mysqld/mysqld.sock"""
+
 
 def local_client() -> str | None:
     """The path of MariaDB's client, if it is installed."""
@@ -32,12 +37,12 @@ def run_local_client(program: str, in_member: InMember, options: Sequence[str]) 
     password = secret.stdout.rstrip(b"\n").replace(b"\\", b"\\\\").replace(b'"', b'\\"')
     reading, writing = os.pipe()
     with open(writing, "wb") as login:
-        login.write(b'[client]\nuser=root\npassword="%s"\nskip-ssl\n' % password)
+        login.write(b'[client]\nuser=root\npassword="%s"\nssl\ndisable-ssl-verify-server-cert\n' % password)
     with (
         open(reading, "rb"),
         tempfile.TemporaryDirectory() as private,
         socket.socket(socket.AF_UNIX) as listener,
-        in_member("socat", "-", "UNIX-CONNECT:/run/mysqld/mysqld.sock") as relay,
+        in_member("bash", "-c", _RELAY) as relay,
     ):
         listener.bind(f"{private}/sql")
         listener.listen()

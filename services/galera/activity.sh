@@ -80,6 +80,6 @@ disk_works() {
 as_supervisor() { # STATEMENTS [SECONDS], by the account that sees and may end every session
     local client login=$run_dir/supervisor.cnf
     client=$(program mariadb mysql) || return 1
-    [[ -s $login ]] || { client_config "$login" mysql "$secrets_dir/galera_monitor_password" && monitor_options >>"$login"; }
+    [[ -s $login ]] || client_config "$login" mysql "$secrets_dir/galera_monitor_password" "$(monitor_options)"
     printf '%s;\n' "$1" | as_mysql timeout "${2:-1}" "$client" --defaults-file="$login" --force --unbuffered -NB 2>/dev/null
 }

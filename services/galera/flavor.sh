@@ -9,6 +9,8 @@ readonly newborn_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking
     --event-scheduler=OFF --innodb-buffer-pool-dump-at-shutdown=OFF)
 # While the system tables are made: what a user's file may say of a server that is whole does not hold for them yet.
 readonly founding_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
+# With connections of its own, for the agents, and for our scripts while clients use up theirs (note_crowding).
+readonly extra_port=3316
 
 # The other members run a DDL statement again with the global settings and all privileges, not with those of the client's session.
 # The options from log_bin_trust_function_creators on make the outcome the same there for what clients commonly do (docs/reference/member.md).
@@ -20,7 +22,11 @@ default_options() { # what the user's files may change
 		innodb_flush_log_at_trx_commit=1
 		innodb_buffer_pool_size=${GALERA_BUFFER_POOL_MB:-128}M
 		max_connections=${GALERA_MAX_CONNECTIONS:-200}
-		wsrep_slave_threads=4
+		extra_max_connections=50
+		wsrep_slave_threads=${GALERA_APPLIERS:-4}
+		${GALERA_REDO_LOG_MB:+innodb_log_file_size=${GALERA_REDO_LOG_MB}M}
+		${GALERA_OPEN_TABLES:+table_open_cache=$GALERA_OPEN_TABLES}
+		${GALERA_TABLE_DEFINITIONS:+table_definition_cache=$GALERA_TABLE_DEFINITIONS}
 		key_buffer_size=8M
 		aria_pagecache_buffer_size=32M
 		log_bin_trust_function_creators=ON
@@ -40,7 +46,7 @@ default_options() { # what the user's files may change
 }
 
 # What is the product's, beside what every flavor has. A directory that is listed here is no database.
-server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found; }
+server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found "extra_port=$extra_port"; }
 cluster_options() { printf '%s\n' wsrep_on=ON; }
 transfer_options() { printf '%s\n' wsrep_sst_method=galera_swarm wsrep_sst_auth=mysql:; }
 transfer_script_options() { printf '%s\n' sst-syslog=-1 sockopt=,retry=120,interval=0.25; }
@@ -199,7 +205,7 @@ end_pausing() { # LOGIN HOST -> sessions that are left
 		        REPEAT
 		            INSERT INTO mysql.galera_swarm_seen
 		                SELECT id, IF(command = 'Sleep', 0, query_id), command = 'Sleep', IF(command = 'Sleep', time_ms, 0)
-		                FROM information_schema.processlist WHERE host LIKE '$2'
+		                FROM information_schema.processlist WHERE host LIKE '$2' AND host NOT LIKE '127.0.0.1:%'
 		                ON DUPLICATE KEY UPDATE at_work = IF(command = 'Sleep', at_work, query_id),
 		                    looks = looks + (command = 'Sleep'), total = total + IF(command = 'Sleep', time_ms, 0);
 		            DO SLEEP(0.004);
@@ -214,13 +220,13 @@ end_pausing() { # LOGIN HOST -> sessions that are left
 		                ELSE -1 END AS till
 		            FROM information_schema.processlist p JOIN mysql.galera_swarm_seen s ON s.session = p.id
 		            LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id
-		            WHERE p.host LIKE '$2' AND p.command = 'Sleep' AND t.trx_id IS NULL) DO
+		            WHERE p.host LIKE '$2' AND host NOT LIKE '127.0.0.1:%' AND p.command = 'Sleep' AND t.trx_id IS NULL) DO
 		            SET target = (SELECT COALESCE(MAX(id), 0) FROM information_schema.processlist WHERE id = one.session
 		                AND command = 'Sleep' AND query_id = one.latest AND time_ms <= one.till);
 		            KILL CONNECTION target;
 		        END FOR;
 		        DO SLEEP(0.01); -- those that were ended are gone by then
-		        SELECT COUNT(*) INTO sessions FROM information_schema.processlist WHERE host LIKE '$2';
+		        SELECT COUNT(*) INTO sessions FROM information_schema.processlist WHERE host LIKE '$2' AND host NOT LIKE '127.0.0.1:%';
 		    UNTIL sessions = 0 OR SYSDATE(6) > start + INTERVAL 15 SECOND END REPEAT;
 		    SELECT sessions;
 		END //

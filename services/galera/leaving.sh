@@ -52,7 +52,7 @@ see_off_leavers() {
     done
 }
 
-# Clients come over TCP; on the socket there is only the product itself. A transaction is never interrupted here
+# Clients come over TCP; on the socket and the loopback address there is only the product itself. A transaction is never interrupted here
 # (end_pausing is the flavor's).
 end_sessions() { # [HOST]: a pattern of where they come from; all clients without one. 1 if the server gave no answer
     local left login
@@ -70,6 +70,8 @@ log_in_to_end() { # FILE
     local client
     client=$(program mariadb mysql) || return 1
     client_config "$1" mysql "$secrets_dir/galera_monitor_password"
+    [[ ! -s $crowded_file ]] || as_mysql timeout 4 "$client" --defaults-file="$1" -e 'DO 0' 2>/dev/null ||
+        sed -i '/^!include /d' "$1" # root is denied on the extra port, so try the socket's spare connection
     as_mysql timeout 4 "$client" --defaults-file="$1" --connect-timeout=2 -NBe 'SHOW GRANTS' 2>/dev/null |
         grep -q 'CONNECTION[ _]ADMIN' || client_config "$1" root "$secrets_dir/galera_root_password"
 }

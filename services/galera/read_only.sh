@@ -102,11 +102,11 @@ for_each_account() { # "TABLE WHERE CONDITION"
 	SQL
 }
 
-as_local_root() { # statements on stdin, each ending in //
+as_local_root() { # statements on stdin, each ending in //; a full server keeps one connection for it
     local client login=$run_dir/read-only.cnf said
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
     monitor_options >>"$login"
-    said=$(as_mysql timeout 30 "$client" --defaults-file="$login" --connect-timeout=2 --default-character-set=utf8mb4 \
+    said=$(as_mysql timeout 30 "$client" --defaults-file="$login" --host=localhost --connect-timeout=2 --default-character-set=utf8mb4 \
         --delimiter=// --init-command="SET sql_mode = '', lock_wait_timeout = 3" 2>&1) && rm -f "$login" && return
     rm -f "$login"
     say "Cannot switch read_only: ${said##*$'\n'}"

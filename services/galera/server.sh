@@ -20,7 +20,8 @@ galera_library() {
 provider_options() {
     printf '%s;' evs.keepalive_period=PT0.5S evs.inactive_check_period=PT0.25S evs.suspect_timeout=PT1.5S \
         evs.inactive_timeout=PT4S evs.install_timeout=PT3S evs.join_retrans_period=PT0.3S gmcast.peer_timeout=PT2S \
-        pc.recovery=false pc.wait_prim_timeout=PT15S "gcache.size=${GALERA_GCACHE_MB:-256}M" gcache.recover=yes
+        pc.recovery=false pc.wait_prim_timeout=PT15S gcache.recover=yes \
+        "gcache.size=${GALERA_GCACHE_MB:-${GALERA_DEFAULT_GCACHE_MB:-256}}M"
     printf '%s' "${GALERA_PROVIDER_OPTIONS-}${GALERA_SEGMENT:+gmcast.segment=$GALERA_SEGMENT;}" # the later option wins
     members_tls_options
 }
@@ -103,13 +104,19 @@ keep_logs() {
     return 0
 }
 
-client_config() { # FILE USER PASSWORD_FILE: so that no password is in an argument list
-    local password
+# While the server is nearly full, crowded_file leads to its extra port, and there has root stand in for mysql, which only the
+# socket admits. The later option wins.
+client_config() { # FILE USER PASSWORD_FILE [OPTIONS]: so that no password is in an argument list
+    local password before="" after=""
+    [[ ! -e $crowded_file ]] || case $2 in
+    root | galera_swarm_monitor) before="!include $crowded_file" ;;
+    mysql) after="!include $crowded_file" ;;
+    esac
     password=$(noted "$3")
     password=${password//\\/\\\\} password=${password//\"/\\\"}
     # Clients of 11.4 and newer would verify the certificate, on a socket that nobody else can answer.
-    (umask 077 && printf '[client]\nuser=%s\npassword="%s"\nsocket=%s\n%s\n' "$2" "$password" "$socket" \
-        "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" >"$1") && chown mysql: "$1"
+    (umask 077 && printf '%s\n' '[client]' ${4:+"$4"} ${before:+"$before"} "user=$2" "password=\"$password\"" "socket=$socket" \
+        "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" ${after:+"$after"} >"$1") && chown mysql: "$1"
 }
 
 # ---- our address on the network we share with the peers ----------------------------------------------------------

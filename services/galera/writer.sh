@@ -56,8 +56,9 @@ status_of() { # ADDRESS PATH
 readonly see_service="
     SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_ready',
         'wsrep_last_committed', 'wsrep_received', 'wsrep_replicated', 'wsrep_local_recv_queue', 'wsrep_flow_control_active',
-        'wsrep_flow_control_requested');
-    SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler')"
+        'wsrep_flow_control_requested', 'Threads_connected');
+    SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
+        'max_connections')"
 
 serves_clients() { # says why, or why not; 2 when there is no answer of any kind
     local client name value
@@ -156,6 +157,7 @@ note_service() {
     local said word reason now=no
     local -A is=()
     look_at_service
+    note_crowding
     note_progress
     if [[ "${!is[*]} ${is[*]}" == "${synced_by-}" ]]; then # as nearly always, and without a process
         now=yes said=Synced
@@ -170,6 +172,25 @@ note_service() {
     printf '%s\n' "${is[event_scheduler]-}" >"$run_dir/scheduler_seen"
     [[ $said != 'local state 3' ]] || return 0 # Joined: the phase refuses clients, and this must not outlast it
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$said" >"$serves_file"
+}
+
+# A full server has one more connection for administrators, which any client occupies while it logs in. So from 90 % of
+# max_connections until they are below 80 %, our clients and an SST use the extra port (client_config).
+note_crowding() { # takes its figures out of the array `is`
+    local used=${is[Threads_connected]-} most=${is[max_connections]-} draft=$crowded_file.new
+    unset 'is[Threads_connected]' 'is[max_connections]'
+    [[ "${!is[*]}" != 'ERROR 1040'* ]] || used=1 most=1
+    [[ -e $crowded_file && -n $used && -n $most ]] || return 0
+    if [[ -s $crowded_file ]]; then
+        ((used * 10 >= most * 8)) || : >"$crowded_file"
+    elif ((used * 10 >= most * 9)); then
+        crowded_login "$draft" && mv -f "$draft" "$crowded_file"
+    fi
+}
+
+crowded_login() { # FILE
+    client_config "$1" root "$secrets_dir/galera_root_password" && sed -i '/^!include /d' "$1" &&
+        printf '%s\n' host=127.0.0.1 "port=$extra_port" ${GALERA_TLS_CLIENTS:+ssl} >>"$1"
 }
 
 read_service() { # MICROSECONDS; sets word and reason to the last ones noted; 1 if they are older than that

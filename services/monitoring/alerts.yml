@@ -80,6 +80,14 @@ groups:
             {{ $labels.instance }} was voted out as inconsistent, and acknowledged changes may be missing.
             Statement: {{ $labels.statement }} ({{ $labels.votes }})
           help: docs/runbooks/cluster.md#a-member-was-voted-out
+      - alert: ConnectionsRunningOut
+        expr: >-
+          mysql_global_status_threads_connected / mysql_global_variables_max_connections > 0.8
+          or haproxy_process_current_connections / haproxy_process_max_connections > 0.8
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections"
+          help: docs/runbooks/cluster.md#connections-run-out
       - alert: DonorForLong
         expr: mysql_global_status_wsrep_local_state == 2
         for: 4h

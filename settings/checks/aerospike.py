@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 from settings.checks.check import Check, Context
 from settings.checks.images import IMAGE
-from settings.checks.memory import SYSTEM_MB
 from settings.model import smallest_memory_mb
 from settings.model.aerospike import Aerospike
 from settings.problems import Problem, show
+from settings.sizing import SYSTEM_MB
 
 #: What Community Edition allows.
 COMMUNITY_NODES = 8

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from settings import logs, my_cnf
+from settings import logs, my_cnf, provider_options
 from settings.checks import images
 from settings.checks.check import Check, Context
 from settings.checks.images import IMAGE, untagged
@@ -110,7 +110,8 @@ def option_file(context: Context) -> Iterator[Problem]:
         **(my_cnf.OWNED_WITH_TLS if tls.clients != "none" else {}),
         **(my_cnf.OWNED_WITH_MEMBERS_TLS if tls.members != "none" else {}),
     }
-    for fault in my_cnf.faults(database.my_cnf, user_wsrep=flavor.user_wsrep, more=owned):
+    faults = my_cnf.faults(database.my_cnf, user_wsrep=flavor.user_wsrep, more=owned)
+    for fault in (*faults, *provider_options.faults(database.my_cnf)):
         yield Problem(key="database.myCnf", text=f"line {fault.line} {fault.text}")
 
 

@@ -5,9 +5,7 @@ from collections.abc import Iterator
 from settings.checks.check import Check, Context
 from settings.model import Carrier, StackConfig, buffer_pool_mb, carriers, smallest_memory_mb
 from settings.problems import Problem, show
-
-#: What the system, Docker and the SSH session take of a server, in MB.
-SYSTEM_MB = 384
+from settings.sizing import FIXED_CONNECTIONS, SYSTEM_MB, environment, ordered_hardware
 
 #: The field of a service with the limit of each of its containers.
 _LIMIT = "memory_mb"
@@ -94,17 +92,23 @@ def _pool(context: Context, most: int, why: str) -> Iterator[Problem]:
         yield Problem(key="database.bufferPoolMb", value=show(pool), text=text)
 
 
+def few_connections(context: Context) -> Iterator[Problem]:
+    """Nobody should first learn from refused clients that the derived limit is below MariaDB's default."""
+    limit = int(environment(context.config)["GALERA_MAX_CONNECTIONS"])
+    if context.config.database.max_connections is None and limit < FIXED_CONNECTIONS:
+        text = f"defaults to only {limit} beside this buffer pool; set it, or lower database.bufferPoolMb"
+        yield Problem(key="database.maxConnections", text=text, severity="warning")
+
+
 def write_cache(context: Context) -> Iterator[Problem]:
     """The file of past writes leaves most of the data disk to the data."""
     if context.config.servers.existing:
         return
     gcache = context.config.database.gcache_mb
-    own_disk = context.config.host.data_disk.filesystem != "none"
     found: list[tuple[int, str]] = []
     for carrier in carriers(context.config):
-        disks = carrier.server.disks_gb
-        disk = disks[1] if own_disk and len(disks) > 1 else disks[0]
-        found.append((disk * 1024 // 2 // carrier.members, f"{carrier.server.name}{_for(carrier)}"))
+        disk = ordered_hardware(context.config, carrier.server).disk_mb
+        found.append((disk // 2 // carrier.members, f"{carrier.server.name}{_for(carrier)}"))
     most, where = min(found, key=lambda one: one[0])
     if gcache is not None and gcache > most:
         text = f"must be {most} or less: half of the disk with the data of {where}"
@@ -118,6 +122,7 @@ CHECKS = (
     Check(
         reads=("database.memoryMb", "database.bufferPoolMb", "database.flavor", *_SIZES), find=pool_in_server
     ),
+    Check(reads=("database", "servers", "host.dataDisk"), find=few_connections),
     Check(
         reads=("database.gcacheMb", "servers.disks", "host.dataDisk.filesystem", *_SIZES), find=write_cache
     ),

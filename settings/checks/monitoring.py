@@ -5,12 +5,12 @@ from collections.abc import Iterator
 
 from settings.checks.check import Check, Context
 from settings.checks.cloud import is_loopback
-from settings.checks.memory import SYSTEM_MB
 from settings.checks.receivers import LOOPBACK
 from settings.checks.sharing import MEMBERS
 from settings.model import monitoring_place
 from settings.model.monitoring import ACCOUNT
 from settings.problems import Problem, show
+from settings.sizing import SYSTEM_MB
 
 #: bcrypt, in which Prometheus wants its passwords, takes no more.
 LONGEST_PASSWORD = 72

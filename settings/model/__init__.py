@@ -234,9 +234,8 @@ class Settings:
         is_replica = self.database.replicate_from is not None
         if not self.backup.enabled and not is_replica:
             return text
-        return text + binary_log.server_options(
-            text, self.buffer_pool_mb, server_id=self.server_id, is_replica=is_replica
-        )
+        pool = self.buffer_pool_mb if self.database.auto_size is False else 0
+        return text + binary_log.server_options(text, pool, server_id=self.server_id, is_replica=is_replica)
 
     @property
     def ssh_key_path(self) -> Path:

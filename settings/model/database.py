@@ -152,12 +152,20 @@ class Database(Section):
     """InnoDB buffer pool in MB. Default: half of `memoryMb`, or of the server's memory divided among its
     members."""
 
-    gcache_mb: Annotated[int, Field(ge=16, le=1048576)] | None = None
-    """Size of the gcache in MB, 256 by default. A member rejoins by IST if the writes it missed fit, and
-    otherwise by SST. For 1 MB/s and an hour's absence, use 3600."""
+    auto_size: bool | None = None
+    """Derive connections, redo log, gcache, appliers and table caches from the smallest server. On for new
+    stacks; a running stack keeps what it has."""
 
-    max_connections: Annotated[int, Field(ge=10, le=100000)] = 151
-    """Maximum client connections per member."""
+    gcache_mb: Annotated[int, Field(ge=16, le=1048576)] | None = None
+    """Size of the gcache in MB; derived by default, or 256 without `autoSize`. A member rejoins by IST if
+    the writes it missed fit, and otherwise by SST. For 1 MB/s and an hour's absence, use 3600."""
+
+    max_connections: Annotated[int, Field(ge=10, le=100000)] | None = None
+    """Maximum client connections per member; derived by default, or 151 without `autoSize`."""
+
+    failure_detection: Literal["fast", "tolerant"] = "fast"
+    """`fast` evicts a member that is silent for 1.5 s. `tolerant` waits 5 s, for servers that are sometimes
+    starved or paused, and so fails over later. Several datacenters always wait 5 s."""
 
     query_statistics: bool = False
     """Record the time of statements in `performance_schema`, for `galera-swarm top-queries` and the
@@ -206,15 +214,12 @@ class Database(Section):
     sst_method: flavors.SstMethod | None = None
     """SST method. Leave it unset: each flavor supports only one."""
 
-    def environment(self, buffer_pool_mb: int) -> dict[str, str]:
+    def environment(self) -> dict[str, str]:
         """Keys that end in my.cnf, as the members' scripts take them (services/galera/server.sh, flavor.sh).
 
-        buffer_pool_mb: chosen, or what follows from the memory of the servers.
+        The sizes are in `settings/sizing.py`.
         """
         return {
-            "GALERA_BUFFER_POOL_MB": str(buffer_pool_mb),
-            "GALERA_MAX_CONNECTIONS": str(self.max_connections),
-            **({"GALERA_GCACHE_MB": str(self.gcache_mb)} if self.gcache_mb else {}),
             **({"GALERA_QUERY_STATISTICS": "on"} if self.query_statistics else {}),
             **({"TZ": zone} if (zone := system_zone(self.my_cnf)) else {}),
         }

@@ -139,6 +139,10 @@ MODULES = (
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/sql_client", 1, 18, "operations/shell/"),
+    Module("galera_service/connections", 3, 21, _members("writer", "server", "wsrep_sst")),
+    Module(
+        "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
+    ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
     Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst")),
     Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),

@@ -38,6 +38,11 @@ FIRED = {
         "test_a_write_behind_a_lock_is_named_without_its_values",
     ),
     "ClusterUnchecked": ("cluster-checks stopped", _CHECKS, "test_a_stopped_agent_is_no_good_news"),
+    "ConnectionsRunningOut": (
+        "clients hold every connection",
+        "galera_service/test_connections.py",
+        "test_an_alert_comes_and_the_replication_agent_copies",
+    ),
     "DonorForLong": (
         "a slow transfer of the whole data",
         _MEMBERS,

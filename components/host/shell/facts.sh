@@ -19,6 +19,7 @@ tell_system() {
   [ ! -s "$state_dir/prepared" ] || echo yes | tell prepared
   [ ! -d /run/systemd/system ] || timedatectl show -p NTPSynchronized --value | tell synchronized
   awk '/^MemTotal:/ { print "memory", int($2 / 1024) } /^MemAvailable:/ { print "available", int($2 / 1024) }' /proc/meminfo
+  getconf _NPROCESSORS_ONLN | tell cores
   for tool in ip ss flock ping; do command -v "$tool" >/dev/null || echo "$tool" | tell lacks; done
 }
 
@@ -59,6 +60,12 @@ tell_engine() {
   (cd "$root/volumes" && grep -H . -- */_data/.galera-swarm/view) | tell view
   until [ -d "$root" ]; do root="$(dirname "$root")"; done
   df -P -m "$root" | awk 'NR == 2 { print "free", $4 }'
+  # A data disk is measured as a device, since it is not mounted at first.
+  if [ "$disk_plan" = none ]; then
+    df -P -m "$root" | awk 'NR == 2 { print "disk-size", $2 }'
+  else
+    blockdev --getsize64 "$disk_device" | awk '{ printf "disk-size %d\n", $1 / 1048576 }'
+  fi
 }
 
 # Of what is mounted, since a disk's name may change at a reboot. A logical volume has not grown yet; its disk has.

@@ -16,6 +16,9 @@ from .system import as_member, text_of
 
 Rows = list[list[str]]
 
+#: It answers when clients have used up their connections (services/galera/flavor.sh).
+EXTRA_PORT = 3316
+
 #: Whatever the server's defaults are.
 _SESSION = (
     "SET SESSION sql_mode = '', autocommit = 1, max_statement_time = 0, sql_safe_updates = 0,"
@@ -135,9 +138,8 @@ class Cluster:
         self.own = self._client(config.member_host, config.member)
 
     def _client(self, host: str, name: str = "") -> Client:
-        return Client(
-            name or host, (f"--defaults-file={self._config.login}", f"--host={host}", "--protocol=tcp")
-        )
+        where = (f"--host={host}", f"--port={EXTRA_PORT}", "--protocol=tcp")
+        return Client(name or host, (f"--defaults-file={self._config.login}", *where))
 
     def write_login(self) -> None:
         """Clients of 11.4 and newer verify a certificate unless told not to; older ones use TLS only if told

@@ -15,6 +15,7 @@ from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, las
 from .frames import Compressor
 from .options import buffer_pool_mb
 from .restic import end
+from .sql import EXTRA_PORT
 from .system import bytes_read, killed_for_memory, remove, text_of, wait_for, widen
 
 _REDO_OVERRUN = re.compile(r"overwritten|wrapped around|Was only able to copy log|innodb_log_file_size")
@@ -80,7 +81,7 @@ def save(
             "--stream=xbstream",
             "--galera-info",
         ),
-        *(f"--host={config.member_host}", "--port=3306", f"--datadir={config.data_dir}"),
+        *(f"--host={config.member_host}", f"--port={EXTRA_PORT}", f"--datadir={config.data_dir}"),
         *(f"--target-dir={spool}/target", f"--extra-lsndir={spool}/lsn"),
     ]
     with ExitStack() as stack:

@@ -16,6 +16,8 @@ else:
     Connection = pymysql.Connection
 
 TABLE = "mysql.galera_swarm_checks"
+#: It answers when clients have used up their connections (services/galera/flavor.sh).
+_EXTRA_PORT = 3316
 _SESSION = "SET SESSION wsrep_sync_wait = 0, sql_mode = '', sql_select_limit = DEFAULT, sql_big_selects = 1"
 S = TypeVar("S")
 T = TypeVar("T")
@@ -48,7 +50,7 @@ class Login:
             write_timeout=seconds,
         )
         try:
-            connection.connect(socket.create_connection((address, 3306), timeout=3))
+            connection.connect(socket.create_connection((address, _EXTRA_PORT), timeout=3))
         except OSError as exc:
             raise pymysql.OperationalError(2003, f"{address}: {exc}") from exc
         with suppress(pymysql.MySQLError):  # the role exists only on a read-only cluster

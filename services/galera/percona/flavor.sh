@@ -25,7 +25,7 @@ default_options() { # what the user's files may change
 		innodb_flush_log_at_trx_commit=1
 		innodb_buffer_pool_size=${GALERA_BUFFER_POOL_MB:-128}M
 		max_connections=${GALERA_MAX_CONNECTIONS:-200}
-		wsrep_applier_threads=4
+		wsrep_applier_threads=${GALERA_APPLIERS:-4}
 		key_buffer_size=8M
 		pxc_strict_mode=ENFORCING
 		loose_percona_telemetry_disable=ON

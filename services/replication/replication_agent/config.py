@@ -7,6 +7,9 @@ from pathlib import Path
 
 from .server import Login
 
+#: It answers when clients have used up their connections (services/galera/flavor.sh).
+_EXTRA_PORT = 3316
+
 
 @dataclass(frozen=True, kw_only=True)
 class Config:
@@ -30,9 +33,10 @@ def read_config(environ: Mapping[str, str]) -> Config:
     """From the container's environment and its one secret."""
     given = json.loads(Path("/run/secrets/replication").read_text())
     name = environ["GALERA_MEMBER"]
+    host = environ.get("REPLICATION_MEMBER_HOST", name)
     return Config(
         name=name,
-        member=Login(hosts=[environ.get("REPLICATION_MEMBER_HOST", name)], user="root", **given["member"]),
+        member=Login(hosts=[host], port=_EXTRA_PORT, user="root", **given["member"]),
         source=Login(**given["source"]),
         databases=given["databases"],
         declared=given["declared"],

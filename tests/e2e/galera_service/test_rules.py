@@ -146,6 +146,23 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         },
         {"TwoClusters", "ClusterTooSmall"},
     ),
+    **{
+        f"{used} of 100 connections": (
+            {
+                series("mysql_global_status_threads_connected", 2): f"{used}x600",
+                series("mysql_global_variables_max_connections", 2): "100x600",
+            },
+            alerts,
+        )
+        for used, alerts in ((80, set()), (81, {"ConnectionsRunningOut"}))
+    },
+    "a load balancer nearly full": (
+        {
+            f"haproxy_process_{name}_connections{{server='db-1',job='load-balancer'}}": f"{count}x600"
+            for name, count in (("current", 1700), ("max", 2000))
+        },
+        {"ConnectionsRunningOut"},
+    ),
     "a donor all day": ({series(f"{_STATUS}local_state", 2): "2x600"}, {"DonorForLong"}),
     "half of the time paused": (
         {series(f"{_STATUS}flow_control_paused_ns", 2): "0+30000000000x600"},

@@ -116,7 +116,7 @@ class Watching:
         prefix = self.members.prefix
         return Targets(
             members=[
-                Target(name=f"galera-{n}", server=f"db-{n}", address=f"{self.members.name(n)}:3306")
+                Target(name=f"galera-{n}", server=f"db-{n}", address=f"{self.members.name(n)}:3316")
                 for n in numbers
             ],
             members_alias=f"{prefix}-peers",

@@ -5,14 +5,13 @@ from typing import Any
 
 import pytest
 
-from components.galera.datacenters import WAN_ENVIRONMENT
 from components.stack import deploy
 from settings import Settings, datacenters, parse
 from settings.deployed import deployed_resources
 from settings.stack_file import read
 from tests.unit.components.fake_engine import FakeEngine, run
 from tests.unit.components.stacks import CONFIG, ROOT, SERVICE, Stacks, touched
-from tests.unit.settings.config import spoil
+from tests.unit.settings.config import WAN_ENVIRONMENT, spoil
 from tests.unit.settings.test_datacenters import NUMBERS, THREE
 
 ONE: dict[str, Any] = {"loadBalancer.enabled": True}

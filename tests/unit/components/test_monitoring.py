@@ -100,7 +100,7 @@ def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
 def test_everybody_with_figures_is_asked(on: FakeEngine) -> None:
     assert asked(on) == {
         "checks": [("cluster-checks:9200", "cluster-checks", "")],
-        "member": [(f"galera-{n}:3306", f"galera-{n}", f"db-{n}") for n in (1, 2, 3)],
+        "member": [(f"galera-{n}:3316", f"galera-{n}", f"db-{n}") for n in (1, 2, 3)],
         "server": [
             (f"monitoring-server-{n}:9100", f"monitoring-server-{n}", f"db-{n}") for n in (1, 2, 3, 4)
         ],

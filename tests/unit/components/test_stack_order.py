@@ -179,6 +179,7 @@ def test_a_gcache_of_another_size_reaches_the_members_and_else_they_are_as_befor
     before = told(stacks.first(3))
     assert "GALERA_GCACHE_MB" not in before
     after = stacks.deployed({"database.gcacheMb": 1024}, previous=stacks.first(3))
+    del before["GALERA_DEFAULT_GCACHE_MB"]
     assert told(after) == {**before, "GALERA_GCACHE_MB": "1024"}
 
 

@@ -10,7 +10,9 @@ from typing import Any
 
 import pytest
 
+from components.galera.timeouts import galera_environment
 from settings import Problem, Settings, parse
+from settings.model.database import Database
 
 SOUND: Mapping[str, Any] = {
     "cloud": {
@@ -36,6 +38,8 @@ TODAY = date(2022, 1, 1)
 
 MISSING = object()
 """Given as a value: the key is taken out."""
+
+WAN_ENVIRONMENT = galera_environment(Database(), wan=True)
 
 
 def spoil(changes: Mapping[str, Any], base: Mapping[str, Any] = SOUND) -> dict[str, Any]:

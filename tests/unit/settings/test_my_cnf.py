@@ -49,7 +49,6 @@ OWNED_SPELLINGS = [
     "wsrep_cluster_addr=gcomm://",
     "wsrep_sst_auth=root:geheim",
     "wsrep_provider=none",
-    "wsrep_provider_options=pc.bootstrap=1",
     "wsrep_new_cluster",
     "wsrep_notify_cmd=/bin/true",
     "wsrep_node_name=x",

@@ -230,8 +230,8 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
     ("same user from two hosts", {"database.users[1].name": "shop"}),
     ("switched off by a word", {"etcd": {"enabled": False}, "backup": False}),
     ("switched off with what nobody knew", {"backup": {"enabled": False, "hour": 3}}),
-    ("small container", {"database.memoryMb": 256}),
-    ("smallest flavor", {"servers.flavor": "C1_1X1X25"}),
+    ("small container", {"database.memoryMb": 256, "database.maxConnections": 25}),
+    ("smallest flavor", {"servers.flavor": "C1_1X1X25", "database.maxConnections": 25}),
     ("options of the user", {"database.myCnf": "[mysqld]\nslow_query_log = ON\nwsrep_sync_wait=1\n"}),
 ]
 

@@ -200,6 +200,6 @@ def test_the_default_pool_leaves_members_of_groups_their_room(changes: dict[str,
 def test_every_member_has_a_vote(members: int, servers: list[str], is_even: bool) -> None:
     group = {"name": "more", "servers": servers}
     changes = {**EQUAL, "servers.count": 4, "database.members": members, "database.groups": [group]}
-    warnings = sound(spoil(changes)).warnings
+    warnings = sound(spoil({**changes, "database.maxConnections": 50})).warnings
     assert [one.key for one in warnings] == (["database.groups"] if is_even else [])
     assert all("quorum" in one.text for one in warnings)

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from components.galera.datacenters import WAN_ENVIRONMENT
 from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import Shell
 from tests.unit.services.galera.tables import SERVICE, UUID_A
+from tests.unit.settings.config import WAN_ENVIRONMENT
 
 
 def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:

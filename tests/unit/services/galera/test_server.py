@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from settings import my_cnf
-from settings.model.database import Database
+from settings import my_cnf, sizing
+from settings.model import StackConfig
 from tests.e2e.docker_keys import REACHING
 from tests.unit.services.galera.shell import Shell
 
@@ -72,8 +72,8 @@ def test_what_the_product_owns_comes_last(shell: Shell) -> None:
 
 def test_each_key_for_the_server_sets_an_option(shell: Shell) -> None:
     """Its value in the table of tried keys is not the default. A user's option never loses without a word."""
-    tried = Database.model_validate(REACHING["database"]).environment(buffer_pool_mb=128)
-    plain = Database().environment(buffer_pool_mb=64)
+    tried = sizing.environment(StackConfig.model_validate({"database": REACHING["database"]}))
+    plain = dict.fromkeys(tried, "7")
     conf = shell.run_dir / "conf.d"
     conf.mkdir()
 

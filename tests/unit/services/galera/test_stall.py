@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from components.galera.datacenters import WAN_ENVIRONMENT
 from providers.galera.reports import parse_report
 from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
+from tests.unit.settings.config import WAN_ENVIRONMENT
 
 AHEAD, LEVEL = "applied=20 flow=paused", "applied=10 flow=paused"
 STALLED = "applied=10 flow=pausing stalled=disk-full"

@@ -1,0 +1,71 @@
+"""What the binary log of backups costs, which part of that is its sync, and what safe tuning gains."""
+
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+from bench.database.contest import Way, in_turns, mean_of, our_cluster, with_variables
+from bench.database.sysbench import build
+from bench.stage import Stage
+from settings.model.backup import Backup
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.balancers import IMAGE as BALANCER
+from tests.e2e.galera_service.members import Members
+
+IMAGE = "mariadb:11.8"
+TURNS = 4
+_PLAIN = "without the binary log"
+#: Global variables to try. The last two lose transactions in a power cut, and only show the cost of a sync.
+_VARIANTS = {
+    "with the binary log": {},
+    "with 16 appliers": {"wsrep_slave_threads": 16},
+    "waiting 0.5 ms for a group commit": {"binlog_commit_wait_count": 4, "binlog_commit_wait_usec": 500},
+    "without the binary log's sync (unsafe)": {"sync_binlog": 0},
+    "without any sync (unsafe)": {"sync_binlog": 0, "innodb_flush_log_at_trx_commit": 2},
+}
+_COUNTERS = ("wsrep_last_committed", "Innodb_data_fsyncs", "Binlog_group_commits")
+
+
+def binary_log(stage: Stage) -> None:
+    """Throughput, and for each transaction the CPU time and the syncs of three members."""
+    build()
+    build_image(BALANCER)
+    build_image(IMAGE)
+    options = Backup(enabled=True).server_options("")
+    counts = {name: Counter[str]() for name in (_PLAIN, *_VARIANTS)}
+    with our_cluster(IMAGE) as (unlogged, plain), our_cluster(IMAGE, options) as (members, logged):
+        ways = {_PLAIN: _counted(plain, unlogged, counts[_PLAIN])}
+        for name, variables in _VARIANTS.items():
+            ways[name] = _counted(with_variables(logged, members, **variables), members, counts[name])
+        turns = in_turns(ways, TURNS)
+    base = mean_of(turns[_PLAIN])
+    for name, count in counts.items():
+        found = mean_of(turns[name])
+        commits, syncs, groups = (count[counter] for counter in _COUNTERS)
+        each = [one.rate / other.rate for one, other in zip(turns[name], turns[_PLAIN], strict=True)]
+        note = (
+            f"{min(each):.2f} to {max(each):.2f}; CPU {found.work / base.work:.2f} times; for each commit"
+            f" {syncs / commits:.2f} InnoDB syncs and {groups / commits:.2f} binary log writes"
+        )
+        stage.note("binary-log", f"writes {name}", found.rate / base.rate, unit="times", note=note)
+
+
+def _counted(way: Way, members: Members, count: Counter[str]) -> Way:
+    """The same way, which adds to `count` how far the members' counters advance while it is measured."""
+
+    def read() -> Counter[str]:
+        found = Counter[str]()
+        for n in members.started:
+            for name, value in members.sql(n, f"SHOW GLOBAL STATUS WHERE Variable_name IN {_COUNTERS}"):
+                found[str(name)] += int(str(value))
+        return found
+
+    @contextmanager
+    def meanwhile() -> Iterator[None]:
+        with way.meanwhile():
+            before = read()
+            yield
+            count.update(read() - before)
+
+    return replace(way, meanwhile=meanwhile)

@@ -1,0 +1,52 @@
+"""The sizes that `database.autoSize` derives against the fixed ones, in alternating slices."""
+
+import math
+import statistics
+from collections.abc import Mapping
+from dataclasses import replace
+
+from bench.database.contest import Way, in_sliced_turns, mean_of, our_cluster
+from bench.database.sysbench import ACCOUNT, build, make_tables
+from bench.stage import Stage
+from settings import sizing
+from settings.model import StackConfig
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.balancers import IMAGE as BALANCER
+from tests.e2e.galera_service.members import Members
+
+IMAGE = "mariadb:11.8"
+#: Both sides get this buffer pool instead of the derived one, so that five times as much loads quickly.
+POOL_MB = 32
+_TABLES, _ROW_BYTES = 4, 240
+TURNS, SLICES = 5, 8
+
+
+def sizes(stage: Stage) -> None:
+    """Three members each, sized for the default server: 2 cores, 4 GB of memory and a disk of 25 GB."""
+    build()
+    build_image(BALANCER)
+    build_image(IMAGE)
+    settings = [f"{name}={value}" for name, value in sizing.environment(StackConfig()).items()]
+    pool = f"innodb_buffer_pool_size={POOL_MB}M\n"
+    with our_cluster(IMAGE, pool) as fixed, our_cluster(IMAGE, pool, settings) as derived:
+        _compare(stage, "data within the buffer pool", {"fixed": fixed[1], "derived": derived[1]})
+        large = {"fixed": _enlarged(*fixed), "derived": _enlarged(*derived)}
+        _compare(stage, "data five times the buffer pool", large)
+
+
+def _enlarged(members: Members, way: Way) -> Way:
+    members.sql(1, f"DROP TABLE {ACCOUNT}.sbtest1")
+    door = replace(way.door, tables=_TABLES, rows=(5 * POOL_MB << 20) // _ROW_BYTES // _TABLES)
+    make_tables(door)
+    stored_mb = int(members.inside(1, f"du -sm /var/lib/mysql/{ACCOUNT}").split()[0])
+    assert stored_mb >= 5 * POOL_MB, f"the tables have only {stored_mb} MB"
+    return replace(way, door=door)
+
+
+def _compare(stage: Stage, what: str, ways: Mapping[str, Way]) -> None:
+    turns = in_sliced_turns(ways, TURNS, SLICES)
+    each = [new.rate / old.rate for old, new in zip(turns["fixed"], turns["derived"], strict=True)]
+    error = f"± {statistics.stdev(each) / math.sqrt(TURNS):.3f} in {TURNS} turns"
+    times = mean_of(turns["fixed"]).rate / mean_of(turns["derived"]).rate
+    title = f"{what}: writes with fixed sizes relative to derived ones"
+    stage.note("sizing", title, times, unit="times", target=1.0, note=error)

@@ -1,0 +1,37 @@
+"""Galera's provider options beyond those of services/galera/server.sh, and the watchdogs that follow them."""
+
+from settings import provider_options
+from settings.model.database import Database
+
+#: Galera's own defaults, which `failureDetection: fast` shortens. Across datacenters one member relays the
+#: messages for its segment, so a dead one's connection (peer_timeout) has to be dropped well before the
+#: members behind it are suspected.
+_TOLERANT = {
+    "gmcast.peer_timeout": "PT3S",
+    "evs.suspect_timeout": "PT5S",
+    "evs.inactive_timeout": "PT15S",
+    "evs.install_timeout": "PT7.5S",
+    "evs.join_retrans_period": "PT1S",
+    "pc.wait_prim_timeout": "PT30S",
+}
+#: The default windows, 4 and 2, would allow a member only two messages per round trip.
+_WAN = {"evs.send_window": "512", "evs.user_send_window": "256"}
+
+#: The members' own watchdogs must not act before Galera does, which is then 3.5 s later.
+_PATIENT_WATCHDOGS = {
+    # For a peer to connect and to answer: enough to resend a lost SYN, which takes a second.
+    "GALERA_EXTRA_ANSWER_SECONDS": "2",
+    # Until a writer that does not answer counts as gone.
+    "GALERA_EXTRA_SILENCE_SECONDS": "4",
+    # Of 0.6 s each, before every step against a stall: all members stand still until a dead one is evicted.
+    "GALERA_EXTRA_STALL_SAMPLES": "6",
+}
+
+
+def galera_environment(database: Database, *, wan: bool) -> dict[str, str]:
+    """wan: whether the cluster uses segments. The user's provider options win."""
+    is_tolerant = wan or database.failure_detection == "tolerant"
+    options = (_TOLERANT if is_tolerant else {}) | (_WAN if wan else {})
+    options |= provider_options.chosen(database.my_cnf)
+    text = "".join(f"{key}={value};" for key, value in options.items())
+    return ({"GALERA_PROVIDER_OPTIONS": text} if text else {}) | (_PATIENT_WATCHDOGS if is_tolerant else {})

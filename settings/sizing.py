@@ -1,0 +1,95 @@
+"""The members' settings that follow from the smallest server. docs/reference/sizing.md gives the reasons."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from settings import catalogue
+from settings.default_tls import member_environments
+from settings.model import StackConfig, buffer_pool_mb, carriers
+from settings.model.servers import Server
+
+#: What the system, Docker and the SSH session take of a server, in MB.
+SYSTEM_MB: Final = 384
+#: Stack, network, sort, join and read buffers of a busy connection, in MB.
+CONNECTION_MB: Final = 4
+#: MariaDB's default, and the limit of a stack without `database.autoSize`.
+FIXED_CONNECTIONS: Final = 151
+#: Variables for the files that a member allocates at its start.
+REDO_LOG, GCACHE = "GALERA_REDO_LOG_MB", "GALERA_DEFAULT_GCACHE_MB"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Hardware:
+    """Of one server; 0 stands for unknown. disk_mb: the size of the disk that holds the data."""
+
+    memory_mb: int = 0
+    cores: int = 0
+    disk_mb: int = 0
+
+
+def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
+    """What the configuration says of a server, which for an existing one is nothing."""
+    flavor = catalogue.flavor(server.flavor) if server.flavor else None
+    disks = server.disks_gb[: 1 if config.host.data_disk.filesystem == "none" else 2]
+    return Hardware(
+        memory_mb=server.known_memory_mb or 0,
+        cores=flavor.cpus if flavor else server.cpus or 0,
+        disk_mb=disks[-1] * 1024 if disks else 0,
+    )
+
+
+def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = None) -> dict[str, str]:
+    """Sizes as the members' scripts take them (services/galera/flavor.sh). measured: existing servers."""
+    database, measured = config.database, measured or {}
+    pool = buffer_pool_mb(config, {name: one.memory_mb for name, one in measured.items()})
+    sizes = {"GALERA_BUFFER_POOL_MB": pool, "GALERA_MAX_CONNECTIONS": FIXED_CONNECTIONS}
+    if database.auto_size is not False:
+        sizes |= _derived(config, pool, measured)
+    if database.max_connections:
+        sizes["GALERA_MAX_CONNECTIONS"] = database.max_connections
+    if database.gcache_mb:
+        sizes.pop(GCACHE, None)
+        sizes["GALERA_GCACHE_MB"] = database.gcache_mb
+    return {name: str(value) for name, value in sizes.items()}
+
+
+def _derived(config: StackConfig, pool: int, measured: Mapping[str, Hardware]) -> dict[str, int]:
+    """Sizes are also bounded by the buffer pool: a small one says that the server is not ours alone."""
+    database = config.database
+    servers = [
+        (measured.get(one.server.name) or ordered_hardware(config, one.server), one.members)
+        for one in carriers(config)
+    ]
+    shares = [(one.memory_mb - SYSTEM_MB) // members for one, members in servers if one.memory_mb]
+    memory = database.memory_mb or min(shares, default=0)
+    cores = min((one.cores for one, _ in servers if one.cores), default=0)
+    tenth = min((one.disk_mb // members // 10 for one, members in servers if one.disk_mb), default=0)
+    spare = (memory - pool - database.of_flavor.server_mb) * 3 // 4
+    fitting = spare // CONNECTION_MB if memory else FIXED_CONNECTIONS
+    connections = _between(25, min(fitting, max(FIXED_CONNECTIONS, pool // 4)), 2000)
+    return {
+        "GALERA_MAX_CONNECTIONS": connections,
+        REDO_LOG: _between(96, min(pool, tenth), 2048) if pool > 128 else 96,
+        GCACHE: _between(256, min(1024 * cores, tenth, 2 * pool), 4096),
+        "GALERA_APPLIERS": _between(4, min(2 * cores, pool // 128), 16),
+        "GALERA_OPEN_TABLES": _between(2000, 4 * connections, 8000),
+        "GALERA_TABLE_DEFINITIONS": _between(400, pool // 4, 4000),
+    }
+
+
+def _between(least: int, value: int, most: int) -> int:
+    return max(least, min(value, most))
+
+
+def runs_fixed(resources: Sequence[Mapping[str, Any]]) -> bool:
+    """Whether a state's resources have members, and none of them has derived sizes."""
+    environments = member_environments(resources)
+    return bool(environments) and not any(REDO_LOG in one for one in environments)
+
+
+def kept(config: StackConfig, *, fixed: bool) -> StackConfig:
+    """The configuration with `autoSize` off if the stack runs so and does not ask for it."""
+    if not fixed or config.database.auto_size is not None:
+        return config
+    return config.model_copy(update={"database": config.database.model_copy(update={"auto_size": False})})
