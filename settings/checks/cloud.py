@@ -9,7 +9,6 @@ from urllib.parse import SplitResult, urlsplit
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 
-from providers.ssh.agent import agent_keys, public_key
 from settings.checks.check import Check, Context
 from settings.checks.existing import for_ordered_servers
 from settings.model.cloud import LOOPBACK_HOSTS
@@ -116,6 +115,8 @@ def ssh_key_file(context: Context) -> Iterator[Problem]:
         return
     fault, status = _key_fault(content, given), path.stat()
     if fault is None and status.st_mode & 0o077 and status.st_uid == os.getuid():  # OpenSSH's rule
+        from providers.ssh.agent import agent_keys, public_key  # here, since it slows every preview
+
         with agent_keys(public_key(path)) as held:
             if not held:
                 fault = f"is open to other users, so OpenSSH ignores it; run: chmod 600 {shlex.quote(given)}"

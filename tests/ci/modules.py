@@ -6,7 +6,7 @@ from dataclasses import dataclass
 STORY = "tests/e2e/test_story.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 26
+SHIFTS = 29
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.

@@ -19,5 +19,5 @@ from settings.model.database import Database
     ],
 )
 def test_the_c_library_finds_the_same_offset(line, offset):
-    zone = Database(myCnf=f"[mysqld]\n{line}\n").environment(128).get("TZ")
+    zone = Database(myCnf=f"[mysqld]\n{line}\n").environment().get("TZ")
     assert (zone and subprocess.check_output(["date", "+%z"], env={"TZ": zone}, text=True).strip()) == offset
