@@ -12,7 +12,7 @@ from components.galera.script_bundle import python_bundle
 from components.galera.tls import trusted_by_own_clients
 from components.ground import Ground
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import NO_HEALTH_CHECK, Proof, SwarmService, SwarmServiceArgs
+from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 
@@ -64,7 +64,7 @@ class ClusterChecks(pulumi.ComponentResource):
                 files=[SwarmFile(f"{name}-{role}", one, child) for role, one in files.items()],
                 health=NO_HEALTH_CHECK,
                 memory_mb=_MEMORY_MB,
-                proof=Proof(managers=args.managers),
+                proof=ReadinessCheck(managers=args.managers),
             ),
             child,
         )

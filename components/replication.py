@@ -14,7 +14,7 @@ from components.galera.script_bundle import python_bundle
 from components.galera.tls import trusted_by_own_clients
 from components.ground import Ground, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import NO_HEALTH_CHECK, Proof, SwarmService, SwarmServiceArgs
+from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
 from providers.replication import PROGRAM, ReplicationStarted, ReplicationStartedArgs, agent_name
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
@@ -95,7 +95,7 @@ class Replication(pulumi.ComponentResource):
                 volumes=[FIGURES] if args.has_metrics else [],
                 health=NO_HEALTH_CHECK,
                 memory_mb=_MEMORY_MB,
-                proof=Proof(managers=args.managers),
+                proof=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(host.ready)),
         )

@@ -21,6 +21,7 @@ from components.swarm_file import SwarmFile
 from providers.revisions import Revisions
 from providers.ssh import SshInputs
 from providers.swarm import Proof as Proof
+from providers.swarm import ReadinessCheck as ReadinessCheck
 from providers.swarm import RunningService, RunningServiceArgs, TaskCount, TaskCountArgs
 
 #: The label that SwarmNode puts on each node it has verified.
@@ -103,7 +104,7 @@ class SwarmServiceArgs:
     health: Health | None = None
     memory_mb: int | None = None
     stop_grace: str = "1m"
-    proof: Proof | None = None
+    proof: ReadinessCheck | None = None
 
 
 class SwarmService(pulumi.ComponentResource):

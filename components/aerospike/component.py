@@ -23,7 +23,7 @@ from components.aerospike.conf import (
 from components.ground import Ground, ServiceHost
 from components.host import KeptDirectory, KeptDirectoryArgs
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import Health, Port, Proof, SwarmService, SwarmServiceArgs, Volume
+from components.swarm_service import Health, Port, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
 from providers.patience import DATA_SECONDS
@@ -138,7 +138,7 @@ class Aerospike(pulumi.ComponentResource):
                 ],
                 health=Health(command=[script, "--health"], interval="10s", start_period="15s"),
                 stop_grace="20s",
-                proof=Proof(managers=args.managers, timeout_seconds=args.timeout_seconds),
+                proof=ReadinessCheck(managers=args.managers, timeout_seconds=args.timeout_seconds),
             ),
             pulumi.ResourceOptions(
                 parent=self, depends_on=[one for host in self._args.hosts for one in host.ready]

@@ -16,7 +16,7 @@ from components.galera.ordered import volume_name
 from components.galera.script_bundle import bundle
 from components.ground import ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import NO_HEALTH_CHECK, Proof, SwarmService, SwarmServiceArgs, Volume
+from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from providers.backup import BackupTools, BackupToolsArgs
 from providers.backup.password import RepositoryPassword, RepositoryPasswordArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
@@ -230,7 +230,7 @@ class Backup(pulumi.ComponentResource):
                 volumes=[data],
                 health=NO_HEALTH_CHECK,
                 stop_grace="1m",
-                proof=Proof(managers=args.managers),
+                proof=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[tools]),
         )
@@ -307,7 +307,7 @@ class Backup(pulumi.ComponentResource):
             health=NO_HEALTH_CHECK,
             memory_mb=args.memory_mb,
             stop_grace="1m",
-            proof=Proof(managers=args.managers),
+            proof=ReadinessCheck(managers=args.managers),
         )
 
 

@@ -16,7 +16,14 @@ from components.monitoring import config, grafana
 from components.monitoring.config import Targets
 from components.monitoring.messages import alertmanager
 from components.swarm_file import SwarmFile, SwarmFileArgs
-from components.swarm_service import NO_HEALTH_CHECK, Port, Proof, SwarmService, SwarmServiceArgs, Volume
+from components.swarm_service import (
+    NO_HEALTH_CHECK,
+    Port,
+    ReadinessCheck,
+    SwarmService,
+    SwarmServiceArgs,
+    Volume,
+)
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.model.monitoring import Alerts, Grafana
@@ -146,7 +153,7 @@ class Monitoring(pulumi.ComponentResource):
                 health=NO_HEALTH_CHECK,
                 memory_mb=memory_mb,
                 stop_grace="30s",
-                proof=Proof(managers=args.managers),
+                proof=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(host.ready)),
         )

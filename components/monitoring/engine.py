@@ -7,7 +7,7 @@ figures, and nothing else, on a socket for plugins (`metrics.sock` in moby's dae
 import pulumi
 
 from components.ground import Ground
-from components.swarm_service import NO_HEALTH_CHECK, Proof, SwarmService, SwarmServiceArgs
+from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
 
 SERVICE, PORT = "monitoring-engine", 9323
 #: On the server, and in the container. An engine that starts makes a new one, and new containers, too.
@@ -33,6 +33,6 @@ def relay_engines(ground: Ground, image: pulumi.Input[str], parent: pulumi.Resou
             health=NO_HEALTH_CHECK,
             memory_mb=32,
             stop_grace="30s",
-            proof=Proof(managers=ground.managers),
+            proof=ReadinessCheck(managers=ground.managers),
         )
         SwarmService(args.service_name, args, pulumi.ResourceOptions(parent=parent, depends_on=[*host.ready]))

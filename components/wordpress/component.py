@@ -15,7 +15,7 @@ from components.ground import Ground
 from components.load_balancer import ALIAS as BALANCER
 from components.load_balancer import WRITER_PORT, LoadBalancer, SitePlan
 from components.swarm_file import SwarmFile
-from components.swarm_service import Health, Proof, SwarmService, SwarmServiceArgs, Volume
+from components.swarm_service import Health, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from components.wordpress.files import INSIDE, PHP_SETTINGS, WEB_ROOT, DatabaseTrust, SiteFiles
 from providers.ssh import SshInputs
 from providers.wordpress import InstalledSite, InstalledSiteArgs
@@ -117,7 +117,7 @@ class WordPressSite(pulumi.ComponentResource):
             files,
             server=self._args.files_server,
             volumes=[Volume(name=f"{self._name}-uploads", target=_UPLOADS)],
-            proof=Proof(managers=self._args.managers),
+            proof=ReadinessCheck(managers=self._args.managers),
         )
         no_uploads = self._files.must_use("uploads-elsewhere.php")
         others = self._service(
@@ -139,7 +139,7 @@ class WordPressSite(pulumi.ComponentResource):
         avoids: str | None = None,
         volumes: Sequence[Volume] = (),
         after: Sequence[pulumi.Resource] = (),
-        proof: Proof | None = None,
+        proof: ReadinessCheck | None = None,
     ) -> SwarmService:
         args = self._args
         return SwarmService(

@@ -9,6 +9,7 @@ from providers.swarm.node_provider import SwarmNode, SwarmNodeArgs, SwarmNodePro
 from providers.swarm.pinned_image import PinnedImage, PinnedImageArgs, PinnedImageProvider
 from providers.swarm.running_service import (
     Proof,
+    ReadinessCheck,
     RunningService,
     RunningServiceArgs,
     RunningServiceProvider,
@@ -28,6 +29,7 @@ __all__ = [
     "PinnedImageArgs",
     "PinnedImageProvider",
     "Proof",
+    "ReadinessCheck",
     "RunningService",
     "RunningServiceArgs",
     "RunningServiceProvider",

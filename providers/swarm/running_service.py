@@ -30,11 +30,11 @@ _TAKEN = "address already in use"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Proof:
-    """How it is seen that a service runs.
+class ReadinessCheck:
+    """How to wait until a service's containers are running and healthy.
 
-    managers: SSH to the swarm's managers, asked in this order. timeout_seconds: how long the wait may take
-    without a sign of progress. restarts: how often a container may end by itself meanwhile.
+    managers: SSH to the swarm's managers, tried in this order. timeout_seconds: how long to wait without
+    progress. restarts: how often a container may crash meanwhile.
     """
 
     managers: Sequence[SshInputs]
@@ -42,8 +42,12 @@ class Proof:
     restarts: int = MOST_RESTARTS
 
 
+#: The earlier name, which users' programs import.
+Proof = ReadinessCheck
+
+
 @dataclass(frozen=True, kw_only=True)
-class RunningServiceArgs(Proof):
+class RunningServiceArgs(ReadinessCheck):
     """service: its name in the swarm. triggers: whatever makes its containers anew, or more of them."""
 
     service: str

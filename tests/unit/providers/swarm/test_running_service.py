@@ -7,9 +7,10 @@ from typing import Any
 import pytest
 from pulumi.runtime.rpc import UNKNOWN
 
+from components import swarm_service
 from providers import patience
 from providers.ssh import Completed, ConnectionLostError, Session
-from providers.swarm import RunningServiceProvider, SwarmError, running_service
+from providers.swarm import Proof, ReadinessCheck, RunningServiceProvider, SwarmError, running_service
 from providers.swarm.errors import NoManagerError
 from tests.unit.providers.galera.fake_server import FakeClock
 from tests.unit.providers.swarm import documents
@@ -308,3 +309,7 @@ def test_a_refresh_without_managers_keeps_what_was_recorded(
 def test_the_plan(change: dict[str, Any], changes: bool | None) -> None:
     planned = RunningServiceProvider().diff("shop", PROPS, PROPS | change)
     assert (planned.changes, planned.replaces) == (changes, [])
+
+
+def test_programs_can_still_import_the_readiness_check_as_proof() -> None:
+    assert swarm_service.Proof is Proof is ReadinessCheck
