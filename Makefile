@@ -25,7 +25,7 @@ SHELL := /bin/bash
 .SHELLFLAGS := -o pipefail -c
 
 .DEFAULT_GOAL := help
-.PHONY: commands-after-stacks test-all test-story help up down status preview rotate-key promote etcd-snapshot etcd-restore etcd-defrag test test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm bench bench-load faults lint fmt setup python venv
+.PHONY: commands-after-stacks test-all test-status test-story help up down status preview rotate-key promote etcd-snapshot etcd-restore etcd-defrag test test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm bench bench-load faults lint fmt setup python venv
 
 help: ## list the targets
 	@awk -F ':.*## ' -v clone='$(wildcard galera_swarm)' '/^ifneq .*wildcard galera_swarm/ { hidden = !clone } /^else/ { hidden = 0 } \
@@ -138,9 +138,12 @@ ifneq ($(wildcard galera_swarm),)
 
 test: test-unit test-scripts test-contract test-story ## unit, script and contract tests, and one end-to-end story: under 15 minutes on two cores
 
-test-all: ## every test, with the long ones and the faults: several hours
-	@$(MAKE) --no-print-directory -j1 --keep-going test-unit test-scripts test-contract test-e2e E2E='-m "long or not long"'; \
-	status=$$?; $(MAKE) --no-print-directory faults && exit $$status
+test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
+	@tools/setup --only browser --quiet
+	@$(VENV)/python -m tests.ci.complete
+
+test-status: venv ## which parts of test-all have passed on this source
+	@$(VENV)/python -m tests.ci.complete --status
 
 test-long: ## only the end-to-end tests marked long
 	@$(MAKE) --no-print-directory test-e2e E2E='-m long'
@@ -250,7 +253,7 @@ fmt: venv ## format the code and apply automatic fixes
 
 else
 
-test test-all test-story test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm faults bench bench-load lint fmt docs:
+test test-all test-status test-story test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm faults bench bench-load lint fmt docs:
 	@echo 'make $@ works in a clone of the repository, which has the tests; to check a project, run: make preview' >&2; exit 1
 
 endif

@@ -17,7 +17,6 @@ ROOT = Path(__file__).resolve().parents[2]
 #: The usual duration of `make test`. Its duration here tells how slow this machine is.
 MAKE_TEST_MINUTES = 10
 _CAUSE_LINES = 8
-_PYTEST = ("env", "GALERA_SWARM_BACKEND=file", "tools/run", "python", "-m", "pytest", "-v", "--durations=5")
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -48,7 +47,7 @@ def run(plan: Plan, elapsed: Callable[[], float], *, selected_only: bool) -> Res
         return execute(words, seconds=(DEADLINE_MINUTES - elapsed()) * 60, prefix=prefix)
 
     def pytest(job: Job) -> Result:
-        return command(*_PYTEST, *(module.path for module in job.modules), prefix=f"{job.name}: ")
+        return command(*job.command, prefix=f"{job.name}: ")
 
     steps = [] if selected_only else ["make lint", "make test"]
     if any(module.browser for module in plan.modules):

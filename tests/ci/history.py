@@ -1,19 +1,9 @@
-"""What the git history says about recent changes and the turn of the rotation.
-
-Git does not record which commits landed together, so a pause between commits stands for the end of a landing.
-"""
+"""The git history: when each commit was made, and what it changed."""
 
 import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-
-#: The first change of code after such a pause starts a new turn.
-PAUSE_SECONDS = 3 * 3600
-#: So does a commit that is not small, once work has gone on for this long without a pause.
-TURN_SECONDS = 12 * 3600
-#: A commit that changes at most this many lines of covered code is small.
-SMALL_LINES = 50
 
 
 @dataclass(frozen=True)
@@ -22,18 +12,6 @@ class Commit:
 
     time: int
     lines: Mapping[str, int]
-
-    @property
-    def is_small(self) -> bool:
-        return sum(self.lines.values()) <= SMALL_LINES
-
-
-@dataclass(frozen=True)
-class Recent:
-    """turn: how many turns came before the current one. commits: those that count as recent, oldest first."""
-
-    turn: int
-    commits: Sequence[Commit]
 
 
 def read(root: Path, revision: str = "HEAD") -> list[Commit]:
@@ -54,22 +32,3 @@ def read(root: Path, revision: str = "HEAD") -> list[Commit]:
         lines = {path: 1 if added == "-" else int(added) + int(removed) for added, removed, path in rows}
         commits.append(Commit(int(time), lines))
     return commits
-
-
-def recent(history: Sequence[Commit], covered: tuple[str, ...]) -> Recent:
-    """The current turn and its commits, reduced to the paths that start with one of `covered`."""
-    turn, began, last, paused = -1, 0, 0, True
-    earlier: list[Commit] = []
-    current: list[Commit] = []
-    for whole in history:
-        paused = paused or whole.time - last >= PAUSE_SECONDS
-        last = whole.time
-        commit = Commit(whole.time, {path: n for path, n in whole.lines.items() if path.startswith(covered)})
-        if not commit.lines:
-            continue
-        if paused or (commit.time - began >= TURN_SECONDS and not commit.is_small):
-            # Without a pause, the turn before may be part of the same landing.
-            earlier, current = [] if paused else current, []
-            turn, began, paused = turn + 1, commit.time, False
-        current.append(commit)
-    return Recent(max(turn, 0), earlier + current)

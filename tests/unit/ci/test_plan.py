@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.ci import history
-from tests.ci.history import SMALL_LINES, Commit, recent
+from tests.ci.history import Commit
 from tests.ci.modules import MODULES, SHIFTS, Module
 from tests.ci.plan import BUDGET_MINUTES, Job, Plan, choose, minutes
 
@@ -33,24 +33,9 @@ def names(modules: Sequence[Module]) -> list[str]:
     return [module.name for module in modules]
 
 
-@pytest.mark.parametrize(
-    ("commits", "turn", "hours"),
-    [
-        ([], 0, []),
-        ([(0, "a", 99), (2, "a", 99), (4, "a", 99)], 0, [0, 2, 4]),
-        ([(0, "a", 99), (3, "a", 1)], 1, [3]),
-        # Documentation starts no turn, and does not hide the pause either.
-        ([(0, "a", 99), (30, "docs", 99)], 0, [0]),
-        ([(0, "a", 99), (30, "docs", 99), (31, "a", 1)], 1, [31]),
-        # Without a pause, a large commit starts a turn after twelve hours, and what came before stays recent.
-        ([*((hour, "a", 99) for hour in range(0, 12, 2)), (12, "a", 1)], 0, list(range(0, 13, 2))),
-        ([(hour, "a", 99) for hour in range(0, 13, 2)], 1, list(range(0, 13, 2))),
-        ([(hour, "a", 99) for hour in range(0, 25, 2)], 2, list(range(12, 25, 2))),
-    ],
-)
-def test_turns_and_what_is_recent(commits: list[tuple[int, str, int]], turn: int, hours: list[int]) -> None:
-    now = recent([Commit(hour * HOUR, {path: lines}) for hour, path, lines in commits], ("a",))
-    assert (now.turn, [commit.time // HOUR for commit in now.commits]) == (turn, hours)
+@pytest.mark.parametrize(("hours", "turn"), [([], 0), ([0, 5, 23], 0), ([23, 24], 1), ([0, 240, 241], 1)])
+def test_the_rotation_advances_on_each_day_with_a_commit(hours: list[int], turn: int) -> None:
+    assert choose([Commit(hour * HOUR, {}) for hour in hours]).turn == turn
 
 
 def test_the_history_is_read_from_git(tmp_path: Path) -> None:
@@ -76,7 +61,7 @@ def test_the_history_is_read_from_git(tmp_path: Path) -> None:
     assert history.read(tmp_path) == [Commit(*change) for change in changes]
 
 
-def test_changed_code_comes_first_and_each_change_before_a_second_test_of_one() -> None:
+def test_the_most_changed_code_comes_first_and_the_due_shift_keeps_its_place() -> None:
     table = [
         Module("due", 20, 0, "other/"),
         Module("backup", 10, 1, "backup/"),
@@ -86,7 +71,7 @@ def test_changed_code_comes_first_and_each_change_before_a_second_test_of_one() 
         Module("short", 2, 5, "other/"),
     ]
     plan = choose([Commit(0, {"backup/a": 400, "etcd/a": 100})], table)
-    assert names(plan.modules) == ["backup", "etcd", "due", "short"]
+    assert names(plan.modules) == ["backup", "restore", "due", "short"]
     assert [plan.reason(one) for one in plan.modules] == ["changed", "changed", "rotation", "spare time"]
 
 
@@ -112,17 +97,6 @@ def test_the_rotation_reaches_every_module_though_each_landing_changes_everythin
         assert plan.changed
         reached.update(plan.due)
     assert reached == set(MODULES)
-
-
-@settings(max_examples=40, derandomize=True)
-@given(histories(), st.sampled_from(PATHS), st.integers(1, SMALL_LINES), st.integers(0, 3 * HOUR - 1))
-def test_one_more_small_commit_displaces_only_what_filled_spare_time(
-    commits: list[Commit], path: str, lines: int, later: int
-) -> None:
-    before, after = choose(commits), choose([*commits, Commit(commits[-1].time + later, {path: lines})])
-    assert after.due == before.due
-    assert after.changed[: len(before.changed)] == before.changed
-    assert choose([*commits, Commit(commits[-1].time + 99 * HOUR, {"README.md": 999})]) == before
 
 
 @settings(max_examples=40, derandomize=True)

@@ -116,3 +116,32 @@ def test_without_a_history_it_fails(checkout: Path) -> None:
 
 def test_only_root_installs_a_missing_make(checkout: Path) -> None:
     assert ci(checkout, user=1000) == (1, ["0 passed, 1 failed, 0 skipped"], "")
+
+
+def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(checkout: Path) -> None:
+    def complete(*words: str, fails: str = "nothing") -> tuple[int, str, list[str]]:
+        (checkout / "calls").write_text("")
+        done = subprocess.run(
+            [sys.executable, "-m", "tests.ci.complete", *words],
+            cwd=checkout,
+            env={"PATH": str(checkout / "bin"), "FAILS": fails, "HOME": os.devnull},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        return done.returncode, done.stdout, (checkout / "calls").read_text().splitlines()
+
+    program(checkout / "bin/make", FAKE_MAKE + "echo '1 passed in 1.00s'\n")
+    status, shown, calls = complete(fails=CHANGED)
+    assert (status, calls[0], calls[-2:]) == (1, "make test", ["make faults", "make test-vm"])
+    assert paths(calls, "python") == {module.path for module in MODULES}
+    assert f"{CHANGED}: FAILED" in shown
+
+    status, _, calls = complete()
+    assert (status, len(calls), paths(calls, "python")) == (0, 1, {CHANGED})
+    assert complete("--status")[::2] == (0, [])
+
+    program(checkout / "services/galera/events.sh", "changed")
+    status, shown, calls = complete("--status")
+    assert (status, calls) == (1, [])
+    assert f"{CHANGED}: not run" in shown
