@@ -1,4 +1,4 @@
-"""SSH to the servers: the only way in. Host keys are recorded at first contact and checked ever after."""
+"""SSH, our only access to the servers. Host keys are recorded at first contact and verified from then on."""
 
 from providers.ssh.connection import connect, presented_host_key
 from providers.ssh.errors import (

@@ -35,15 +35,15 @@ def read_key(path: Path) -> tuple[str, str | None]:
         text = path.read_text(errors="replace")
         return ("", public_key(path)) if needs_agent(text) else (text, None)
     except OSError as exc:
-        said = (
+        message = (
             f"the SSH key {path} cannot be read ({exc.strerror}); put your key there, or, if the stack has"
             " generated it, run `galera-swarm recover-state`"
         )
-        raise AccessDeniedError(said) from exc
+        raise AccessDeniedError(message) from exc
 
 
 def needs_agent(text: str) -> bool:
-    """Whether the text of a key file is of no use without an agent: it is encrypted, or a public key."""
+    """Whether a key file needs an agent, because it is encrypted or is a public key."""
     fields = _openssh_fields(text)
     if fields:
         return fields[0] != b"none"
@@ -51,13 +51,13 @@ def needs_agent(text: str) -> bool:
 
 
 def public_key(path: Path) -> str | None:
-    """The public key of a key file as "<type> <base64>"; None if neither it nor its `.pub` file tells."""
+    """The public key of a key file as "<type> <base64>"; None if neither it nor its `.pub` file has it."""
     text = path.read_text(errors="replace")
     fields = _openssh_fields(text)
     if fields:
         return f"{_strings(fields[1], 1)[0].decode()} {base64.b64encode(fields[1]).decode()}"
-    beside = path.with_name(f"{path.name}.pub")
-    return _public_line(text) or (_public_line(beside.read_text()) if beside.is_file() else None)
+    pub_file = path.with_name(f"{path.name}.pub")
+    return _public_line(text) or (_public_line(pub_file.read_text()) if pub_file.is_file() else None)
 
 
 def _public_line(text: str) -> str | None:
@@ -74,12 +74,12 @@ def _openssh_fields(text: str) -> tuple[bytes, bytes] | None:
     if not raw.startswith(_OPENSSH_MAGIC):
         return None
     head = _strings(raw[len(_OPENSSH_MAGIC) :], 3)
-    behind_count = len(_OPENSSH_MAGIC) + sum(4 + len(one) for one in head) + 4
-    return head[0], _strings(raw[behind_count:], 1)[0]
+    key_offset = len(_OPENSSH_MAGIC) + sum(4 + len(one) for one in head) + 4
+    return head[0], _strings(raw[key_offset:], 1)[0]
 
 
 def _strings(raw: bytes, count: int) -> list[bytes]:
-    """The first strings of SSH's wire format: each follows its length."""
+    """The first `count` length-prefixed strings in SSH's wire format."""
     found = []
     for _ in range(count):
         end = 4 + int.from_bytes(raw[:4])

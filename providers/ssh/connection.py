@@ -1,4 +1,4 @@
-"""Opening a session: patient with a server that is still starting, strict about who answers."""
+"""Opens SSH sessions: retries while a server is starting, and verifies its host key."""
 
 import io
 import logging
@@ -25,9 +25,9 @@ ATTEMPT_SECONDS = 10.0
 #: Seconds during which a refused key is tried again: a new server may get its keys after sshd starts.
 DENIED_PATIENCE_SECONDS = 20.0
 _KEEPALIVE_SECONDS = 15
-#: A peer that vanished without a word is given up after this time; the kernel alone would take 15 min.
+#: A peer that disappears silently is dropped after this time; the kernel's default is 15 min.
 _SILENT_PEER_SECONDS = 60
-#: Paramiko reports every refused channel here; whoever opened it learns it from an exception already.
+#: Paramiko logs every refused channel here, although the caller already gets an exception.
 _LOG = "providers.ssh.paramiko"
 _SILENCE = logging.NullHandler()
 _PAUSES = (0.2, 0.4, 0.8, 1.5, 2.0)
@@ -39,9 +39,9 @@ def connect(
 ) -> Iterator[Session]:
     """A session to the target, closed at the end of the block.
 
-    Refused connections, timeouts and broken handshakes are tried again, with jitter, until the deadline; a
-    refused key for `denied_seconds`. Raises HostKeyChangedError at once when another host key answers,
-    AccessDeniedError when the key is not taken, UnreachableError when the deadline passes.
+    Refused connections, timeouts and broken handshakes are retried with jitter until the deadline, and a
+    refused key for `denied_seconds`. Raises HostKeyChangedError at once on a host key mismatch,
+    AccessDeniedError if the key is refused, and UnreachableError at the deadline.
     """
     denied = min(deadline_seconds, DENIED_PATIENCE_SECONDS if denied_seconds is None else denied_seconds)
     with ExitStack() as stack:
@@ -60,17 +60,17 @@ def _log_in(target: Target, stack: ExitStack, seconds: float, denied: float) -> 
         jump = stack.enter_context(connect(target.jump, deadline_seconds=seconds, denied_seconds=denied))
     with offered_keys(target) as keys:
         if not keys:
-            said = f"no SSH agent holds the key for {target.user}@{target}: add it with `ssh-add`"
-            raise AccessDeniedError(said)
+            message = f"no SSH agent holds the key for {target.user}@{target}: add it with `ssh-add`"
+            raise AccessDeniedError(message)
         return _dial(target, keys, jump, seconds, denied)
 
 
 def presented_host_key(session: Session) -> str:
     """The host key of the server at the other end, as "<type> <base64>"."""
-    return _written(session._transport.get_remote_server_key())
+    return _format_key(session._transport.get_remote_server_key())
 
 
-def _written(key: "paramiko.PKey") -> str:
+def _format_key(key: "paramiko.PKey") -> str:
     return f"{key.get_name()} {key.get_base64()}"
 
 
@@ -138,7 +138,7 @@ def _attempt(
         transport.set_log_channel(_LOG)
         transport.banner_timeout = transport.handshake_timeout = transport.auth_timeout = seconds
         if target.host_key:
-            # The others come last, so that a server without a key of that type shows which one it has.
+            # Other types come last, so that a server without a key of this type presents the one it has.
             options, wanted = transport.get_security_options(), _signatures(target.host_key.split()[0])
             options.key_types = (*wanted, *(one for one in options.key_types if one not in wanted))
         transport.start_client(timeout=seconds)
@@ -177,12 +177,12 @@ def _authenticate(transport: "paramiko.Transport", user: str, keys: Sequence["pa
 
 
 def _verify(target: Target, transport: "paramiko.Transport") -> None:
-    presented = _written(transport.get_remote_server_key())
+    presented = _format_key(transport.get_remote_server_key())
     if target.host_key is not None and presented.split() != target.host_key.split()[:2]:
-        raise HostKeyChangedError(_changed(target), presented)
+        raise HostKeyChangedError(_key_changed_message(target), presented)
 
 
-def _changed(target: Target) -> str:
+def _key_changed_message(target: Target) -> str:
     return (
         f"{target} answers with another SSH host key than the one recorded at first contact: either the"
         " server was reinstalled, or somebody else answers at its address; if it was reinstalled on purpose,"
@@ -204,11 +204,11 @@ def _load_key(target: Target) -> "paramiko.PKey":
         try:
             return kind.from_private_key(io.StringIO(target.private_key))
         except paramiko.PasswordRequiredException as exc:
-            said = f"the SSH private key for {target} is protected by a passphrase: give one without"
-            raise AccessDeniedError(said) from exc
+            message = f"the SSH private key for {target} is protected by a passphrase: give one without"
+            raise AccessDeniedError(message) from exc
         except (paramiko.SSHException, ValueError, IndexError):
             continue
-    said = (
+    message = (
         f"the SSH private key for {target} cannot be read: give an OpenSSH or PEM key (ed25519, ECDSA or RSA)"
     )
-    raise AccessDeniedError(said)
+    raise AccessDeniedError(message)

@@ -1,4 +1,4 @@
-"""What can go wrong on the way to a server. Each message names the server, the cause and the remedy."""
+"""SSH errors. Each message names the server, the cause and the remedy."""
 
 
 class SshError(Exception):
@@ -6,13 +6,13 @@ class SshError(Exception):
 
 
 class UnreachableError(SshError):
-    """No SSH session came about before the deadline."""
+    """No SSH session could be opened before the deadline."""
 
 
 class HostKeyChangedError(SshError):
-    """The server answers with another host key than the one recorded at first contact.
+    """The server's host key differs from the one recorded at first contact.
 
-    presented: the key that it answers with, as "<type> <base64>".
+    presented: the server's current key, as "<type> <base64>".
     """
 
     def __init__(self, message: str, presented: str = "") -> None:
@@ -21,11 +21,11 @@ class HostKeyChangedError(SshError):
 
 
 class AccessDeniedError(SshError):
-    """The server answers, but does not take the key, or the key cannot be read."""
+    """The server refuses the key, or the key cannot be read."""
 
 
 class ConnectionLostError(SshError):
-    """The session broke off in the middle of a command."""
+    """The session was interrupted during a command."""
 
 
 class CommandFailedError(SshError):
@@ -33,4 +33,4 @@ class CommandFailedError(SshError):
 
 
 class CommandTimedOutError(SshError):
-    """A command ran longer than it was given."""
+    """A command exceeded its timeout."""

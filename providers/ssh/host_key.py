@@ -1,4 +1,4 @@
-"""A server's host key, recorded at first contact by the resource that waits until the server is steady."""
+"""The resource that waits until a new server has stopped rebooting, and records its host key."""
 
 import sys
 import time
@@ -19,19 +19,19 @@ from providers.stateless import StatelessProvider, changed, whole, without_provi
 SETTLED_UPTIME_SECONDS = 60.0
 #: Seconds that a new server may take until SSH answers.
 FIRST_CONTACT_SECONDS = 900
-#: Seconds between the two readings of a younger one.
+#: Seconds between two readings of the boot id of a server with less uptime.
 READING_GAP_SECONDS = 1.0
 #: Seconds that `refresh` waits for a server that may be down.
 REFRESH_PATIENCE_SECONDS = 5.0
-#: Seconds that a server may take to let another private key in.
+#: Seconds that a server may take to accept a new private key.
 UPDATE_PATIENCE_SECONDS = 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class HostKeyArgs:
-    """Which server, and how to reach it for the first time.
+    """The server, and how to reach it for the first time.
 
-    server_id: id of the server in the cloud; another server has another key.
+    server_id: the server's id in the cloud; a new server has a new host key.
     private_key: text of the SSH private key; a secret.
     timeout_seconds: how long SSH may take to answer.
     """
@@ -45,7 +45,7 @@ class HostKeyArgs:
 
 
 class HostKeyProvider(StatelessProvider):
-    """Trusts the first answer and refuses every other one after it."""
+    """Trust on first use: records the first host key, and refuses any other."""
 
     INPUTS: ClassVar = inputs_of(HostKeyArgs)
     IDENTITY: ClassVar = ("server_id", "host")
@@ -58,47 +58,47 @@ class HostKeyProvider(StatelessProvider):
         """
         deadline = time.monotonic() + whole(props, "timeout_seconds", FIRST_CONTACT_SECONDS)
         while True:
-            key, boot, uptime = _reading(_target(props), max(1.0, deadline - time.monotonic()))
+            key, boot, uptime = _read_identity(_target(props), max(1.0, deadline - time.monotonic()))
             if uptime > SETTLED_UPTIME_SECONDS:
                 break
             time.sleep(READING_GAP_SECONDS)
-            again, boot_again, _ = _reading(_target(props, key), max(1.0, deadline - time.monotonic()))
+            again, boot_again, _ = _read_identity(_target(props, key), max(1.0, deadline - time.monotonic()))
             if (key, boot) == (again, boot_again):
                 break
             if time.monotonic() > deadline:
-                said = f"{props['host']} keeps restarting: look at its console in the cloud"
-                raise UnreachableError(said)
+                message = f"{props['host']} keeps restarting: look at its console in the cloud"
+                raise UnreachableError(message)
         outs = {**without_provider(props), "host_key": key}
         return CreateResult(str(props["server_id"]), outs=outs)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Take the new way in over. Another private key has to open the server before anything relies on it.
+        """Store the new login. A new private key is tested before anything relies on it.
 
-        Raises AccessDeniedError when it does not, UnreachableError when nobody answers.
+        Raises AccessDeniedError if the server refuses it, UnreachableError if the server does not answer.
         """
         outs = self.taken_over(_olds, _news)
         if changed(_olds.get("private_key"), _news.get("private_key")):
             try:
-                _reading(_target(_news, outs.get("host_key")), UPDATE_PATIENCE_SECONDS)
+                _read_identity(_target(_news, outs.get("host_key")), UPDATE_PATIENCE_SECONDS)
             except AccessDeniedError as exc:
-                said = (
+                message = (
                     f"{_news['host']} does not accept the stack's new SSH key: put the old one back into its"
                     " file, and replace it with `galera-swarm rotate-key`"
                 )
-                raise AccessDeniedError(said) from exc
+                raise AccessDeniedError(message) from exc
         return UpdateResult(outs=outs)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The recorded key stays, whatever answers now: only a replacement records another one."""
+        """Keeps the recorded key even if the server presents another; only a replacement changes it."""
         try:
-            _reading(_target(props, props.get("host_key")), REFRESH_PATIENCE_SECONDS)
+            _read_identity(_target(props, props.get("host_key")), REFRESH_PATIENCE_SECONDS)
         except SshError as exc:
             print(f"warning: {exc}", file=sys.stderr)
         return self.found(id_, props)
 
 
 class HostKey(Resource, module="ssh", name="HostKey"):
-    """A server that answers SSH steadily, and the key by which it is known from then on."""
+    """A server that has finished booting, and its SSH host key."""
 
     host_key: pulumi.Output[str]
     """"<type> <base64>", such as "ssh-ed25519 AAAA..."."""
@@ -117,15 +117,15 @@ def _target(props: dict[str, Any], host_key: str | None = None) -> Target:
     )
 
 
-def _reading(target: Target, patience_seconds: float) -> tuple[str, str, float]:
+def _read_identity(target: Target, patience_seconds: float) -> tuple[str, str, float]:
     """Host key, boot id and uptime in seconds."""
     with connect(target, deadline_seconds=patience_seconds) as session:
         return (presented_host_key(session), *_boot(session))
 
 
 def _boot(session: Session) -> tuple[str, float]:
-    said = session.must(
+    output = session.must(
         "cat /proc/sys/kernel/random/boot_id /proc/uptime", doing="reading the boot id", timeout_seconds=15.0
     )
-    boot, uptime = said.split("\n", 1)
+    boot, uptime = output.split("\n", 1)
     return boot, float(uptime.split()[0])

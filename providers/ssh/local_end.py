@@ -1,4 +1,4 @@
-"""A socket of this machine that leads through an SSH channel, for clients that lay TLS over it."""
+"""A local socket forwarded through an SSH channel, for clients that need a real socket for TLS."""
 
 import contextlib
 import socket
@@ -17,9 +17,9 @@ def local_end(
 ) -> Iterator[socket.socket]:
     """A connection to an address as seen from the server, open until the block ends.
 
-    timeout_seconds: for each answer. whole_seconds: for the block; then the connection is cut, since an
-    answer that comes letter by letter is never late.
-    Raises as `Session.open_channel` does, and TimeoutError if the block failed because of the cut.
+    timeout_seconds: for each read. whole_seconds: for the whole block, after which the connection is cut,
+        because a response that trickles in never hits the read timeout.
+    Raises like `Session.open_channel`, and TimeoutError if the block failed because of the cut.
     """
     channel = server.open_channel(host, port)
     ours, inner = socket.socketpair()
@@ -35,20 +35,20 @@ def local_end(
         with contextlib.suppress(OSError):
             inner.shutdown(socket.SHUT_RDWR)
 
-    clock = threading.Timer(whole_seconds, cut)
-    clock.daemon = True
-    for thread in (*pumps, clock):
+    timer = threading.Timer(whole_seconds, cut)
+    timer.daemon = True
+    for thread in (*pumps, timer):
         thread.start()
     try:
         yield ours
     except Exception as exc:
         if not is_late.is_set():
             raise
-        said = f"it was not done within {whole_seconds:.0f} s"
-        raise TimeoutError(said) from exc
+        message = f"it was not done within {whole_seconds:.0f} s"
+        raise TimeoutError(message) from exc
     finally:
-        clock.cancel()
-        # A client that laid TLS over our end has taken it over, and may not have closed it.
+        timer.cancel()
+        # A client that wrapped our socket in TLS owns it, and may not have closed it.
         for end in (inner, channel):
             with contextlib.suppress(OSError, EOFError):
                 end.shutdown(socket.SHUT_RDWR)
@@ -60,7 +60,7 @@ def local_end(
 
 
 def pump(receive: Callable[[int], bytes], send: Callable[[bytes], object], inner: socket.socket) -> None:
-    """Until one side hears no more; then the other one is told."""
+    """Copy bytes until EOF or an error, then shut the socket down so that the other direction ends too."""
     with contextlib.suppress(OSError, EOFError):
         while chunk := receive(_CHUNK):
             send(chunk)

@@ -33,16 +33,16 @@ class Login:
     tunnel: str | None = None
 
     @classmethod
-    def from_output(cls, told: Mapping[str, Any]) -> "Login":
-        """From the form of `as_output`."""
+    def from_output(cls, output: Mapping[str, Any]) -> "Login":
+        """The inverse of `as_output`."""
         return cls(
-            address=told["address"],
-            port=int(told.get("port") or 22),
-            user=told.get("user") or "root",
-            key_file=told.get("keyFile"),
-            host_key=told.get("hostKey"),
-            jump=cls.from_output(told["jumpHost"]) if told.get("jumpHost") else None,
-            tunnel=told.get("tunnel"),
+            address=output["address"],
+            port=int(output.get("port") or 22),
+            user=output.get("user") or "root",
+            key_file=output.get("keyFile"),
+            host_key=output.get("hostKey"),
+            jump=cls.from_output(output["jumpHost"]) if output.get("jumpHost") else None,
+            tunnel=output.get("tunnel"),
         )
 
     def as_output(self) -> dict[str, Any]:
@@ -84,7 +84,7 @@ class Login:
         )
 
     def tunnel_command(self, root: Path | None) -> tuple[str, ...]:
-        """Leads its stdin and stdout to sshd through the shared connection; empty without a tunnel."""
+        """A command that connects its stdin and stdout to sshd through the tunnel; empty without one."""
         if not self.tunnel:
             return ()
         options = (*replace(self, tunnel=None).openssh_options(root), "-W", self.tunnel, *self.destination)
@@ -92,7 +92,7 @@ class Login:
 
     @property
     def shared_socket(self) -> str:
-        """Servers behind different jump hosts may have the same address."""
+        """The ControlPath. It depends on the jump host, since private addresses may repeat behind others."""
         return socket_path(
             " ".join(f"{one.user}@{one.address}:{one.port}" for one in (self, self.jump) if one)
         )
@@ -137,7 +137,7 @@ class Login:
 
     @property
     def url(self) -> str:
-        """As the Docker client takes it."""
+        """The URL for the Docker client."""
         address = f"[{self.address}]" if ":" in self.address else self.address
         return f"ssh://{self.user}@{address}:{self.port}"
 

@@ -26,7 +26,7 @@ _CHUNK = 65536
 
 @dataclass(frozen=True, kw_only=True)
 class Completed:
-    """A command that ran to its end."""
+    """The result of a finished command."""
 
     exit_status: int
     stdout: str
@@ -34,19 +34,19 @@ class Completed:
 
     @property
     def ok(self) -> bool:
-        """Whether it ended with status 0."""
+        """Whether the exit status is 0."""
         return self.exit_status == 0
 
     def reason(self) -> str:
-        """The last words of a failed command on one line, at most 300 characters."""
-        said = " ".join((self.stderr.strip() or self.stdout.strip()).split())
-        return f"exit status {self.exit_status}" + (f": {said[-300:]}" if said else "")
+        """The exit status and the last 300 characters of the output, on one line."""
+        output = " ".join((self.stderr.strip() or self.stdout.strip()).split())
+        return f"exit status {self.exit_status}" + (f": {output[-300:]}" if output else "")
 
 
 class Session:
-    """An authenticated connection to a server whose host key was checked.
+    """An authenticated connection to a server whose host key was verified.
 
-    Made by `connect`, used by one thread for commands one after another. With `sudo` they run as root
+    Created by `connect`, and used by one thread for one command at a time. With `sudo`, commands run as root
     although another user logged in.
     """
 
@@ -62,10 +62,10 @@ class Session:
     def run(
         self, command: str, *, stdin: str | None = None, timeout_seconds: float, close_stdin: bool = True
     ) -> Completed:
-        """Run a command in the server's shell and wait for its end.
+        """Run a command in the server's shell and wait for it to finish.
 
-        Secrets belong into `stdin`: the command itself is visible in the server's process list. An open stdin
-        is for commands that take its end for a hang-up.
+        Pass secrets in `stdin`: the command is visible in the server's process list. Leave stdin open for
+            commands that treat EOF as a hang-up.
         Raises CommandTimedOutError after `timeout_seconds`, ConnectionLostError if the session breaks.
         """
         deadline = time.monotonic() + timeout_seconds
@@ -73,11 +73,13 @@ class Session:
         try:
             return _drain(channel, stdin, deadline, close_stdin=close_stdin)
         except TimeoutError as exc:
-            said = f"a command on {self.name} took longer than {timeout_seconds:.0f} s: {_gist(command)}"
-            raise CommandTimedOutError(said) from exc
+            message = (
+                f"a command on {self.name} took longer than {timeout_seconds:.0f} s: {_abbreviate(command)}"
+            )
+            raise CommandTimedOutError(message) from exc
         except (OSError, EOFError) as exc:
-            said = f"the SSH session to {self.name} was interrupted during: {_gist(command)}"
-            raise ConnectionLostError(said) from exc
+            message = f"the SSH session to {self.name} was interrupted during: {_abbreviate(command)}"
+            raise ConnectionLostError(message) from exc
         finally:
             channel.close()
 
@@ -86,19 +88,19 @@ class Session:
     ) -> str:
         """The standard output of a command that has to succeed.
 
-        Raises CommandFailedError with "<doing> on <server> failed: <last words>" otherwise.
+        Raises CommandFailedError with "<doing> on <server> failed: <reason>" otherwise.
         """
         done = self.run(command, stdin=stdin, timeout_seconds=timeout_seconds)
         if not done.ok:
-            said = f"{doing} on {self.name} failed: {done.reason()}"
-            raise CommandFailedError(said)
+            message = f"{doing} on {self.name} failed: {done.reason()}"
+            raise CommandFailedError(message)
         return done.stdout
 
     def open_channel(self, host: str, port: int) -> "paramiko.Channel":
         """A byte stream to an address as seen from the server, such as 127.0.0.1:3306.
 
-        Raises UnreachableError if nothing listens there, or if the server's sshd forbids TCP forwarding;
-        ConnectionLostError if the session itself is gone, or nothing has come of the connection in time.
+        Raises UnreachableError if nothing listens there or the server's sshd forbids TCP forwarding, and
+        ConnectionLostError if the session is gone or the connection times out.
         """
         from paramiko import ChannelException, SSHException
 
@@ -107,38 +109,39 @@ class Session:
                 "direct-tcpip", (host, port), ("127.0.0.1", 0), timeout=CHANNEL_TIMEOUT_SECONDS
             )
         except ChannelException as exc:
-            said = f"no channel from {self.name} to {host}:{port}: {exc.text}"
-            raise UnreachableError(said) from exc
+            message = f"no channel from {self.name} to {host}:{port}: {exc.text}"
+            raise UnreachableError(message) from exc
         except (SSHException, EOFError, OSError) as exc:
-            said = f"the SSH session to {self.name} was interrupted before a channel to {host}:{port}"
+            message = f"the SSH session to {self.name} was interrupted before a channel to {host}:{port}"
             if self._transport.is_active():
-                said = f"{host}:{port} has not answered {self.name} within {CHANNEL_TIMEOUT_SECONDS:.0f} s"
-            raise ConnectionLostError(said) from exc
+                message = f"{host}:{port} has not answered {self.name} within {CHANNEL_TIMEOUT_SECONDS:.0f} s"
+            raise ConnectionLostError(message) from exc
 
     @contextmanager
     def holding(self, command: str, *, ready: str, timeout_seconds: float) -> Iterator[None]:
-        """Keep a command running while the block runs; it has to end by itself when its stdin closes.
+        """Keep a command running during the block. The command must exit when its stdin closes.
 
-        Raises SshError if the command ends, or says something else than the line `ready`, or says nothing
-        within `timeout_seconds`.
+        Raises SshError unless its first line is `ready` and arrives within `timeout_seconds`.
         """
         channel = self._exec(command)
         try:
             channel.settimeout(timeout_seconds)
-            said = b""
-            while not said.endswith(b"\n"):
+            line = b""
+            while not line.endswith(b"\n"):
                 byte = channel.recv(1)
                 if not byte:
                     break
-                said += byte
+                line += byte
         except TimeoutError as exc:
             channel.close()
-            late = f"{self.name} did not answer '{ready}' within {timeout_seconds:.0f} s: {_gist(command)}"
-            raise CommandTimedOutError(late) from exc
-        if said.decode(errors="replace").strip() != ready:
+            message = (
+                f"{self.name} did not answer '{ready}' within {timeout_seconds:.0f} s: {_abbreviate(command)}"
+            )
+            raise CommandTimedOutError(message) from exc
+        if line.decode(errors="replace").strip() != ready:
             channel.close()
-            odd = f"{self.name} did not answer '{ready}' to: {_gist(command)}"
-            raise SshError(odd)
+            message = f"{self.name} did not answer '{ready}' to: {_abbreviate(command)}"
+            raise SshError(message)
         try:
             yield
         finally:
@@ -155,13 +158,13 @@ class Session:
             channel = self._transport.open_session(timeout=CHANNEL_TIMEOUT_SECONDS)
             channel.exec_command(through_sudo(command) if self._sudo else command)
         except (SSHException, EOFError, OSError) as exc:
-            said = f"the SSH session to {self.name} was interrupted before: {_gist(command)}"
-            raise ConnectionLostError(said) from exc
+            message = f"the SSH session to {self.name} was interrupted before: {_abbreviate(command)}"
+            raise ConnectionLostError(message) from exc
         return channel
 
 
 def through_sudo(command: str) -> str:
-    """A shell command as one that runs as root, and fails instead of prompting for a password."""
+    """Wraps a shell command to run as root, and to fail instead of prompting for a password."""
     return f"sudo -n -H bash -c {shlex.quote(command)}"
 
 
@@ -203,7 +206,7 @@ def _feed(channel: "paramiko.Channel", text: str, close: bool) -> None:
         if close:
             channel.shutdown_write()
     except (OSError, EOFError):
-        return  # The command ended without reading its input; its exit status tells the rest.
+        return  # The command exited without reading its input; its exit status shows why.
 
 
 def _collect(receive: Callable[[int], bytes], into: list[bytes]) -> None:
@@ -211,9 +214,9 @@ def _collect(receive: Callable[[int], bytes], into: list[bytes]) -> None:
         while chunk := receive(_CHUNK):
             into.append(chunk)
     except (OSError, EOFError):
-        return  # The reader of stdout meets the same end and reports it.
+        return  # The reader of stdout gets the same error and reports it.
 
 
-def _gist(command: str) -> str:
+def _abbreviate(command: str) -> str:
     line = " ".join(command.split())
     return line if len(line) <= 120 else line[:117] + "..."

@@ -1,4 +1,4 @@
-"""How to reach a server: the plain form inside a provider, and the form in which resources are given it."""
+"""How to reach a server over SSH: `SshInputs` as a resource input, and `Target` inside a provider."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -34,14 +34,14 @@ class SshInputs(_SshInputsRequired, total=False):
 
 @dataclass(frozen=True, kw_only=True)
 class Target:
-    """A server's SSH door.
+    """A server's SSH endpoint, and the credentials for it.
 
     private_key: empty to log in through the SSH agent, or else with the default key files.
-    agent_key: the one key of the agent to offer, as "<type> <base64>"; None offers all of them.
+    agent_key: the only agent key to offer, as "<type> <base64>"; None offers all of them.
     host_key: "<type> <base64>" as recorded at first contact; None only for that contact.
-    user: any other than root runs its commands through sudo.
+    user: users other than root run commands through sudo.
     jump: the jump host through which the server is reached.
-    tunnel: the command that leads to its sshd through a shared connection (`tunnel.py`), past the jump host.
+    tunnel: a command that reaches sshd through a shared connection (`tunnel.py`); it replaces `jump`.
     """
 
     host: str

@@ -37,16 +37,16 @@ _LOCAL_PORTS = range(20000, 32000)
 
 
 class TunnelRefusedError(SshError):
-    """OpenSSH's login or the host key was refused; a direct connection tells more exactly why."""
+    """OpenSSH's login or the host key was refused; a direct connection gives a more precise error."""
 
 
 def socket_path(identity: str) -> str:
-    """Of the shared connection, relative to the project. tools/driver/servers.py has the same."""
+    """The shared connection's socket, relative to the project. Must match tools/driver/servers.py."""
     return f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
 
 
 def open_tunnel(command: Sequence[str]) -> socket.socket:
-    """A socket at which the server's sshd answers. Raises OSError or TunnelRefusedError."""
+    """A socket connected to the server's sshd. Raises OSError or TunnelRefusedError."""
     ours, theirs = socket.socketpair()
     with tempfile.TemporaryFile() as errors:
         with theirs:  # in a session of its own: after Ctrl-C, Pulumi finishes its steps
@@ -60,10 +60,10 @@ def open_tunnel(command: Sequence[str]) -> socket.socket:
         ours.close()
         ssh.terminate()
         errors.seek(0)
-        said = " ".join(errors.read().decode(errors="replace").split())
-    if any(words in said for words in _REFUSALS):
-        raise TunnelRefusedError(said)
-    raise ConnectionError(said[-300:] or "timed out")
+        message = " ".join(errors.read().decode(errors="replace").split())
+    if any(words in message for words in _REFUSALS):
+        raise TunnelRefusedError(message)
+    raise ConnectionError(message[-300:] or "timed out")
 
 
 def open_now(path: str, root: Path) -> str | None:
