@@ -1,4 +1,4 @@
-"""The swarm over its servers: made, joined, labelled and left through the Docker CLI over SSH."""
+"""Docker Swarm resources: creating, joining, labelling and leaving a swarm with the Docker CLI over SSH."""
 
 from providers.swarm.docker_view import CLUSTER_LABEL, SERVER_LABEL
 from providers.swarm.errors import SwarmError

@@ -1,4 +1,4 @@
-"""Releases of Docker Engine with faults that matter to a stack."""
+"""Releases of Docker Engine with bugs that affect a stack."""
 
 import re
 from collections.abc import Mapping

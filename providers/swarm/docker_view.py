@@ -1,4 +1,4 @@
-"""What Docker on a server says about the swarm, read over SSH."""
+"""Reads the swarm's state from Docker on a server, over SSH."""
 
 import json
 from collections.abc import Mapping
@@ -13,17 +13,17 @@ from providers.swarm.errors import SwarmError
 SERVER_LABEL = "galera-swarm.server"
 #: The service label that names the Galera cluster a member belongs to.
 CLUSTER_LABEL = "galera-swarm.cluster"
-#: Seconds that a reading docker command may take.
+#: The timeout of a read-only docker command.
 READ_SECONDS = 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class LocalSwarm:
-    """A server's own view.
+    """The swarm as one server sees it.
 
     state: "inactive", "pending", "active", "locked" or "error".
     swarm_id: known to managers only, and only while they have a leader.
-    is_manager: a manager that can do its work; is_leaderless: one that cannot, for want of a leader.
+    is_manager: a manager that has a leader; is_leaderless: a manager that has none.
     managers: node id to "address:port" of the managers it knows.
     """
 
@@ -52,14 +52,14 @@ class Node:
 
     @property
     def server(self) -> str:
-        """Name of the server it is, by its label or else its hostname."""
+        """The server's name, from the node's label or else its hostname."""
         return self.labels.get(SERVER_LABEL) or self.hostname
 
     @property
     def is_raft_member(self) -> bool:
-        """Whether it has a vote among the managers.
+        """Whether the node has a vote among the managers.
 
-        A manager that never finished joining has none, and one that is demoted keeps it for some seconds.
+        A manager that never finished joining has none, and a demoted manager keeps it for some seconds.
         """
         return bool(self.address)
 
@@ -68,7 +68,7 @@ class Node:
 class Service:
     """A service, how many tasks it should have, and where they run.
 
-    nodes: a node id for each task that is to run and was last seen running, the dead nodes among them.
+    nodes: a node id for each task that should run and was last seen running, including dead nodes.
     """
 
     name: str
@@ -77,41 +77,41 @@ class Service:
 
 
 def local_swarm(session: Session) -> LocalSwarm | None:
-    """The server's own view of the swarm; None where no Docker answers."""
+    """The server's own view of the swarm; None if Docker does not answer."""
     done = session.run("docker info --format '{{json .Swarm}}'", timeout_seconds=READ_SECONDS)
     if not done.ok or not done.stdout.strip().startswith("{"):
         return None
-    said = json.loads(done.stdout)
-    swarm_id = (said.get("Cluster") or {}).get("ID") or None
+    info = json.loads(done.stdout)
+    swarm_id = (info.get("Cluster") or {}).get("ID") or None
     return LocalSwarm(
-        state=str(said.get("LocalNodeState") or "inactive"),
-        node_id=str(said.get("NodeID") or ""),
+        state=str(info.get("LocalNodeState") or "inactive"),
+        node_id=str(info.get("NodeID") or ""),
         swarm_id=swarm_id,
-        is_manager=bool(said.get("ControlAvailable")) and swarm_id is not None,
-        is_leaderless=bool(said.get("ControlAvailable")) and swarm_id is None,
-        managers={peer["NodeID"]: peer["Addr"] for peer in said.get("RemoteManagers") or ()},
-        error=str(said.get("Error") or ""),
+        is_manager=bool(info.get("ControlAvailable")) and swarm_id is not None,
+        is_leaderless=bool(info.get("ControlAvailable")) and swarm_id is None,
+        managers={peer["NodeID"]: peer["Addr"] for peer in info.get("RemoteManagers") or ()},
+        error=str(info.get("Error") or ""),
     )
 
 
 def docker_swarm(session: Session) -> LocalSwarm:
-    """As `local_swarm`. Raises SwarmError where no Docker answers."""
+    """Like `local_swarm`, but raises SwarmError if Docker does not answer."""
     local = local_swarm(session)
     if local is None:
-        said = f"Docker does not answer on {session.name}: see `systemctl status docker` there"
-        raise SwarmError(said)
+        message = f"Docker does not answer on {session.name}: see `systemctl status docker` there"
+        raise SwarmError(message)
     return local
 
 
 def nodes(manager: Session) -> list[Node]:
     """All nodes of the swarm."""
-    said = must_when_led(
+    output = must_when_led(
         manager,
         "nodes=$(docker node ls -q) && docker node inspect $nodes",
         doing="listing the swarm's nodes",
         timeout_seconds=READ_SECONDS,
     )
-    return [_node(item) for item in json.loads(said)]
+    return [_node(item) for item in json.loads(output)]
 
 
 def node_by_id(manager: Session, node_id: str) -> Node | None:
@@ -121,21 +121,21 @@ def node_by_id(manager: Session, node_id: str) -> Node | None:
 
 def running_tasks(manager: Session, node_id: str) -> list[str]:
     """Names of the tasks that have not ended on a node."""
-    said = must_when_led(
+    output = must_when_led(
         manager,
         f"docker node ps {node_id} --format '{{{{.Name}}}} {{{{.CurrentState}}}}'",
         doing="listing a node's tasks",
         timeout_seconds=READ_SECONDS,
     )
-    lines = [line.split() for line in said.splitlines() if line.strip()]
+    lines = [line.split() for line in output.splitlines() if line.strip()]
     return [words[0] for words in lines if len(words) > 1 and words[1] in _LIVE]
 
 
 def services_of_cluster(manager: Session) -> dict[str, list[Service]]:
     """The services of all Galera members, by the name of their cluster."""
     listed = f"docker service ls --filter label={CLUSTER_LABEL}"
-    # `service ls` counts a task as running for as long as nobody has seen it end, on a dead node for ever.
-    said = must_when_led(
+    # `service ls` counts a task as running until its node reports the exit, which a dead node never does.
+    output = must_when_led(
         manager,
         f"{listed} -q | xargs -r docker service inspect"
         f" --format 'service {{{{.ID}}}} {{{{index .Spec.Labels \"{CLUSTER_LABEL}\"}}}} {{{{.Spec.Name}}}}'"
@@ -145,7 +145,7 @@ def services_of_cluster(manager: Session) -> dict[str, list[Service]]:
         doing="listing the members' services",
         timeout_seconds=READ_SECONDS,
     )
-    lines = [line.split() for line in said.splitlines() if line.strip()]
+    lines = [line.split() for line in output.splitlines() if line.strip()]
     wanted = {words[1]: wanted_tasks(words[2]) for words in lines if words[0] == "count"}
     running: dict[str, list[str]] = {}
     for words in lines:
@@ -180,5 +180,5 @@ def _node(item: Mapping[str, Any]) -> Node:
 
 
 def wanted_tasks(replicas: str) -> int:
-    """Of `2/3`, as Docker counts a service's tasks, the 3; 0 where it says nothing."""
+    """The desired number of tasks in Docker's `2/3`, here 3; 0 if it is missing."""
     return int(replicas.partition("/")[2] or 0)

@@ -1,18 +1,18 @@
-"""Commands to a manager that are given again while the managers have no leader, for a moment after a loss."""
+"""Retries commands to a manager during the election that follows the loss of the leader."""
 
 from providers.patience import Patience
 from providers.ssh import CommandFailedError, Session
 
-#: Seconds for the managers to elect a leader, and to hear that it leads.
+#: Seconds for the managers to elect a leader and learn of it.
 ELECTION_SECONDS = 30.0
-#: Docker's words without a leader, and while a manager still asks the one that is gone.
+#: Docker's errors when there is no leader, and while a manager still forwards to the lost one.
 _LEADERLESS = ("does not have a leader", "code = Unavailable", "code = DeadlineExceeded")
 
 
 def must_when_led(manager: Session, command: str, *, doing: str, timeout_seconds: float = 60.0) -> str:
-    """As `Session.must`, over an election; for commands that may be given twice.
+    """Like `Session.must`, but retries during an election. The command must be safe to repeat.
 
-    Raises CommandFailedError, with Docker's words where no leader was elected.
+    Raises CommandFailedError, with Docker's error if no leader was elected.
     """
     patience = Patience(ELECTION_SECONDS)
     for _ in patience.pauses():

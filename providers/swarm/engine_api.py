@@ -1,7 +1,7 @@
-"""Calls of Docker's API on a server without a secret in any process list.
+"""Calls Docker's API on a server, so that no secret appears in a process list.
 
-`docker swarm join` takes its token as an argument only. `docker system dial-stdio` hands the engine's socket
-to the SSH channel, so the same call travels as a request on stdin.
+`docker swarm join` accepts its token only as an argument. `docker system dial-stdio` connects the daemon's
+socket to the SSH channel, so the same call can be sent as a request on stdin.
 """
 
 import json
@@ -14,32 +14,32 @@ from providers.swarm.errors import SwarmError
 
 
 def post(session: Session, path: str, body: Mapping[str, Any], *, timeout_seconds: float) -> tuple[int, str]:
-    """HTTP status and the engine's message (empty on success).
+    """The HTTP status and Docker's message, which is empty on success.
 
-    Raises SwarmError if something else than the engine answers.
+    Raises SwarmError if the response is not HTTP.
     """
     payload = json.dumps(body)
     head = (
         f"POST {path} HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: {len(payload.encode())}"
     )
-    status, rest = _asked(session, head, payload, timeout_seconds)
+    status, rest = _request(session, head, payload, timeout_seconds)
     return status, _message(rest)
 
 
 def get(session: Session, path: str, *, timeout_seconds: float) -> Mapping[str, Any]:
-    """The object that the engine answers with, for what its command line has no option for.
+    """The JSON response, for queries that the Docker CLI has no option for.
 
-    Raises SwarmError if the engine does not answer, or with anything else than success.
+    Raises SwarmError if Docker does not answer, or returns an error.
     """
-    status, rest = _asked(session, f"GET {path} HTTP/1.1", "", timeout_seconds)
+    status, rest = _request(session, f"GET {path} HTTP/1.1", "", timeout_seconds)
     if status != HTTPStatus.OK:
-        said = f"Docker on {session.name} answers {path} with {status}: {_message(rest)}"
-        raise SwarmError(said)
+        message = f"Docker on {session.name} answers {path} with {status}: {_message(rest)}"
+        raise SwarmError(message)
     return dict(json.loads(rest[rest.find("{") : rest.rfind("}") + 1]))
 
 
-def _asked(session: Session, head: str, payload: str, timeout_seconds: float) -> tuple[int, str]:
-    """Status, and everything behind the answer's head."""
+def _request(session: Session, head: str, payload: str, timeout_seconds: float) -> tuple[int, str]:
+    """The status and the body of the response."""
     request = f"{head}\r\nHost: docker\r\nConnection: close\r\n\r\n{payload}"
     done = session.run(
         "docker system dial-stdio", stdin=request, timeout_seconds=timeout_seconds, close_stdin=False
@@ -47,8 +47,8 @@ def _asked(session: Session, head: str, payload: str, timeout_seconds: float) ->
     first, _, rest = done.stdout.partition("\r\n\r\n")
     words = first.split(" ", 2)
     if len(words) < 2 or not words[0].startswith("HTTP/") or not words[1].isdigit():
-        said = f"Docker on {session.name} does not answer on its socket: {done.reason()}"
-        raise SwarmError(said)
+        message = f"Docker on {session.name} does not answer on its socket: {done.reason()}"
+        raise SwarmError(message)
     return int(words[1]), rest
 
 

@@ -1,12 +1,12 @@
-"""What can go wrong with a swarm. Each message names the server, the cause and the remedy."""
+"""Swarm errors. Each message names the server, the cause and the remedy."""
 
 
 class SwarmError(Exception):
-    """The swarm, or a server's place in it, is not as it has to be."""
+    """The swarm, or a server's membership in it, is not in the required state."""
 
 
 class NoManagerError(SwarmError):
-    """None of the servers that were asked is a manager of the swarm that can do its work."""
+    """None of the given servers is a working manager of the swarm."""
 
 
 class NoServiceError(SwarmError):

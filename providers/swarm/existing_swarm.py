@@ -1,4 +1,4 @@
-"""Whether servers manage a swarm already, and which one: a second swarm must never be made beside it."""
+"""Detects a swarm that the servers already manage, so that a second one is never created beside it."""
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -12,15 +12,15 @@ from providers.swarm.errors import SwarmError
 from providers.swarm.joining import SERVER_PATIENCE_SECONDS
 from providers.swarm.manager_link import reach
 
-#: Seconds for one server to answer; it is asked again.
+#: Seconds for one attempt to reach a server.
 _ANSWER_SECONDS = SERVER_PATIENCE_SECONDS / 4
-#: There while an engine belongs to a swarm, running or not; `docker swarm leave` takes it away.
+#: Exists while Docker belongs to a swarm, even if the daemon is down; `docker swarm leave` removes it.
 _SWARM_STATE = "/var/lib/docker/swarm/docker-state.json"
 
 
 @dataclass(frozen=True)
 class Doubt:
-    """Why a server may hold a swarm that it cannot name now."""
+    """The server may manage a swarm, but cannot report it now."""
 
     reason: str
 
@@ -30,15 +30,15 @@ Answer = str | Doubt | None
 
 
 def answers(servers: Sequence[Mapping[str, Any]], who: str) -> list[Answer]:
-    """What each server says, asked again while a doubt is left and none of them names a swarm.
+    """Each server's answer. Retries while any is in doubt and none reports a swarm.
 
-    Managers that were just frozen, restarted or cut off have no leader for some seconds, and can name none.
+    Managers that were just frozen, restarted or cut off have no leader for some seconds, and no swarm id.
     """
     if not servers:
         return []
     patience = Patience(SERVER_PATIENCE_SECONDS)
     for _ in patience.pauses():
-        given = _asked(servers)
+        given = _ask_all(servers)
         doubts = reasons(given)
         if not doubts or any(isinstance(answer, str) for answer in given):
             break
@@ -48,38 +48,40 @@ def answers(servers: Sequence[Mapping[str, Any]], who: str) -> list[Answer]:
 
 
 def reasons(given: Sequence[Answer]) -> list[str]:
-    """Of all the doubts among the answers."""
+    """The reasons of all doubts among the answers."""
     return [answer.reason for answer in given if isinstance(answer, Doubt)]
 
 
 def existing_swarm(servers: Sequence[Mapping[str, Any]], who: str) -> str | None:
-    """Id of the swarm that the servers manage; None if they manage none.
+    """The id of the swarm that the servers manage; None if they manage none.
 
-    Raises SwarmError if one of them is in doubt while no other one has a swarm, or if they have several.
+    Raises SwarmError if they manage several, or if a server is in doubt and no other one reports a swarm.
     """
     given = answers(servers, who)
     swarms = sorted({answer for answer in given if isinstance(answer, str)})
     if len(swarms) > 1:
-        said = f"the managers are in {len(swarms)} different swarms ({', '.join(swarms)}): keep one of them"
-        raise SwarmError(said)
+        message = (
+            f"the managers are in {len(swarms)} different swarms ({', '.join(swarms)}): keep one of them"
+        )
+        raise SwarmError(message)
     if swarms:
         return swarms[0]
     doubts = reasons(given)
     if doubts:
-        said = (
+        message = (
             "a manager that may hold the swarm cannot be checked, so no new swarm is created"
             f" ({'; '.join(doubts)}): bring it back, then run `galera-swarm up` again"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
     return None
 
 
 def none_has_one(servers: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether every server answers, and that it manages no swarm."""
-    return all(answer is None for answer in _asked(servers))
+    """Whether every server answers and reports that it manages no swarm."""
+    return all(answer is None for answer in _ask_all(servers))
 
 
-def _asked(servers: Sequence[Mapping[str, Any]]) -> list[Answer]:
+def _ask_all(servers: Sequence[Mapping[str, Any]]) -> list[Answer]:
     with ThreadPoolExecutor(max_workers=len(servers)) as pool:
         return list(pool.map(_ask, servers))
 

@@ -36,18 +36,18 @@ class SwarmHeartbeatArgs:
 
 
 class SwarmHeartbeatProvider(StatelessProvider):
-    """Raises the period, and keeps a longer one that an operator has set. No task restarts."""
+    """Raises the period, but keeps a longer one that an operator has set. Restarts no task."""
 
     INPUTS: ClassVar = inputs_of(SwarmHeartbeatArgs)
     COMPARED: ClassVar = INPUTS
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Raises SwarmError if no manager answers."""
-        return CreateResult("heartbeat", outs=_raised(without_provider(props)))
+        return CreateResult("heartbeat", outs=_raise_period(without_provider(props)))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Raises SwarmError if no manager answers."""
-        return UpdateResult(outs=_raised(self.taken_over(_olds, _news)))
+        return UpdateResult(outs=_raise_period(self.taken_over(_olds, _news)))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """A period that was shortened shows as a change."""
@@ -60,7 +60,7 @@ class SwarmHeartbeatProvider(StatelessProvider):
 
 
 class SwarmHeartbeat(Resource, module="swarm", name="SwarmHeartbeat"):
-    """The swarm's dispatcher heartbeat. It ends with the swarm."""
+    """The swarm's dispatcher heartbeat period. Deleting the resource does not reset it."""
 
     def __init__(
         self, name: str, args: SwarmHeartbeatArgs, opts: pulumi.ResourceOptions | None = None
@@ -78,7 +78,7 @@ def _period(manager: Session) -> int:
     return int(nanoseconds) // 1_000_000_000
 
 
-def _raised(props: Mapping[str, Any]) -> dict[str, Any]:
+def _raise_period(props: Mapping[str, Any]) -> dict[str, Any]:
     seconds, swarm_id = whole(props, "seconds"), props["swarm_id"]
     with any_manager(props["managers"], patience_seconds=_PATIENCE_SECONDS, swarm_id=swarm_id) as (
         manager,

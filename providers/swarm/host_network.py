@@ -1,7 +1,7 @@
-"""The swarm's name for the servers' own network, for services that work on it without a network of their own.
+"""The swarm-scoped id of the `host` network, for services that use the servers' own network.
 
-Every engine has a network called `host` with an id of its own; a service has to be given the swarm's. Given
-anything else, its spec reads back differently and shows as a change for ever.
+Each Docker daemon has its own id for `host`, but a service needs the swarm's. With any other id or name, its
+spec reads back differently and shows as a permanent diff.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,14 +23,14 @@ PATIENCE_SECONDS = 30.0
 
 @dataclass(frozen=True, kw_only=True)
 class HostNetworkArgs:
-    """swarm_id: another swarm has another network. managers: SSH to the managers, asked in this order."""
+    """swarm_id: each swarm has its own id for the network. managers: SSH to the managers, tried in order."""
 
     swarm_id: pulumi.Input[str]
     managers: Sequence[SshInputs]
 
 
 class HostNetworkProvider(StatelessProvider):
-    """Looks once for each swarm."""
+    """Looks the id up once per swarm."""
 
     INPUTS: ClassVar = inputs_of(HostNetworkArgs)
     COMPARED: ClassVar = all_but(INPUTS, "managers")
@@ -40,15 +40,15 @@ class HostNetworkProvider(StatelessProvider):
         return CreateResult("host", outs={**without_provider(props), "network_id": _network_id(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Another swarm."""
+        """The swarm has changed, so look the id up again."""
         return UpdateResult(outs={**self.taken_over(_olds, _news), "network_id": _network_id(_news)})
 
 
 class HostNetwork(Resource, module="swarm", name="HostNetwork"):
-    """The network that is the servers' own."""
+    """The swarm's `host` network."""
 
     network_id: pulumi.Output[str]
-    """What a service is given as the id of its network."""
+    """The network id to put in a service's spec."""
 
     def __init__(self, name: str, args: HostNetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(HostNetworkProvider(), name, props_of(args, HostNetwork), opts)

@@ -1,8 +1,8 @@
-"""Whether a registry has an image, asked without credentials and without waiting long.
+"""A quick, anonymous check of whether a registry has an image.
 
-The questions are those of the OCI distribution specification: a tag is looked up by `HEAD …/manifests/TAG`,
-and a registry that wants a token even from strangers says where they get one. What has no plain answer (a
-private repository, a proxy in between, no network) is not known here, and left to the servers.
+It follows the OCI distribution specification: `HEAD …/manifests/TAG` looks a tag up, and a registry that
+requires a token for anonymous access says where to get one. Without a clear answer (a private repository, a
+proxy, no network) the image is not reported, and the servers find out when they pull.
 """
 
 import http.client
@@ -15,9 +15,9 @@ import urllib.request
 from collections.abc import Iterable
 from typing import Any
 
-#: For all images together, in seconds: a question before an order, not a condition of it.
+#: The timeout for all images together. The check is a courtesy before ordering, not a precondition.
 PATIENCE_SECONDS = 4.0
-#: Docker Hub answers there, and calls its own images `library/NAME`.
+#: Docker Hub's API host. Official images are called `library/NAME` there.
 HUB = "registry-1.docker.io"
 _MANIFESTS = ", ".join(
     [
@@ -31,7 +31,7 @@ _LONGEST_ANSWER = 1 << 16
 
 
 def split(image: str) -> tuple[str, str, str]:
-    """The registry, the repository in it and the tag of a reference."""
+    """Splits an image reference into registry, repository and tag."""
     first, slash, rest = image.partition("/")
     if not slash or not (set(first) & {".", ":"} or first == "localhost"):
         first, rest = HUB, image if slash else f"library/{image}"
@@ -45,15 +45,15 @@ def registry_named(host: str) -> str:
 
 
 def missing(images: Iterable[str], patience_seconds: float = PATIENCE_SECONDS) -> list[str]:
-    """Those that their registries say they do not have."""
+    """The images that their registries report as missing."""
     found: dict[str, bool] = {}
 
-    def look(image: str) -> None:
+    def check(image: str) -> None:
         registry, name, tag = split(image)
         found[image] = is_missing(f"https://{registry}", name, tag, patience_seconds)
 
-    # A name that does not resolve can take longer than any timeout; nobody waits for these at the end.
-    threads = {image: threading.Thread(target=look, args=(image,), daemon=True) for image in images}
+    # DNS resolution can outlast any timeout, so these are daemon threads that do not delay the exit.
+    threads = {image: threading.Thread(target=check, args=(image,), daemon=True) for image in images}
     for thread in threads.values():
         thread.start()
     for thread in threads.values():
@@ -63,7 +63,7 @@ def missing(images: Iterable[str], patience_seconds: float = PATIENCE_SECONDS) -
 
 
 def is_missing(address: str, name: str, tag: str, patience_seconds: float = PATIENCE_SECONDS) -> bool:
-    """Whether the registry at this address says that it has no such tag; False also when it says nothing."""
+    """Whether the registry reports that the tag does not exist; False if it gives no clear answer."""
     url = f"{address}/v2/{name}/manifests/{tag}"
     try:
         status, challenge = _head(url, "", patience_seconds)
@@ -76,7 +76,7 @@ def is_missing(address: str, name: str, tag: str, patience_seconds: float = PATI
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    """An answer from elsewhere is none of the registry's."""
+    """Only the registry's own response counts."""
 
     def redirect_request(self, *_: Any, **__: Any) -> None:
         return None
@@ -95,23 +95,23 @@ def _head(url: str, token: str, patience_seconds: float) -> tuple[int, str]:
 
 
 def _token(address: str, name: str, challenge: str, patience_seconds: float) -> str:
-    """What a stranger gets; nothing where the registry sends him to a place that is not its own."""
-    told = dict(re.findall(r'(\w+)="([^"]*)"', challenge))
-    realm = told.get("realm", "")
-    if not challenge.lower().startswith("bearer") or not _is_of(realm, address):
+    """An anonymous token; empty if the challenge points outside the registry's domain."""
+    parameters = dict(re.findall(r'(\w+)="([^"]*)"', challenge))
+    realm = parameters.get("realm", "")
+    if not challenge.lower().startswith("bearer") or not _same_domain(realm, address):
         return ""
-    asked = {
+    query = {
         "scope": f"repository:{name}:pull",
-        **({"service": told["service"]} if "service" in told else {}),
+        **({"service": parameters["service"]} if "service" in parameters else {}),
     }
-    url = f"{realm}?{urllib.parse.urlencode(asked)}"
+    url = f"{realm}?{urllib.parse.urlencode(query)}"
     with urllib.request.build_opener(_NoRedirects).open(url, timeout=patience_seconds) as answer:
-        said = json.loads(answer.read(_LONGEST_ANSWER))
-    return str(said.get("token") or said.get("access_token") or "") if isinstance(said, dict) else ""
+        body = json.loads(answer.read(_LONGEST_ANSWER))
+    return str(body.get("token") or body.get("access_token") or "") if isinstance(body, dict) else ""
 
 
-def _is_of(realm: str, address: str) -> bool:
-    """Whether both are served alike and by one domain, as auth.docker.io and registry-1.docker.io are."""
+def _same_domain(realm: str, address: str) -> bool:
+    """Whether both URLs share scheme and domain, as auth.docker.io and registry-1.docker.io do."""
     there, here = urllib.parse.urlsplit(realm), urllib.parse.urlsplit(address)
     if there.scheme != here.scheme or not there.hostname or not here.hostname:
         return False

@@ -1,4 +1,4 @@
-"""What happens to a `SwarmInit`: made, found, joined again by a new first server, dissolved last of all."""
+"""`SwarmInit`: creates or adopts the swarm, rejoins a replaced first server, and finally dissolves it."""
 
 import shlex
 import sys
@@ -23,16 +23,16 @@ from providers.swarm.manager_link import any_manager, reach, same_server
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmInitArgs:
-    """Where the swarm begins.
+    """The first server, and the swarm's settings.
 
     ssh: the first server.
     server_id: its id in the cloud.
-    advertise_address: its private address, on which managers and nodes speak to each other.
+    advertise_address: its private address, which carries the traffic between nodes.
     data_path_port: UDP port of the overlay traffic; None for Docker's 4789. Fixed for the life of the swarm.
-    address_pool, address_pool_mask: CIDR range and prefix length of networks without a subnet of their own;
+    address_pool, address_pool_mask: CIDR range and prefix length for networks without an explicit subnet;
         None for Docker's 10.0.0.0/8 in pieces of /24. Fixed for the life of the swarm.
-    managers: the servers of the other managers. If they have this swarm, the first server joins it: the
-        replacement of the first server never makes a second swarm.
+    managers: the other managers. If they already have a swarm, the first server joins it, so replacing the
+        first server never creates a second swarm.
     """
 
     ssh: SshInputs
@@ -51,65 +51,65 @@ class SwarmInitProvider(StatelessProvider):
     COMPARED: ClassVar = all_but(INPUTS, "data_path_port", "address_pool", "address_pool_mask")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Make the swarm, or find it on the first server or on another manager.
+        """Create the swarm, or adopt the one on the first server or on another manager.
 
-        Raises SwarmError if the first server is in a swarm as a worker, or if another manager does not
-        answer: it may hold the swarm that a second one must not be made beside.
+        Raises SwarmError if the first server is a worker in a swarm, or if another manager does not answer,
+        since that manager may already have a swarm.
         """
         outs = without_provider(props)
         found = existing_swarm(_others(props), _name(props))
         if found is not None:
-            outs |= _joined_again(props, found)
+            outs |= _rejoin(props, found)
         else:
             with reach(props["ssh"], SERVER_PATIENCE_SECONDS) as server:
-                outs |= _made(server, props)
+                outs |= _initialise(server, props)
         return CreateResult(str(outs["swarm_id"]), outs=outs)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The first server may be another one now: it joins the swarm that its fellow managers have."""
+        """The first server may have been replaced; if so, it joins the other managers' swarm."""
         outs = self.taken_over(_olds, _news)
         given = answers([_news["ssh"], *_others(_news)], _name(_news))
         if given[0] == _id:
             with reach(_news["ssh"], SERVER_PATIENCE_SECONDS) as server:
-                return UpdateResult(outs=outs | _facts(server, docker_swarm(server)))
+                return UpdateResult(outs=outs | _outputs(server, docker_swarm(server)))
         if _id not in given:
             doubts = "; ".join(reasons(given))
-            said = (
+            message = (
                 f"no manager of swarm {_id} is reachable for {_name(_news)} to join"
                 f" ({doubts or 'none of them is in it'}): bring one back, or run `galera-swarm refresh` to"
                 " record that the swarm is gone"
             )
-            raise SwarmError(said)
-        return UpdateResult(outs=outs | _joined_again(_news, _id))
+            raise SwarmError(message)
+        return UpdateResult(outs=outs | _rejoin(_news, _id))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Gone only if every server answers and none of them has the swarm."""
-        doors = [props["ssh"], *_others(props)]
+        managers = [props["ssh"], *_others(props)]
         try:
-            with any_manager(doors, patience_seconds=1.0, swarm_id=id_) as (manager, _):
+            with any_manager(managers, patience_seconds=1.0, swarm_id=id_) as (manager, _):
                 return self.found(id_, {**props, **_tokens(manager)})
         except (SwarmError, SshError) as exc:
-            if none_has_one(doors):
+            if none_has_one(managers):
                 return gone()
             print(f"warning: {exc}", file=sys.stderr)
             return self.found(id_, props)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """The last to leave. Raises SwarmError if the first server is silent and nobody says it is gone."""
+        """Dissolve the swarm. Raises SwarmError if the first server is unreachable and not declared lost."""
         dissolve(_props["ssh"], _id)
 
 
 class SwarmInit(Resource, module="swarm", name="SwarmInit"):
-    """One swarm, for as long as any of its managers lives."""
+    """A swarm, which exists for as long as any of its managers does."""
 
     swarm_id: pulumi.Output[str]
     """Id of the swarm (of its cluster object)."""
     node_id: pulumi.Output[str]
     """Id of the first server's node."""
     manager_token: pulumi.Output[str]
-    """What a manager joins with; a secret."""
+    """The join token for managers; a secret."""
     worker_token: pulumi.Output[str]
-    """What a worker joins with; a secret."""
+    """The join token for workers; a secret."""
 
     def __init__(self, name: str, args: SwarmInitArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         hidden = pulumi.ResourceOptions(additional_secret_outputs=["manager_token", "worker_token"])
@@ -117,7 +117,7 @@ class SwarmInit(Resource, module="swarm", name="SwarmInit"):
         super().__init__(SwarmInitProvider(), name, props_of(args, SwarmInit), options)
 
 
-def _made(server: Session, props: Mapping[str, Any]) -> dict[str, Any]:
+def _initialise(server: Session, props: Mapping[str, Any]) -> dict[str, Any]:
     local = docker_swarm(server)
     if local.state == "inactive":
         options = f"--advertise-addr {props['advertise_address']}"
@@ -130,16 +130,16 @@ def _made(server: Session, props: Mapping[str, Any]) -> dict[str, Any]:
         server.must(f"docker swarm init {options}", doing="creating the swarm", timeout_seconds=120)
         local = docker_swarm(server)
     if not local.is_manager:
-        said = (
+        message = (
             f"{server.name} is in a swarm already, as"
             f" {'a worker' if local.state == 'active' else local.state}: if nothing of it is needed, run"
             " `docker swarm leave --force` there, then `galera-swarm up` again"
         )
-        raise SwarmError(said)
-    return _facts(server, local)
+        raise SwarmError(message)
+    return _outputs(server, local)
 
 
-def _joined_again(props: Mapping[str, Any], swarm_id: str) -> dict[str, Any]:
+def _rejoin(props: Mapping[str, Any], swarm_id: str) -> dict[str, Any]:
     with reach(props["ssh"], SERVER_PATIENCE_SECONDS) as server:
         hostname = server.must("hostname -s", doing="asking for the hostname").strip()
     joiner = Joiner(
@@ -154,17 +154,17 @@ def _joined_again(props: Mapping[str, Any], swarm_id: str) -> dict[str, Any]:
         return {"swarm_id": swarm_id, "node_id": node_id, **_tokens(manager)}
 
 
-def _facts(manager: Session, local: LocalSwarm) -> dict[str, Any]:
+def _outputs(manager: Session, local: LocalSwarm) -> dict[str, Any]:
     return {"swarm_id": local.swarm_id, "node_id": local.node_id, **_tokens(manager)}
 
 
 def _tokens(manager: Session) -> dict[str, str]:
-    said = must_when_led(
+    output = must_when_led(
         manager,
         "docker swarm join-token -q manager && docker swarm join-token -q worker",
         doing="asking for the join tokens",
     )
-    managers, workers = said.split()
+    managers, workers = output.split()
     return {"manager_token": managers, "worker_token": workers}
 
 

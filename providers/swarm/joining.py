@@ -1,4 +1,4 @@
-"""A server becomes a node: adopted if it is one already, cleared of what an earlier one left, joined."""
+"""Joins a server to the swarm: adopts its node if it has one, and removes a predecessor's dead node."""
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -26,9 +26,9 @@ from providers.swarm.node_changes import remove_node, update_node
 
 Role = Literal["manager", "worker"]
 
-#: Seconds for a server's SSH to answer; it was seen up before.
+#: Seconds for SSH to answer on a server that is known to have booted.
 SERVER_PATIENCE_SECONDS = 60.0
-#: Seconds for a manager to answer when there has to be one.
+#: Seconds for a manager to answer when the operation needs one.
 MANAGER_PATIENCE_SECONDS = 60.0
 #: Seconds for a join to succeed, over all its attempts.
 JOIN_SECONDS = 120.0
@@ -43,9 +43,9 @@ _MANAGEMENT_PORT = 2377
 class Joiner:
     """What a server needs to join.
 
-    managers: the other managers' `ssh`. token: a worker's, as given at first; empty to ask a manager for it.
-    join_address: preferred, if it is a manager's; empty for none. swarm_id: if it is known.
-    encrypted: whether the overlay network is.
+    managers: the other managers' `ssh`. token: the worker token from the swarm's creation; empty to fetch it.
+    join_address: preferred if it is a manager's; may be empty. swarm_id: None if unknown.
+    encrypted: whether the overlay network is encrypted.
     """
 
     ssh: Mapping[str, Any]
@@ -60,19 +60,19 @@ class Joiner:
 
     @property
     def doors(self) -> list[Mapping[str, Any]]:
-        """All servers that may be managers, this one last."""
+        """The SSH targets of all servers that may be managers, the joiner last."""
         others = [ssh for ssh in self.managers if not same_server(ssh, self.ssh)]
         return [*others, self.ssh] if self.role == "manager" else others
 
 
 @contextmanager
 def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
-    """A manager's session, and the node id of the server, which is a Ready node by then.
+    """Joins the server, and yields a manager's session and the id of the Ready node.
 
-    Several servers may join at the same time, all as workers first. A manager is promoted afterwards: one
-    that the leader turned away while it joined as a manager left a nameless node behind (seen with Docker
-    20.10 when two joined at once), while a promotion that has to wait for its turn keeps its node.
-    Raises SwarmError if the server is in another swarm, if a living node has its name, or if it cannot join.
+    Several servers may join at once, all as workers; managers are promoted afterwards. A rejected join as a
+        manager leaves a nameless node behind (seen with Docker 20.10 when two joined at once), whereas a
+        promotion that has to wait keeps its node.
+    Raises SwarmError if the server is in another swarm, a live node has its name, or it cannot join.
     """
     with (
         reach(joiner.ssh, SERVER_PATIENCE_SECONDS) as server,
@@ -84,7 +84,7 @@ def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
         ) as (manager, view),
     ):
         node_id = _adopt(server, manager, view)
-        _clear(manager, joiner.hostname, keep=node_id)
+        _remove_predecessors(manager, joiner.hostname, keep=node_id)
         if node_id is None:
             if joiner.encrypted:
                 _refuse_other_keys(server, manager, joiner.hostname)
@@ -94,9 +94,9 @@ def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
 
 
 def _refuse_other_keys(server: Session, manager: Session, hostname: str) -> None:
-    """Raises SwarmError if no node could decrypt its traffic.
+    """Raises SwarmError if no node could decrypt the server's overlay traffic.
 
-    Preflight cannot tell that of a server whose Docker is still to be installed.
+    Preflight cannot check this for a server on which Docker is not installed yet.
     """
     own = server.must(
         "docker version --format '{{.Server.Version}}'", doing="asking Docker's version"
@@ -105,12 +105,12 @@ def _refuse_other_keys(server: Session, manager: Session, hostname: str) -> None
     if others and derives_other_keys(own) not in map(derives_other_keys, others.values()):
         theirs = ", ".join(sorted(set(others.values())))
         faulty = hostname if derives_other_keys(own) else ", ".join(sorted(others))
-        said = (
+        message = (
             f"{hostname} did not join the swarm: its Docker {own} cannot share an encrypted network with"
             f" Docker {theirs}; upgrade Docker on {faulty} to 29.2.1 or newer as"
             " docs/reference/versions.md describes, then run `galera-swarm up`"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
 
 
 def _promote(manager: Session, node_id: str, joiner: Joiner) -> None:
@@ -122,18 +122,18 @@ def _promote(manager: Session, node_id: str, joiner: Joiner) -> None:
 
 
 def wait_ready(manager: Session, node_id: str, hostname: str, role: Role) -> None:
-    """Until the managers see the node Ready, and reachable if it is one of them. Raises SwarmError."""
+    """Wait until the node is Ready and, if it is a manager, reachable. Raises SwarmError."""
 
     def is_ready() -> bool:
         node = node_by_id(manager, node_id)
         return node is not None and node.state == "ready" and (role == "worker" or node.reachable)
 
     if not await_(is_ready, READY_SECONDS):
-        said = (
+        message = (
             f"{hostname} joined the swarm but did not become ready within {READY_SECONDS:.0f} s: TCP 2377,"
             " and TCP and UDP 7946, must be open between the servers' private addresses"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
 
 
 def await_(condition: Callable[[], bool], seconds: float) -> bool:
@@ -142,13 +142,13 @@ def await_(condition: Callable[[], bool], seconds: float) -> bool:
 
 
 def _adopt(server: Session, manager: Session, view: LocalSwarm) -> str | None:
-    """The node id if the server is in this swarm; None if it is in none, or was left over from this one."""
+    """The node id if the server is in this swarm; else None, after leaving any stale membership."""
     local = docker_swarm(server)
     if local.state == "inactive":
         return None
     if local.state == "locked":
-        said = f"the swarm on {server.name} is locked: run `docker swarm unlock` there"
-        raise SwarmError(said)
+        message = f"the swarm on {server.name} is locked: run `docker swarm unlock` there"
+        raise SwarmError(message)
     known = node_by_id(manager, local.node_id)
     if local.state == "pending" and known is not None:
         await_(lambda: docker_swarm(server).state != "pending", ATTEMPT_SECONDS)
@@ -157,21 +157,21 @@ def _adopt(server: Session, manager: Session, view: LocalSwarm) -> str | None:
         return local.node_id
     ours = local.swarm_id == view.swarm_id or bool(set(local.managers) & {view.node_id, *view.managers})
     if local.state == "active" and not ours:
-        said = (
+        message = (
             f"{server.name} is in another swarm ({local.swarm_id or 'as node ' + local.node_id}): if nothing"
             " of it is needed, run `docker swarm leave --force` there, then `galera-swarm up` again"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
     server.must("docker swarm leave --force", doing="leaving a swarm that has removed it", timeout_seconds=60)
     if known is not None:
         remove_node(manager, known)
     return None
 
 
-def _clear(manager: Session, hostname: str, keep: str | None) -> None:
-    """Take the dead node of an earlier server of this name out; the swarm may need a while to see it dead.
+def _remove_predecessors(manager: Session, hostname: str, keep: str | None) -> None:
+    """Remove the dead node of an earlier server with this name, once the swarm sees it as down.
 
-    keep: id of the server's own node, if it is one.
+    keep: the id of the server's own node, if it has one.
     """
 
     def namesakes() -> list[Node]:
@@ -179,17 +179,17 @@ def _clear(manager: Session, hostname: str, keep: str | None) -> None:
 
     if not await_(lambda: all(node.state == "down" for node in namesakes()), NOTICED_SECONDS):
         alive = ", ".join(f"{node.node_id} at {node.address or 'a worker'}" for node in namesakes())
-        said = (
+        message = (
             f"the swarm already has an active node named {hostname} ({alive}): take it out with `docker node"
             " rm --force` if its server is gone, or give the server another name"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
     for node in namesakes():
         remove_node(manager, node)
 
 
 def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
-    """Attempts until the deadline: a manager may be busy with another change of its own membership."""
+    """Retries until the deadline, because a manager may be busy with another membership change."""
     address = _address(manager, view, joiner)
     token = joiner.token or _ask_token(manager)
     deadline = time.monotonic() + JOIN_SECONDS
@@ -209,7 +209,9 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
         if local.state == "active" and local.node_id:
             return local.node_id
         if time.monotonic() > deadline:
-            raise SwarmError(_why(server, joiner, address, local.error or message or f"status {status}"))
+            raise SwarmError(
+                _join_failure(server, joiner, address, local.error or message or f"status {status}")
+            )
         if local.state != "inactive":
             server.run("docker swarm leave --force", timeout_seconds=60)
         if "token" in message.lower():
@@ -218,15 +220,15 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
 
 
 def _address(manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
-    """The declared address if it is another manager's than the joiner itself, else that of who answers."""
+    """The declared join address if it belongs to another manager, else the connected manager's."""
     addresses = view.managers
     own = f"{joiner.advertise_address}:"
     if joiner.join_address in addresses.values() and not joiner.join_address.startswith(own):
         return joiner.join_address
     address = addresses.get(view.node_id)
     if address is None:
-        said = f"{manager.name} does not report its address in the swarm: see `docker info` there"
-        raise SwarmError(said)
+        message = f"{manager.name} does not report its address in the swarm: see `docker info` there"
+        raise SwarmError(message)
     return address
 
 
@@ -236,8 +238,8 @@ def _ask_token(manager: Session) -> str:
     ).strip()
 
 
-def _why(server: Session, joiner: Joiner, address: str, reason: str) -> str:
-    """The engine's words, with the one cause that they never name: a closed port."""
+def _join_failure(server: Session, joiner: Joiner, address: str, reason: str) -> str:
+    """Docker's error, plus the one cause that it never names: a closed port."""
     host, _, port = address.rpartition(":")
     probe = f"timeout 3 bash -c '</dev/tcp/{host}/{port}'"
     try:
@@ -254,5 +256,5 @@ def _why(server: Session, joiner: Joiner, address: str, reason: str) -> str:
 
 
 def label_of(hostname: str, labels: Mapping[str, str]) -> dict[str, str]:
-    """All labels that a node gets: its server's name, and what was declared."""
+    """All labels of a node: its server's name, and the declared ones."""
     return {**{str(key): str(value) for key, value in labels.items()}, SERVER_LABEL: hostname}

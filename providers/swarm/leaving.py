@@ -1,4 +1,4 @@
-"""A node leaves in order: drained, demoted, left, seen down, removed."""
+"""Removes a node gracefully: drain, demote, leave, wait until it is down, remove."""
 
 import sys
 from collections.abc import Mapping, Sequence
@@ -34,7 +34,7 @@ LEAVE_SECONDS = 120.0
 
 @dataclass(frozen=True, kw_only=True)
 class Leaver:
-    """Who leaves. managers: `ssh` of the other managers. drain_seconds: how long tasks may take to end."""
+    """The departing node. managers: `ssh` of the managers. drain_seconds: how long tasks may take to stop."""
 
     ssh: Mapping[str, Any]
     node_id: str
@@ -49,21 +49,21 @@ class Leaver:
 
 
 def leave(leaver: Leaver) -> None:
-    """Take the node out of the swarm; a server that is dead is taken out from the managers' side alone.
+    """Take the node out of the swarm. A dead server is removed through the managers alone.
 
-    Raises SwarmError if the swarm, or the Galera cluster on it, would lose its quorum by this, or if neither
-    the server nor any manager answers: what runs there may be alive behind a broken way.
+    Raises SwarmError if the swarm or its Galera cluster would lose the quorum, or if neither the server nor
+    any manager answers: they may still be running behind a network failure.
     """
     await_answer(
         leaver.hostname,
         "cannot leave the swarm gracefully: neither it nor any manager answers",
-        # Asked before the managers: a way that comes back after they were asked would make it seem alone.
-        lambda: _silence(leaver, alone=silent_are_gone() or _answers(leaver)),
+        # Probe the server before the managers: if the network returned in between, it would seem alone.
+        lambda: _try_leave(leaver, alone=silent_are_gone() or _is_reachable(leaver)),
     )
 
 
 def dissolve(ssh: Mapping[str, Any], swarm_id: str) -> None:
-    """Take the first server out, the last of this swarm. Raises SwarmError if it does not answer."""
+    """Make the first server, which is the swarm's last node, leave. Raises SwarmError if unreachable."""
     await_answer(
         str(ssh["host"]),
         "cannot leave the swarm as its last server: it does not answer",
@@ -72,7 +72,7 @@ def dissolve(ssh: Mapping[str, Any], swarm_id: str) -> None:
 
 
 def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
-    """Why it cannot be asked; None if it is out."""
+    """None once the server has left; otherwise why it is unreachable."""
     try:
         with reach(ssh, PATIENCE_SECONDS) as server:
             local = local_swarm(server)
@@ -87,7 +87,7 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
     return None
 
 
-def _answers(leaver: Leaver) -> bool:
+def _is_reachable(leaver: Leaver) -> bool:
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
             return local_swarm(server) is not None
@@ -95,8 +95,8 @@ def _answers(leaver: Leaver) -> bool:
         return False
 
 
-def _silence(leaver: Leaver, *, alone: bool) -> str | None:
-    """Why nobody could be asked; None if the node has left. alone: also where no other manager answers."""
+def _try_leave(leaver: Leaver, *, alone: bool) -> str | None:
+    """None once the node has left, else why nothing was reachable. alone: leave even without a manager."""
     try:
         with membership_lock([*leaver.others, leaver.ssh]):
             return _leave_locked(leaver, alone=alone)
@@ -137,9 +137,9 @@ def _drain(manager: Session, node: Node, seconds: float) -> None:
 
 
 def _leave_on_server(leaver: Leaver) -> bool:
-    """On the server itself, if it still answers as the one that is known; whether it is out now.
+    """Run `docker swarm leave` on the server, if it is still this node. Returns whether it has left.
 
-    The managers see a node that has left as ready for three more heartbeats, which nobody waits for.
+    The managers show a departed node as ready for three more heartbeats; we do not wait for that.
     """
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
@@ -161,9 +161,9 @@ def _leave_on_server(leaver: Leaver) -> bool:
 
 
 def _leave_alone(leaver: Leaver) -> str | None:
-    """No other manager answers: the last one dissolves the swarm; anybody else would strand the living.
+    """Leave when no other manager answers. Refuses if that would strand managers that are still alive.
 
-    Why the server cannot be asked either; None if it is out.
+    Returns None once the server has left; otherwise why it is unreachable too.
     """
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
@@ -190,11 +190,11 @@ def _refuse_stranding(server: Session, local: LocalSwarm, leaver: Leaver) -> Non
         return  # Without a leader there is no swarm left to strand.
     living = [node.server for node in others if node.role == "manager" and node.reachable]
     if living:
-        said = (
+        message = (
             f"{leaver.hostname} cannot leave the swarm gracefully: {', '.join(living)} is a manager too but"
             " does not answer over SSH; make it reachable first"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
 
 
 def _is_manager(server: Session) -> bool:

@@ -1,4 +1,4 @@
-"""The way to the swarm's managers: whichever of them answers, and one change of membership at a time."""
+"""Connects to whichever swarm manager answers, and serialises changes of the membership."""
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -9,11 +9,11 @@ from providers.ssh import Session, SshError, Target, connect
 from providers.swarm.docker_view import LocalSwarm, local_swarm
 from providers.swarm.errors import NoManagerError
 
-#: Seconds that one server may take to answer while another one could be asked instead.
+#: Seconds to wait for one server when another could be tried instead.
 PATIENCE_SECONDS = 6.0
-#: Seconds to wait for the changes of other nodes; each of them may have to drain one.
+#: Seconds to wait for the lock; each change ahead of ours may have to drain a node.
 LOCK_SECONDS = 900
-#: A holder that vanished with its network keeps the lock for at most this long.
+#: A holder that lost its network keeps the lock for at most this long.
 _HOLD_SECONDS = 900
 _LOCK_FILE = "/run/galera-swarm-membership.lock"
 
@@ -34,43 +34,43 @@ def any_manager(
     swarm_id: str | None = None,
     expected: bool = False,
 ) -> Iterator[tuple[Session, LocalSwarm]]:
-    """The first of the servers that is a manager (of the given swarm), asked in order until one is.
+    """A session to the first server that is a manager (of the given swarm), trying them in order.
 
-    expected: a server that answers and is no manager is asked again too, since it is about to become one.
-    Raises NoManagerError, with the reason for each server, when none has answered within the patience.
+    expected: also retry servers that answer but are not managers, because one is about to be promoted.
+    Raises NoManagerError, with the reason for each server, after `patience_seconds`.
     """
     deadline = time.monotonic() + patience_seconds
     with ExitStack() as stack:
         while True:
-            silent: list[str] = []
+            unreachable: list[str] = []
             denied: list[str] = []
             for ssh in servers:
-                found = _manager(stack, ssh, swarm_id, silent, denied)
+                found = _manager(stack, ssh, swarm_id, unreachable, denied)
                 if found:
                     yield found
                     return
-            if time.monotonic() > deadline or not (silent or expected):
+            if time.monotonic() > deadline or not (unreachable or expected):
                 break
             time.sleep(0.5)
-    reasons = "; ".join([*silent, *denied]) or "none is named"
-    said = f"no manager of the swarm answers ({reasons}): bring one of them back"
-    raise NoManagerError(said)
+    reasons = "; ".join([*unreachable, *denied]) or "none is named"
+    message = f"no manager of the swarm answers ({reasons}): bring one of them back"
+    raise NoManagerError(message)
 
 
 @contextmanager
 def membership_lock(servers: Sequence[Mapping[str, Any]]) -> Iterator[None]:
-    """One change of the swarm's membership at a time, over all programs that change it.
+    """Allows one change of the swarm's membership at a time, across all processes.
 
-    The lock lies on the first manager by address, so that everybody meets at the same one; whoever gets it on
-    a server that has left the swarm meanwhile goes on to the next. It ends with the SSH session that holds
+    The lock is on the first manager by address, so that everyone picks the same one. If that server has left
+    the swarm by the time the lock is granted, the next is used. The lock ends with the SSH session that holds
     it. Raises NoManagerError if no manager answers.
     """
-    meeting = sorted(servers, key=lambda ssh: (str(ssh["host"]), int(ssh.get("port") or 22)))
+    by_address = sorted(servers, key=lambda ssh: (str(ssh["host"]), int(ssh.get("port") or 22)))
     hold = f"echo locked; exec timeout {_HOLD_SECONDS} cat >/dev/null"
     command = f"flock -w {LOCK_SECONDS} {_LOCK_FILE} sh -c '{hold}'"
     while True:
         with (
-            any_manager(meeting, patience_seconds=PATIENCE_SECONDS) as (session, _),
+            any_manager(by_address, patience_seconds=PATIENCE_SECONDS) as (session, _),
             session.holding(command, ready="locked", timeout_seconds=LOCK_SECONDS + 10.0),
         ):
             local = local_swarm(session)
@@ -80,7 +80,7 @@ def membership_lock(servers: Sequence[Mapping[str, Any]]) -> Iterator[None]:
 
 
 def same_server(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
-    """Whether two `ssh` inputs lead to the same door."""
+    """Whether two `ssh` inputs have the same host and port."""
     return (one["host"], int(one.get("port") or 22)) == (other["host"], int(other.get("port") or 22))
 
 
@@ -88,7 +88,7 @@ def _manager(
     stack: ExitStack,
     ssh: Mapping[str, Any] | Target,
     swarm_id: str | None,
-    silent: list[str],
+    unreachable: list[str],
     denied: list[str],
 ) -> tuple[Session, LocalSwarm] | None:
     with ExitStack() as attempt:
@@ -96,12 +96,12 @@ def _manager(
             session = attempt.enter_context(reach(ssh, PATIENCE_SECONDS))
             local = local_swarm(session)
         except SshError as exc:
-            silent.append(str(exc))
+            unreachable.append(str(exc))
             return None
         if local is None:
-            silent.append(f"{session.name}: Docker does not answer")
+            unreachable.append(f"{session.name}: Docker does not answer")
         elif local.is_leaderless:
-            silent.append(f"{session.name}: the managers have no leader")
+            unreachable.append(f"{session.name}: the managers have no leader")
         elif not local.is_manager:
             denied.append(f"{session.name}: not a manager")
         elif swarm_id and local.swarm_id != swarm_id:

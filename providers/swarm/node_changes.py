@@ -10,7 +10,7 @@ from providers.swarm.election import must_when_led
 
 #: Seconds for a manager to step down once it is demoted.
 DEMOTION_SECONDS = 60.0
-#: The managers refuse a change that was based on an older version of the node; it is then made again.
+#: The managers refuse a change that is based on a stale version of the node; it is then retried.
 _OUT_OF_SEQUENCE = "out of sequence"
 #: `docker swarm init --force-new-cluster` takes the other managers' votes, but leaves them their role.
 _NO_RAFT_MEMBER = "can't find manager in raft memberlist"
@@ -26,7 +26,7 @@ def update_node(
     role: str | None = None,
     availability: str | None = None,
 ) -> bool:
-    """Make the node what is asked for; says whether anything had to be changed. Raises CommandFailedError."""
+    """Apply the requested settings, and return whether any differed. Raises CommandFailedError."""
     options: list[str] = []
     for key, value in sorted((labels or {}).items()):
         if node.labels.get(key) != value:
@@ -40,7 +40,7 @@ def update_node(
     if not options:
         return False
     try:
-        _insist(
+        _run_with_retries(
             manager, f"docker node update {shlex.join(options)} {node.node_id}", f"changing {node.server}"
         )
     except CommandFailedError as exc:
@@ -50,23 +50,23 @@ def update_node(
 
 
 def remove_node(manager: Session, node: Node) -> None:
-    """Take a dead node out of the swarm, and out of the managers first. One that is gone already is fine."""
+    """Demote a dead node and remove it from the swarm. Succeeds if it is already gone."""
     update_node(manager, node, role="worker")
     try:
-        _insist(manager, f"docker node rm --force {node.node_id}", f"removing {node.server}")
+        _run_with_retries(manager, f"docker node rm --force {node.node_id}", f"removing {node.server}")
     except CommandFailedError as exc:
         if "not found" not in str(exc):
             raise
 
 
-def _insist(manager: Session, command: str, doing: str) -> None:
-    """Some refusals pass by themselves: a stale version, a demotion that is still under way."""
+def _run_with_retries(manager: Session, command: str, doing: str) -> None:
+    """Retries transient refusals: a stale version, or a demotion that is still in progress."""
     for attempt in range(_ATTEMPTS):
         try:
             must_when_led(manager, command, doing=doing)
         except CommandFailedError as exc:
-            passing = _OUT_OF_SEQUENCE in str(exc) or "is a cluster manager" in str(exc)
-            if not passing or attempt == _ATTEMPTS - 1:
+            is_transient = _OUT_OF_SEQUENCE in str(exc) or "is a cluster manager" in str(exc)
+            if not is_transient or attempt == _ATTEMPTS - 1:
                 raise
             time.sleep(0.3 * 2**attempt)
         else:

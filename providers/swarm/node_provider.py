@@ -1,4 +1,4 @@
-"""What happens to a `SwarmNode`: joined or adopted, changed in place, taken out in order."""
+"""`SwarmNode`: joins or adopts a node, changes it in place, and removes it gracefully."""
 
 import sys
 from collections.abc import Mapping, Sequence
@@ -29,28 +29,28 @@ from providers.swarm.manager_link import any_manager, membership_lock, reach, sa
 from providers.swarm.node_changes import DEMOTION_SECONDS, update_node
 from providers.swarm.quorum import drop_dead_votes, refuse_demotion
 
-#: Seconds for the tasks of a node that leaves to end.
+#: Seconds for the tasks of a departing node to stop.
 DRAIN_SECONDS = 120
 
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmNodeArgs:
-    """Which server, and what it is in the swarm.
+    """A server, and its role in the swarm.
 
     ssh: the server.
-    server_id: its id in the cloud: pass the `id` of the guest resource, which is unknown only while the guest
-        is being replaced. Then this node leaves the swarm before its server is cancelled.
+    server_id: its id in the cloud. Pass the `id` of the guest resource, which is unknown only while the guest
+        is being replaced; the node then leaves the swarm before its server is cancelled.
     hostname: name of the server, and value of the label `galera-swarm.server` that services are pinned by.
-    managers: servers of the swarm's managers, with or without this one, asked in this order.
+    managers: the swarm's managers, with or without this server, tried in this order.
     role: "manager" or "worker".
-    join_address: "address:2377" of the manager to join through, if it is still one.
-    join_token: `SwarmInit.worker_token`, also for managers, which join as workers and are promoted then; a
-        secret. A rotated token is asked for anew at a manager.
-    swarm_id: `SwarmInit.swarm_id`; managers of another swarm are not listened to.
+    join_address: "address:2377" of the manager to join through, if it is still a manager.
+    join_token: `SwarmInit.worker_token`, also for managers, which join as workers and are then promoted; a
+        secret. If the token was rotated, the new one is fetched from a manager.
+    swarm_id: `SwarmInit.swarm_id`; managers of another swarm are ignored.
     advertise_address: the server's private address.
-    labels: further labels of the node.
-    drain_timeout_seconds: how long running tasks may take to end before the node leaves all the same.
-    encrypted: whether the overlay network is; not all releases of Docker can share such a network.
+    labels: additional node labels.
+    drain_timeout_seconds: how long tasks may take to stop before the node leaves anyway.
+    encrypted: whether the overlay network is encrypted; not all Docker releases can share such a network.
     """
 
     ssh: SshInputs
@@ -68,7 +68,7 @@ class SwarmNodeArgs:
 
 
 class SwarmNodeProvider(StatelessProvider):
-    """A node goes with its server: while the server is being replaced, the node leaves before it."""
+    """When a server is replaced, its node leaves the swarm before the server is deleted."""
 
     INPUTS: ClassVar = inputs_of(SwarmNodeArgs)
     IDENTITY: ClassVar = ("server_id", "advertise_address")
@@ -79,7 +79,7 @@ class SwarmNodeProvider(StatelessProvider):
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Join (or adopt) and label. Raises SwarmError with the cause when the server cannot be a node."""
         with joined(_joiner(props)) as (manager, node_id):
-            node = _known(node_by_id(manager, node_id), props)
+            node = _require_node(node_by_id(manager, node_id), props)
             update_node(
                 manager,
                 node,
@@ -91,18 +91,19 @@ class SwarmNodeProvider(StatelessProvider):
         return CreateResult(node_id, outs={**without_provider(props), "node_id": node_id})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Labels and role in place; a demotion waits for its turn and for the quorum."""
+        """Change labels and role in place. A demotion takes the membership lock and checks the quorum."""
         wanted = label_of(str(_news["hostname"]), _news.get("labels") or {})
         dropped = frozenset(_olds.get("labels") or {}) - set(wanted)
         with _manager(_news) as (manager, _):
-            node = _known(node_by_id(manager, _id), _news)
+            node = _require_node(node_by_id(manager, _id), _news)
             update_node(manager, node, labels=wanted, drop_labels=dropped)
         if node.role != _role(_news):
             _change_role(_id, _news)
         return UpdateResult(outs={**self.taken_over(_olds, _news), "node_id": _id})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Role and declared labels as they are; gone if the managers do not know the node."""
+        """Read the role and the declared labels. The resource is gone if the managers do not know the
+        node."""
         try:
             with _manager(props, 1.0) as (manager, _):
                 node = node_by_id(manager, id_)
@@ -115,7 +116,7 @@ class SwarmNodeProvider(StatelessProvider):
         return self.found(id_, {**props, **seen})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Drained, demoted, left, seen down, removed. Raises SwarmError if a quorum would be lost by it."""
+        """Remove the node gracefully. Raises SwarmError if that would cost a quorum."""
         leave(
             Leaver(
                 ssh=_props["ssh"],
@@ -127,7 +128,7 @@ class SwarmNodeProvider(StatelessProvider):
         )
 
     def _read_alone(self, id_: str, props: dict[str, Any], exc: Exception) -> ReadResult:
-        """No manager answers: the server's own word, if it gives one, else what was recorded."""
+        """With no manager reachable, ask the server itself; failing that, keep the recorded state."""
         try:
             with reach(props["ssh"], 3.0) as server:
                 if docker_swarm(server).node_id != id_:
@@ -139,7 +140,7 @@ class SwarmNodeProvider(StatelessProvider):
 
 
 class SwarmNode(Resource, module="swarm", name="SwarmNode"):
-    """One node, Ready."""
+    """A node in the state Ready."""
 
     node_id: pulumi.Output[str]
     """Id of the node in the swarm."""
@@ -149,13 +150,13 @@ class SwarmNode(Resource, module="swarm", name="SwarmNode"):
 
 
 def _change_role(node_id: str, props: Mapping[str, Any]) -> None:
-    doors, role = _doors(props), _role(props)
-    others = [ssh for ssh in doors if not same_server(ssh, props["ssh"])]
+    managers, role = _manager_targets(props), _role(props)
+    others = [ssh for ssh in managers if not same_server(ssh, props["ssh"])]
     with (
         membership_lock([*others, props["ssh"]]),
-        any_manager(others or doors, patience_seconds=MANAGER_PATIENCE_SECONDS) as (manager, _),
+        any_manager(others or managers, patience_seconds=MANAGER_PATIENCE_SECONDS) as (manager, _),
     ):
-        node = _known(node_by_id(manager, node_id), props)
+        node = _require_node(node_by_id(manager, node_id), props)
         if role == "worker":
             drop_dead_votes(manager, node, others)
             refuse_demotion(manager, node)
@@ -186,10 +187,10 @@ def _manager(
     props: Mapping[str, Any], patience_seconds: float = MANAGER_PATIENCE_SECONDS
 ) -> AbstractContextManager[tuple[Session, LocalSwarm]]:
     swarm_id = props.get("swarm_id") or None
-    return any_manager(_doors(props), patience_seconds=patience_seconds, swarm_id=swarm_id)
+    return any_manager(_manager_targets(props), patience_seconds=patience_seconds, swarm_id=swarm_id)
 
 
-def _doors(props: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
+def _manager_targets(props: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
     return _joiner(props).doors
 
 
@@ -197,11 +198,11 @@ def _role(props: Mapping[str, Any]) -> Role:
     return "manager" if props["role"] == "manager" else "worker"
 
 
-def _known(node: Node | None, props: Mapping[str, Any]) -> Node:
+def _require_node(node: Node | None, props: Mapping[str, Any]) -> Node:
     if node is None:
-        said = (
+        message = (
             f"{props['hostname']} is no longer in the swarm: run `galera-swarm refresh`, then `galera-swarm"
             " up`"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
     return node

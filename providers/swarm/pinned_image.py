@@ -1,7 +1,7 @@
-"""The very image that a tag means today: all tasks of a service run the same one, now and after a restart.
+"""Resolves a tag to a digest, so that all tasks of a service run the same image, also after a restart.
 
-A tag moves. And the docker provider, given a bare tag, lets the swarm add the digest behind its back, which
-shows as a change for ever (measured with docker 5.2 where a registry answers).
+Tags move. Also, given a bare tag, the docker provider lets the swarm add the digest, which then shows as a
+permanent diff (seen with provider 5.2 when a registry is reachable).
 """
 
 import json
@@ -33,17 +33,17 @@ class PinnedImageArgs:
 
 
 class PinnedImageProvider(StatelessProvider):
-    """Looks once for each image that is asked for; a replaced server never moves a running database."""
+    """Resolves each image once, so that replacing a server never changes the image of a running database."""
 
     INPUTS: ClassVar = inputs_of(PinnedImageArgs)
     COMPARED: ClassVar = all_but(INPUTS, "servers")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises SwarmError when no server can have the image."""
+        """Raises SwarmError if no server can pull the image."""
         return CreateResult(str(props["image"]), outs=_resolved(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Another image was asked for."""
+        """The image has changed, so resolve it again."""
         return UpdateResult(outs=_resolved(_news))
 
 
@@ -58,7 +58,7 @@ class PinnedImage(Resource, module="swarm", name="PinnedImage"):
 
 
 def pinned(image: str, repo_digests: Sequence[str]) -> str:
-    """The reference with the digest of its own repository; those of the image's other names do not count."""
+    """The reference with the digest from its own repository, ignoring the image's other names."""
     if "@" in image:
         return image
     last = image.rsplit("/", 1)[-1]
@@ -72,23 +72,23 @@ def pinned(image: str, repo_digests: Sequence[str]) -> str:
 
 
 def _resolved(props: Mapping[str, Any]) -> dict[str, Any]:
-    image, silent = str(props["image"]), []
+    image, errors = str(props["image"]), []
     for ssh in props["servers"]:
         try:
             with connect(Target.from_inputs(ssh), deadline_seconds=PATIENCE_SECONDS) as server:
                 return {**without_provider(props), "reference": pinned(image, _digests(server, image))}
         except SshError as exc:
-            silent.append(str(exc))
-    said = f"image {image} cannot be pulled on any server: {'; '.join(silent)}"
-    raise SwarmError(said)
+            errors.append(str(exc))
+    message = f"image {image} cannot be pulled on any server: {'; '.join(errors)}"
+    raise SwarmError(message)
 
 
 def _digests(server: Session, image: str) -> list[str]:
     name = shlex.quote(image)
     inspect = f"docker image inspect --format '{{{{json .RepoDigests}}}}' {name}"
-    said = server.must(
+    output = server.must(
         f"{inspect} 2>/dev/null || {{ docker pull -q {name} >/dev/null && {inspect}; }}",
         doing=f"looking for image {image}",
         timeout_seconds=PULL_SECONDS,
     )
-    return list(json.loads(said or "[]") or [])
+    return list(json.loads(output or "[]") or [])

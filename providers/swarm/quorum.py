@@ -1,6 +1,6 @@
-"""Whether the swarm, and the Galera clusters on it, can do without a node, by what is alive now.
+"""Checks, from the live state, that the swarm and its Galera clusters keep their quorum without a node.
 
-The topology guard has judged what was planned.
+The topology guard checks only the planned change.
 """
 
 import sys
@@ -18,22 +18,22 @@ from providers.swarm.node_changes import DEMOTION_SECONDS, update_node
 
 def refuse_loss(manager: Session, node: Node) -> None:
     """Raise SwarmError if taking this node out leaves a swarm or a Galera cluster without a quorum."""
-    everyone = _known_nodes(manager)
+    all_nodes = _known_nodes(manager)
     if node.role == "manager":
-        _refuse_vote_loss(node, everyone, "leave the swarm")
-    _refuse_member_loss(manager, node, everyone)
+        _refuse_vote_loss(node, all_nodes, "leave the swarm")
+    _refuse_member_loss(manager, node, all_nodes)
 
 
 def refuse_demotion(manager: Session, node: Node) -> None:
-    """Raise SwarmError if the other managers are no quorum without this one's vote; its tasks run on."""
+    """Raise SwarmError if the other managers have no quorum without this one. Its tasks keep running."""
     _refuse_vote_loss(node, _known_nodes(manager), "become a worker")
 
 
 def drop_dead_votes(manager: Session, node: Node, wanted: Sequence[Mapping[str, Any]]) -> None:
-    """Take their votes from managers that are down and not wanted any more, before another one is demoted.
+    """Demote managers that are down and no longer wanted, before a live manager is demoted.
 
-    wanted: `ssh` of all servers that are to be managers. A node is known not to be wanted once each of them
-    has told which node it is; while one is silent, or the living are no majority, nothing is changed.
+    wanted: `ssh` of all servers that should be managers. Only their node ids show which nodes are unwanted,
+    so nothing is changed while any of them is unreachable, or while the live managers are no majority.
     """
     voters = [other for other in _known_nodes(manager) if other.is_raft_member]
     dead = [other for other in voters if other.state == "down" and not other.reachable]
@@ -59,7 +59,7 @@ def _has_vote(node: Node, among: Mapping[str, Node]) -> bool:
 
 
 def _own_id(ssh: Mapping[str, Any]) -> str | None:
-    """The node that a server is by its own word; None where it does not tell."""
+    """The node id that the server itself reports; None if it reports none."""
     try:
         with reach(ssh, PATIENCE_SECONDS) as server:
             local = local_swarm(server)
@@ -69,7 +69,7 @@ def _own_id(ssh: Mapping[str, Any]) -> str | None:
 
 
 def _known_nodes(manager: Session) -> list[Node]:
-    """All nodes, once it is known of each whether it is alive: a new leader knows it of none at first."""
+    """All nodes, once none is in the state "unknown", as all are right after an election."""
     seen = nodes(manager)
     if any(node.state == "unknown" for node in seen):
         await_(lambda: all(node.state != "unknown" for node in nodes(manager)), NOTICED_SECONDS)
@@ -77,25 +77,25 @@ def _known_nodes(manager: Session) -> list[Node]:
     return seen
 
 
-def _refuse_vote_loss(node: Node, everyone: Sequence[Node], deed: str) -> None:
-    others = [other for other in everyone if other.is_raft_member and other.node_id != node.node_id]
+def _refuse_vote_loss(node: Node, all_nodes: Sequence[Node], action: str) -> None:
+    others = [other for other in all_nodes if other.is_raft_member and other.node_id != node.node_id]
     missing = [other.server for other in others if not other.reachable]
     if others and len(missing) > (len(others) - 1) // 2:
-        said = (
-            f"{node.server} cannot {deed}: the managers {', '.join(missing)} are unreachable, so the swarm"
+        message = (
+            f"{node.server} cannot {action}: the managers {', '.join(missing)} are unreachable, so the swarm"
             " would lose its quorum; bring them back first"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
 
 
-def _refuse_member_loss(manager: Session, node: Node, everyone: Sequence[Node]) -> None:
-    """A member counts where its node is ready; what was on a node that is down is lost already."""
-    if any(other.node_id == node.node_id and other.state == "down" for other in everyone):
+def _refuse_member_loss(manager: Session, node: Node, all_nodes: Sequence[Node]) -> None:
+    """Counts the members on ready nodes. A node that is down has already lost its members."""
+    if any(other.node_id == node.node_id and other.state == "down" for other in all_nodes):
         return
     here = [task.rpartition(".")[0] for task in running_tasks(manager, node.node_id)]
-    # A dead node stays ready for three heartbeats. Of a manager, Raft tells sooner.
-    silent = {other.node_id for other in everyone if other.is_raft_member and not other.reachable}
-    ready = {other.node_id for other in everyone if other.state == "ready"} - {node.node_id, *silent}
+    # A dead node stays ready for three heartbeats. Raft detects a dead manager sooner.
+    unreachable = {other.node_id for other in all_nodes if other.is_raft_member and not other.reachable}
+    ready = {other.node_id for other in all_nodes if other.state == "ready"} - {node.node_id, *unreachable}
     for cluster, services in services_of_cluster(manager).items():
         carried = [name for name in here if any(service.name == name for service in services)]
         away = {
@@ -110,8 +110,8 @@ def _refuse_member_loss(manager: Session, node: Node, everyone: Sequence[Node]) 
             named = ", ".join(
                 f"{tasks} of {service.wanted} {service.name}" for service, tasks in missing.items()
             )
-            said = (
+            message = (
                 f"{node.server} cannot leave the swarm: it runs {carried[0]}, and with {named} already down,"
                 f" Galera cluster {cluster} would lose its quorum; bring those members back first"
             )
-            raise SwarmError(said)
+            raise SwarmError(message)

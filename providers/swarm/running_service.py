@@ -1,4 +1,4 @@
-"""A service seen to run: as many containers as are wanted, by its present spec, healthy, for some seconds."""
+"""A readiness check: waits until all replicas of a service run with its current spec and stay healthy."""
 
 import shlex
 from collections import defaultdict
@@ -22,10 +22,10 @@ from providers.swarm.task_view import MOST_RESTARTS
 
 #: Seconds for a manager to answer again after its session broke, and at a refresh.
 RECONNECT_SECONDS, REFRESH_PATIENCE_SECONDS = 30.0, 4.0
-#: Seconds that a container without a health check has to run, and each once more for every restart seen.
+#: Seconds that a container without a health check must run. Every restart adds as much, for any container.
 STEADY_SECONDS = 5.0
 _LOG_LINES, _LOG_SECONDS = 8, 15
-#: Docker's words for a port of the server that somebody else listens at.
+#: Docker's error when another process listens on a published port.
 _TAKEN = "address already in use"
 
 
@@ -48,28 +48,28 @@ Proof = ReadinessCheck
 
 @dataclass(frozen=True, kw_only=True)
 class RunningServiceArgs(ReadinessCheck):
-    """service: its name in the swarm. triggers: whatever makes its containers anew, or more of them."""
+    """service: its name in the swarm. triggers: values that change when its containers restart or scale."""
 
     service: str
     triggers: Sequence[pulumi.Input[Any]] = field(default_factory=tuple)
 
 
 class RunningServiceProvider(StatelessProvider):
-    """Makes nothing; it is the proof that others wait for."""
+    """Creates nothing. Other resources depend on it to wait for the service."""
 
     INPUTS: ClassVar = inputs_of(RunningServiceArgs)
     COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds", "restarts")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises SwarmError with what was last seen when nothing moves, or containers crash-loop."""
+        """Wait. Raises SwarmError with the last state if there is no progress, or containers crash-loop."""
         return CreateResult(str(props["service"]), outs={**without_provider(props), **_await(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again: something that makes the containers anew, or the way to the managers, has changed."""
+        """Wait again, because the triggers or the managers have changed."""
         return UpdateResult(outs={**self.taken_over(_olds, _news), **_await(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The service now. One that does not run is a state, not an error, and never a change to be made."""
+        """Read the current state. A service that is down is an output, never an error or a diff."""
         try:
             with any_manager(props["managers"], patience_seconds=REFRESH_PATIENCE_SECONDS) as (manager, _):
                 seen = _outputs(service_view(manager, str(props["service"])))
@@ -81,12 +81,12 @@ class RunningServiceProvider(StatelessProvider):
 
 
 class RunningService(Resource, module="swarm", name="RunningService"):
-    """One service, seen to run."""
+    """A service that has passed its readiness check."""
 
     state: pulumi.Output[str]
-    """"running"; "gone", or what was missing, if a refresh found it so."""
+    """The value "running" or, after a refresh, "gone" or a description of what is missing."""
     running: pulumi.Output[int]
-    """How many containers run by the present spec."""
+    """How many containers run with the current spec."""
 
     def __init__(
         self, name: str, args: RunningServiceArgs, opts: pulumi.ResourceOptions | None = None
@@ -95,14 +95,14 @@ class RunningService(Resource, module="swarm", name="RunningService"):
 
 
 class Restarts:
-    """The tasks that ended by themselves during one wait; those of before it do not count."""
+    """Counts the tasks that crash during one wait, ignoring earlier crashes."""
 
     def __init__(self) -> None:
         self._before: set[str] | None = None
         self._ended: defaultdict[str, set[str]] = defaultdict(set)
 
     def seen(self, view: ServiceView) -> int:
-        """How many there are by now in the place of one container."""
+        """The highest number of crashes so far in any one slot."""
         if self._before is None:
             self._before = {one.task for one in view.ended}
         for one in view.ended:
@@ -124,14 +124,14 @@ class _Wait:
         self._view: ServiceView | None = None
 
     def until_running(self) -> ServiceView:
-        return self._patience.until(self._look, who=self._service, gives_up=self._fail)
+        return self._patience.until(self._poll, who=self._service, gives_up=self._fail)
 
-    def _look(self) -> ServiceView | NotYet:
+    def _poll(self) -> ServiceView | NotYet:
         try:
-            self._view = service_view(self._a_manager(), self._service)
+            self._view = service_view(self._session(), self._service)
         except NoServiceError as exc:
-            said = f"{exc}; `galera-swarm refresh` and then `galera-swarm up` recreate it"
-            raise SwarmError(said) from exc
+            message = f"{exc}; `galera-swarm refresh` and then `galera-swarm up` recreate it"
+            raise SwarmError(message) from exc
         except (SshError, SwarmError) as exc:
             self._manager = None
             self._stack.close()
@@ -140,15 +140,15 @@ class _Wait:
         return NotYet(lacking) if lacking else self._view
 
     def _fail(self, reason: str) -> NoReturn:
-        said = (
+        message = (
             f"the service {self._service} is not running properly, and {self._patience.stuck(reason)}; see"
             f" `docker service ps --no-trunc {self._service}` on a manager, or raise the timeout if it only"
             " needs more time"
         )
-        raise SwarmError(said + self._evidence())
+        raise SwarmError(message + self._diagnostics())
 
     def _lacking(self, view: ServiceView) -> str:
-        """What is lacking until it runs; empty if nothing is. Raises SwarmError if waiting is in vain."""
+        """What the service still lacks; empty if it is ready. Raises SwarmError if waiting cannot help."""
         self._patience.saw("tasks", (view.update, [(one.task, one.state) for one in view.tasks]))
         restarts = self._restarts.seen(view)
         if restarts > self._most:
@@ -158,17 +158,17 @@ class _Wait:
                     "another program on that server has the port: stop it (`ss -ltnp` names it), or choose"
                     " another port in the configuration"
                 )
-            said = (
+            message = (
                 f"the service {self._service} crash-loops: a container started {restarts} times, and exited"
                 f" each time ({view.ended[-1]}); {remedy}"
             )
-            raise SwarmError(said + self._evidence())
+            raise SwarmError(message + self._diagnostics())
         if view.stopped:
-            raise SwarmError(view.stopped + self._evidence())
+            raise SwarmError(view.stopped + self._diagnostics())
         return view.missing() or self._unsteady(view, restarts)
 
     def _unsteady(self, view: ServiceView, restarts: int) -> str:
-        """Containers that only began to run, where nothing but time shows that they can."""
+        """Why to keep waiting for newly started containers, when only their uptime shows that they work."""
         now = self._patience.elapsed
         self._since = {one.task: self._since.get(one.task, now) for one in view.running}
         needed = STEADY_SECONDS * (restarts + (not view.has_health_check))
@@ -177,14 +177,14 @@ class _Wait:
         self._patience.saw("steady", now)
         return f"{len(view.running)} replicas are running, and must stay up for {needed:.0f} s"
 
-    def _a_manager(self) -> Session:
+    def _session(self) -> Session:
         if self._manager is None:
             link = any_manager(self._props["managers"], patience_seconds=RECONNECT_SECONDS)
             self._manager = self._stack.enter_context(link)[0]
         return self._manager
 
-    def _evidence(self) -> str:
-        """The tasks, and the end of a log, as lines to end a message with."""
+    def _diagnostics(self) -> str:
+        """The tasks and the end of a log, to append to an error message."""
         if self._view is None or self._manager is None:
             return ""
         ended = self._view.ended[-1:]

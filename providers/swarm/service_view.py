@@ -1,7 +1,7 @@
-"""A service as a whole: whether as many tasks as are wanted run by its present spec.
+"""The state of a whole service: whether the desired number of tasks run with its current spec.
 
-A task whose container has a health check counts as running for the swarm once it is healthy, and ends when it
-is no longer.
+The swarm counts a task with a health check as running once it is healthy, and stops it when it becomes
+unhealthy.
 """
 
 from collections.abc import Mapping
@@ -13,15 +13,15 @@ from providers.swarm.task_view import made_by, same_spec, service_and_tasks
 
 _UNDER_WAY = ("updating", "rollback_started")
 _ENDED = ("complete", "failed", "rejected")
-_LET_GO = ("shutdown", "remove")
+_UNWANTED = ("shutdown", "remove")
 
 
 @dataclass(frozen=True, kw_only=True)
 class ServiceTask:
-    """One task of a service, as it is or was.
+    """A current or past task of a service.
 
-    place: what it shares with the tasks that it took over from. is_wanted: the swarm has not let go of it.
-    is_current: made by the present spec. runs: so that clients can use it. has_ended: by itself.
+    place: its slot or node, shared with its predecessors. is_wanted: the swarm has not shut it down.
+    is_current: created from the current spec. runs: usable by clients. has_ended: exited on its own.
     """
 
     task: str
@@ -39,9 +39,9 @@ class ServiceTask:
 
 @dataclass(frozen=True, kw_only=True)
 class ServiceView:
-    """wanted: how many tasks. update: how far its last one is, if any; reason: in the swarm's own words.
+    """wanted: the number of tasks. update: the state of the last update, if any. reason: Docker's message.
 
-    has_health_check: in its spec; an image may bring one that does not show. tasks: the oldest first.
+    has_health_check: in the spec; a health check of the image is not visible. tasks: oldest first.
     """
 
     service: str
@@ -53,17 +53,17 @@ class ServiceView:
 
     @property
     def running(self) -> list[ServiceTask]:
-        """The tasks that run by the present spec."""
+        """The tasks that run with the current spec."""
         return [one for one in self.tasks if one.runs and one.is_current]
 
     @property
     def ended(self) -> list[ServiceTask]:
-        """The tasks of the present spec that ended by themselves, as far back as the swarm remembers."""
+        """The tasks of the current spec that exited on their own, within the swarm's task history."""
         return [one for one in self.tasks if one.has_ended and one.is_current]
 
     @property
     def stopped(self) -> str:
-        """Why the swarm goes no further with the present spec; empty if it does, or is done."""
+        """Why the swarm has stopped rolling out the current spec; empty if it continues or is done."""
         if self.update in ("", "completed", *_UNDER_WAY):
             return ""
         if self.update == "paused" and all(one.is_current for one in self.tasks if one.is_wanted):
@@ -72,21 +72,21 @@ class ServiceView:
         return f"{self.service}: its update is {self.update} ({self.reason}); {where}"
 
     def missing(self, wanted: int | None = None) -> str:
-        """What is still missing until so many tasks run, by default as many as the spec says; else empty."""
+        """Empty once `wanted` tasks run (by default the spec's number); otherwise a progress text."""
         number, running = self.wanted if wanted is None else wanted, len(self.running)
         if self.update in _UNDER_WAY:
             return f"its update is under way, {running} of {number} replicas are new{self._errors()}"
         return f"{running} of {number} replicas run{self._errors()}" if running < number else ""
 
     def _errors(self) -> str:
-        """Of the tasks that are to run, or else how the last one ended."""
+        """The errors of the pending tasks, or else of the last task that exited."""
         waiting = {one.error for one in self.tasks if one.is_wanted and one not in self.running} - {""}
         errors = sorted(waiting) or [one.error for one in self.ended[-1:] if one.error]
         return f" ({'; '.join(errors)})" if errors else ""
 
 
 def service_view(manager: Session, service: str) -> ServiceView:
-    """Raises NoServiceError if there is no such service, SwarmError if the manager does not say."""
+    """Raises NoServiceError if there is no such service, SwarmError if the manager cannot report it."""
     found, tasks = service_and_tasks(manager, service)
     spec, status = found["Spec"], found.get("UpdateStatus") or {}
     seen = tuple(_task(found, task) for task in tasks)
@@ -94,7 +94,7 @@ def service_view(manager: Session, service: str) -> ServiceView:
     check = ((spec["TaskTemplate"].get("ContainerSpec") or {}).get("Healthcheck") or {}).get("Test") or []
     return ServiceView(
         service=service,
-        # Of a service that runs on every node, the swarm makes a task for each of them at once.
+        # For a global service, the swarm creates all tasks at once, one per node.
         wanted=sum(one.is_wanted for one in seen)
         if replicated is None
         else int(replicated.get("Replicas") or 0),
@@ -108,7 +108,7 @@ def service_view(manager: Session, service: str) -> ServiceView:
 def _task(service: Mapping[str, Any], task: Mapping[str, Any]) -> ServiceTask:
     status = task.get("Status") or {}
     state, desired = str(status.get("State") or "new"), str(task.get("DesiredState") or "")
-    # Only a container that runs tells its ports.
+    # Only a running container reports its ports.
     is_current = (
         made_by(service, task)
         if state == "running"
@@ -119,7 +119,7 @@ def _task(service: Mapping[str, Any], task: Mapping[str, Any]) -> ServiceTask:
         place=str(task.get("Slot") or task.get("NodeID") or ""),
         state=state,
         error=str(status.get("Err") or ""),
-        is_wanted=desired not in _LET_GO,
+        is_wanted=desired not in _UNWANTED,
         is_current=is_current,
         runs=state == "running" and desired == "running",
         has_ended=state in _ENDED,

@@ -1,4 +1,4 @@
-"""Silence is not death: how long servers may stay mute that are to be left, and who says they are gone."""
+"""An unreachable server may be alive: how long to wait for one that must leave, and the override."""
 
 import os
 import sys
@@ -8,39 +8,39 @@ from typing import NoReturn
 from providers.patience import NotYet, Patience
 from providers.swarm.errors import SwarmError
 
-#: Seconds for somebody to answer while nobody does.
+#: Seconds to wait while no server answers.
 SILENCE_SECONDS = 60.0
-#: Set in the environment, it says that servers that do not answer are gone for good: by the operator's word,
-#: or because the whole stack is taken away (tools/environment.py has the same words).
+#: An environment variable that declares unreachable servers permanently lost. It is set by the operator, or
+#: when the whole stack is destroyed. Must match tools/environment.py.
 SILENT_VARIABLE, SILENT_ARE_GONE = "GALERA_SWARM_SILENT", "gone"
 
 
 def silent_are_gone() -> bool:
-    """Whether somebody has said that servers that do not answer are gone for good."""
+    """Whether unreachable servers have been declared permanently lost."""
     return os.environ.get(SILENT_VARIABLE) == SILENT_ARE_GONE
 
 
 def await_answer(who: str, undone: str, ask: Callable[[], str | None]) -> None:
-    """Ask until there is an answer; once only where servers that are silent are said to be gone.
+    """Retry `ask` until it succeeds; try only once if unreachable servers are declared lost.
 
-    ask: does what is to be done, and tells why nobody answers. undone: what is not done then, and who is
-    silent. Raises SwarmError after SILENCE_SECONDS: what runs there may be alive behind a broken way.
+    ask: does the work, and returns None or why nothing answered. undone: describes the failure in messages.
+    Raises SwarmError after SILENCE_SECONDS, since the servers may be running behind a network failure.
     """
     are_gone = silent_are_gone()
 
-    def look() -> NotYet | None:
-        silence = ask()
-        if silence is not None and are_gone:
-            print(f"warning: {who} {undone}: {silence}", file=sys.stderr)
-        return None if silence is None or are_gone else NotYet(silence)
+    def poll() -> NotYet | None:
+        reason = ask()
+        if reason is not None and are_gone:
+            print(f"warning: {who} {undone}: {reason}", file=sys.stderr)
+        return None if reason is None or are_gone else NotYet(reason)
 
-    def fail(silence: str) -> NoReturn:
-        said = (
-            f"{who} {undone} ({silence}); make that reachable and run this again, or, if it is permanently"
+    def fail(reason: str) -> NoReturn:
+        message = (
+            f"{who} {undone} ({reason}); make that reachable and run this again, or, if it is permanently"
             f" lost, run it with {SILENT_VARIABLE}={SILENT_ARE_GONE} in the environment"
         )
-        raise SwarmError(said)
+        raise SwarmError(message)
 
     Patience(SILENCE_SECONDS).until(
-        look, who=who, gives_up=fail, told=lambda silence: f"leaving, waits for an answer: {silence}"
+        poll, who=who, gives_up=fail, told=lambda reason: f"leaving, waits for an answer: {reason}"
     )

@@ -1,8 +1,8 @@
-"""How many tasks a service has, for a service whose tasks are counted by somebody else than its spec.
+"""The live number of tasks of a service that is scaled outside Pulumi.
 
-The engine gives a provider the whole spec at each change, with the number of tasks in it. Where that number
-is changed past the engine, the one it knows is old: a line of configuration would take members away. So it
-is looked at whenever the spec changes, right before.
+With every change, Pulumi sends the whole spec, including the number of tasks. If the service was scaled
+outside Pulumi, that number is stale, and any configuration change would remove members. So the number is read
+just before each change of the spec.
 """
 
 from collections.abc import Mapping, Sequence
@@ -36,14 +36,14 @@ class TaskCountArgs:
 
 
 class TaskCountProvider(StatelessProvider):
-    """Looks once for each spec, and at a refresh, when the engine learns the number as well."""
+    """Counts once per spec, and at a refresh, when Pulumi also reads the service's own number."""
 
     INPUTS: ClassVar = inputs_of(TaskCountArgs)
     IDENTITY: ClassVar = ("service",)
     COMPARED: ClassVar = all_but(INPUTS, "managers")
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Also where a recorded manager is reached otherwise now: a refresh has nothing but the record."""
+        """Also updates when a manager's login has changed, because a refresh uses the recorded logins."""
         found = super().diff(_id, _olds, _news)
         before, after = _olds.get("managers"), _news.get("managers")
         # Unknown as a whole while one of the managers is being replaced.
@@ -62,14 +62,13 @@ class TaskCountProvider(StatelessProvider):
         return UpdateResult(outs=_counted(outs) if changed(_olds.get("spec"), _news.get("spec")) else outs)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The number as it is now. Raises SwarmError or SshError: one that is not the refreshed service's own
-        would be given to it at the next change.
-        """
+        """Count now. Raises SwarmError or SshError rather than keep a number that may differ from the
+        refreshed service's, and would be applied at the next change."""
         return self.found(id_, _counted(without_provider(props)))
 
 
 class TaskCount(Resource, module="swarm", name="TaskCount"):
-    """The number of tasks that a service has as it is about to be changed; 1 before there is one."""
+    """The number of tasks that a service has just before a change; 1 if it does not exist yet."""
 
     tasks: pulumi.Output[int]
 
@@ -79,16 +78,16 @@ class TaskCount(Resource, module="swarm", name="TaskCount"):
 
 def _counted(props: dict[str, Any]) -> dict[str, Any]:
     with any_manager(props["managers"], patience_seconds=PATIENCE_SECONDS) as (manager, _):
-        said = must_when_led(
+        listing = must_when_led(
             manager,
             "docker service ls --format '{{.Name}} {{.Replicas}}'",
             doing=f"counting the tasks of {props['service']}",
             timeout_seconds=PATIENCE_SECONDS,
         )
-    return {**props, "tasks": tasks_of(said, str(props["service"]))}
+    return {**props, "tasks": tasks_of(listing, str(props["service"]))}
 
 
 def tasks_of(listing: str, service: str) -> int:
-    """Of a line `galera 2/3 (max 1 per node)` the 3; 1 for a service that is not listed."""
+    """The desired number in a line like `galera 2/3 (max 1 per node)`; 1 if the service is not listed."""
     counts: Mapping[str, str] = dict(line.split()[:2] for line in listing.splitlines() if line.strip())
     return max(1, wanted_tasks(counts.get(service, "")))

@@ -1,4 +1,4 @@
-"""A service's tasks as a manager tells of them: which one is wanted, and whether that one runs."""
+"""A service's tasks as a manager reports them: which task should run, and whether it does."""
 
 import hashlib
 import json
@@ -12,21 +12,21 @@ from providers.swarm.docker_view import READ_SECONDS
 from providers.swarm.election import must_when_led
 from providers.swarm.errors import NoServiceError, SwarmError
 
-#: A container that was replaced this often during one wait is not on its way.
+#: A container that restarts more often than this during one wait is crash-looping.
 MOST_RESTARTS = 6
-#: What makes the swarm replace a running task when it differs; a changed placement alone does not.
+#: The fields whose change makes the swarm replace a running task; a changed placement alone does not.
 _RESTARTING = ("ContainerSpec", "Resources", "Networks", "ForceUpdate", "LogDriver")
-#: What a service that leaves it out is shown with, and its tasks are not.
-_UNSAID: Mapping[str, Any] = {"StopGracePeriod": 10_000_000_000}
+#: Defaults that Docker shows in a service's spec, but not in its tasks.
+_DEFAULTS: Mapping[str, Any] = {"StopGracePeriod": 10_000_000_000}
 
 
 @dataclass(frozen=True, kw_only=True)
 class TaskView:
-    """The task of a service that should run, and whether it is the wanted one.
+    """The task of a service that should be running.
 
-    phase: for people, such as "preparing". container: id on the server; empty while there is none.
-    is_current: it runs, by the present spec of its service. roll: of a task among several, how far the swarm
-    is with changing them: "updating", "paused", or empty.
+    phase: for messages, such as "preparing". container: its id on the server; empty until there is one.
+    is_current: the task runs with its service's current spec. roll: for one task among several, the state of
+        the rolling update: "updating", "paused", or empty.
     """
 
     task: str
@@ -37,16 +37,16 @@ class TaskView:
 
 
 def task_view(manager: Session, service: str, node_id: str = "") -> TaskView:
-    """The newest task that the swarm wants to run; with a node, there, and by an update that has ended.
+    """The newest task that should run. With `node_id`, that node's, which is current only after the update.
 
-    Raises NoServiceError if there is no such service, SwarmError if the manager does not say.
+    Raises NoServiceError if there is no such service, SwarmError if the manager cannot report it.
     """
     where = f" --filter node={shlex.quote(node_id)}" if node_id else ""
     states = "".join(f" --filter desired-state={state}" for state in ("running", "accepted", "ready"))
     spec, tasks = service_and_tasks(manager, service, where + states)
     update = str((spec.get("UpdateStatus") or {}).get("State") or "")
     if not tasks:
-        return TaskView(task="", container="", phase=f"no task yet{_of(update)}", is_current=False)
+        return TaskView(task="", container="", phase=f"no task yet{_update_suffix(update)}", is_current=False)
     task = tasks[-1]
     status = task.get("Status") or {}
     runs = status.get("State") == "running" and task.get("DesiredState") == "running"
@@ -58,7 +58,7 @@ def task_view(manager: Session, service: str, node_id: str = "") -> TaskView:
     return TaskView(
         task=str(task["ID"]),
         container=str((status.get("ContainerStatus") or {}).get("ContainerID") or ""),
-        phase=phase + _of(update),
+        phase=phase + _update_suffix(update),
         is_current=runs and fits and len(tasks) == 1 and not update.startswith("rollback") and not roll,
         roll=roll,
     )
@@ -67,9 +67,9 @@ def task_view(manager: Session, service: str, node_id: str = "") -> TaskView:
 def service_and_tasks(
     manager: Session, service: str, narrowed: str = ""
 ) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    """What the swarm says of a service, and of its tasks, the oldest first; `narrowed` to some of them.
+    """The `inspect` output of a service and its tasks, oldest first. `narrowed` holds task filters.
 
-    Raises NoServiceError if there is no such service, SwarmError if the manager does not say.
+    Raises NoServiceError if there is no such service, SwarmError if the manager cannot report it.
     """
     name = shlex.quote(service)
     done = manager.run(
@@ -81,44 +81,44 @@ def service_and_tasks(
     if not found or not found[0]:
         reason = done.reason()
         if "no such service" in reason.lower():
-            said = f"the swarm does not know the service {service}: {reason}"
-            raise NoServiceError(said)
-        said = f"{manager.name} does not report the state of the service {service}: {reason}"
-        raise SwarmError(said)
+            message = f"the swarm does not know the service {service}: {reason}"
+            raise NoServiceError(message)
+        message = f"{manager.name} does not report the state of the service {service}: {reason}"
+        raise SwarmError(message)
     tasks = [task for document in found[1:] for task in document]
     return found[0][0], sorted(tasks, key=lambda task: str(task["CreatedAt"]))
 
 
 def replicas(manager: Session, service: str) -> int:
     """How many tasks a service wants. Raises CommandFailedError if there is no such service."""
-    said = must_when_led(
+    output = must_when_led(
         manager,
         f"docker service inspect {shlex.quote(service)} --format '{{{{.Spec.Mode.Replicated.Replicas}}}}'",
         doing=f"counting the tasks of {service}",
         timeout_seconds=READ_SECONDS,
     )
-    return int(said.strip() or 0)
+    return int(output.strip() or 0)
 
 
 def spec_digest(manager: Session, service: str) -> str:
-    """Digest of the service's whole spec as the swarm has it; empty if it cannot be told."""
+    """A digest of the service's whole spec in the swarm; empty if it cannot be read."""
     done = manager.run(
         f"docker service inspect --format '{{{{json .Spec}}}}' {shlex.quote(service)}",
         timeout_seconds=READ_SECONDS,
     )
     if not done.ok:
         return ""
-    canonical = json.dumps(_filled(json.loads(done.stdout)), sort_keys=True)
+    canonical = json.dumps(_normalised(json.loads(done.stdout)), sort_keys=True)
     return hashlib.sha256(canonical.encode()).hexdigest()[:16]
 
 
 def same_spec(template: Mapping[str, Any], task: Mapping[str, Any]) -> bool:
-    """Whether a task was made by this template, as far as a difference would restart it."""
-    return all(_filled(template.get(key)) == _filled(task.get(key)) for key in _RESTARTING)
+    """Whether a task matches the template in all fields whose change would restart it."""
+    return all(_normalised(template.get(key)) == _normalised(task.get(key)) for key in _RESTARTING)
 
 
 def made_by(service: Mapping[str, Any], task: Mapping[str, Any]) -> bool:
-    """Whether a running task was made by the present spec of its service, its ports among it."""
+    """Whether a running task was created from its service's current spec, including the ports."""
     spec = service["Spec"]
     has_ports = same_ports(spec, task.get("Status") or {}) or _follows_update(service, task)
     return same_spec(spec["TaskTemplate"], task.get("Spec") or {}) and has_ports
@@ -142,10 +142,10 @@ def _host_ports(holder: Mapping[str, Any] | None) -> set[tuple[Any, ...]]:
 
 
 def _follows_update(service: Mapping[str, Any], task: Mapping[str, Any]) -> bool:
-    """Whether a task that tells no ports has those of the service as it is now.
+    """Whether a task that reports no ports has the service's current ones.
 
-    After a server was frozen or killed and another manager leads, tasks that run on are told of without their
-    ports. `UpdatedAt` says nothing about them: a new leader touches services, too.
+    After a server was frozen or killed and the leader changed, surviving tasks are reported without their
+    ports. `UpdatedAt` does not settle it, because a new leader also touches services.
     """
     if ((task.get("Status") or {}).get("PortStatus") or {}).get("Ports"):
         return False
@@ -156,13 +156,13 @@ def _follows_update(service: Mapping[str, Any], task: Mapping[str, Any]) -> bool
     return bool(begun) and str(task["CreatedAt"]).rstrip("Z") >= str(begun).rstrip("Z")
 
 
-def _of(update: str) -> str:
-    is_news = update in ("updating", "paused") or update.startswith("rollback")
-    return f", the update of its service is {update}" if is_news else ""
+def _update_suffix(update: str) -> str:
+    is_notable = update in ("updating", "paused") or update.startswith("rollback")
+    return f", the update of its service is {update}" if is_notable else ""
 
 
 def _documents(text: str) -> list[list[Any]]:
-    """JSON documents that follow each other."""
+    """Parses concatenated JSON documents."""
     decoder, found, at = json.JSONDecoder(), [], 0
     while at < len(text):
         if text[at].isspace():
@@ -173,11 +173,11 @@ def _documents(text: str) -> list[list[Any]]:
     return found
 
 
-def _filled(value: Any) -> Any:
-    """Without what is empty or the engine's own: an absent field means the same."""
+def _normalised(value: Any) -> Any:
+    """Drops empty values and Docker's defaults, which mean the same as an absent field."""
     if isinstance(value, Mapping):
-        pruned = {key: _filled(item) for key, item in value.items() if _UNSAID.get(key) != item}
+        pruned = {key: _normalised(item) for key, item in value.items() if _DEFAULTS.get(key) != item}
         return {key: item for key, item in pruned.items() if item not in ({}, [], None, "", 0, False)} or None
     if isinstance(value, list):
-        return [_filled(item) for item in value] or None
+        return [_normalised(item) for item in value] or None
     return value or None

@@ -128,4 +128,4 @@ def test_a_reference_tells_where_to_ask(image: str, parts: tuple[str, str, str])
     ],
 )
 def test_only_the_registrys_own_domain_gives_tokens(realm: str, address: str, *, expected: bool) -> None:
-    assert image_tags._is_of(realm, address) is expected
+    assert image_tags._same_domain(realm, address) is expected
