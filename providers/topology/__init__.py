@@ -1,4 +1,4 @@
-"""No change takes the quorum away: the deployed topology is compared with the new one first."""
+"""Refuses changes that would cost a quorum, by first comparing the deployed topology with the new one."""
 
 from providers.topology.budget import moves
 from providers.topology.guard import (

@@ -1,4 +1,4 @@
-"""What a change of the topology means for the stack's price, and whether the maximum allows it."""
+"""Checks a change of the topology against the stack's maximum monthly cost."""
 
 import dataclasses
 from collections.abc import Collection, Mapping, Sequence
@@ -14,10 +14,10 @@ from providers.topology.verdict import RESTARTING, Topology, replaced
 
 
 def moves(befores: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
-    """What becomes of the servers.
+    """Which servers the new topology replaces or resizes.
 
-    befores: the topology last reached and the one last begun, as they travel. What the run of the latter may
-    have replaced already does not count; what it may have resized is left to a look at the server.
+    befores: the last completed and the last attempted topology, as props. A server that the attempt may
+    already have replaced does not count; one that it may have resized is later checked in the cloud.
     """
     known = [before for before in befores if before and before.get("servers")]
     if not known:
@@ -37,10 +37,10 @@ def moves(befores: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
 def too_dear(
     cloud: Any, budget: Mapping[str, Any], orders: Sequence[Mapping[str, Any]], change: Moves
 ) -> str | None:
-    """Why the maximum does not allow a run; None if it does.
+    """Why the run would exceed the maximum; None if it would not.
 
-    cloud: the config's object of that name. budget: `maximum`, and whether the run is a `preview`, which
-    never fails for want of a price. orders: each server as it would be ordered.
+    cloud: the `cloud` section of the config. budget: `maximum`, and whether the run is a `preview`, which
+    never fails because a price is unavailable. orders: each server as it would be ordered.
     """
     maximum, is_preview = int(budget["maximum"]), bool(budget.get("preview"))
     guests = [GuestInputs.from_props(order) for order in orders]
@@ -50,7 +50,7 @@ def too_dear(
         refused = refusal(found, maximum)
         if refused is None:
             ordered = {cost.fqdn for cost in found if cost.deed in (ORDERED, ANEW)}
-            return _too_dear_elsewhere(api, guests, ordered, change, maximum, patiently=not is_preview)
+            return _too_expensive_in_fallback(api, guests, ordered, change, maximum, patiently=not is_preview)
     except CloudError as exc:
         if is_preview or not _orders(guests, change):
             return None
@@ -58,7 +58,7 @@ def too_dear(
     return refused.reason if refused.is_certain or not is_preview else None
 
 
-def _too_dear_elsewhere(
+def _too_expensive_in_fallback(
     api: Api,
     guests: Sequence[GuestInputs],
     ordered: Collection[str],
@@ -67,9 +67,9 @@ def _too_dear_elsewhere(
     *,
     patiently: bool,
 ) -> str | None:
-    """The same where the datacenters have no room that the orders name: others may have higher prices.
+    """Repeats the check for each fallback datacenter, where prices may be higher.
 
-    One that gives no price takes no order either.
+    A datacenter that quotes no price accepts no order either.
     """
     for place in guests[0].fallback_datacenters if ordered else ():
         moved = [
@@ -83,6 +83,6 @@ def _too_dear_elsewhere(
 
 
 def _orders(guests: Sequence[GuestInputs], change: Moves) -> bool:
-    """Whether a run orders something, as far as the topologies tell."""
-    further = {guest.hostname for guest in guests} - {hostname for hostname, _ in change.names}
-    return bool(further or change.replaced or change.resized)
+    """Whether the run orders anything, judging by the topologies alone."""
+    added = {guest.hostname for guest in guests} - {hostname for hostname, _ in change.names}
+    return bool(added or change.replaced or change.resized)

@@ -1,4 +1,4 @@
-"""What a stack keeps once it was reached whole; before that it carries nothing, and may be mended."""
+"""Settings that are fixed after the first complete deployment. Until then the stack holds no data."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -12,18 +12,18 @@ from providers.topology.verdict import REPLACING, Topology
 def fixed(
     reached: Mapping[str, Any], inputs: Mapping[str, Any], began: Mapping[str, Any]
 ) -> list[CheckFailure]:
-    """One failure, one sentence, for each change of what lasts; all topologies as they travel.
+    """One failure for each change of a fixed setting. All topologies are props.
 
-    began: that of the last run, which may have broken off in between.
+    reached: that of the last complete run. began: that of the last run, which may have been interrupted.
     """
-    said = (
+    messages = (
         _network(reached, inputs),
         _mode(reached, inputs),
         _consul(reached, inputs),
         _uploads(reached, inputs),
         _tls(reached, inputs) or _tls({**reached, "tls": began.get("tls")}, inputs),
     )
-    return [CheckFailure("", sentence) for sentence in said if sentence]
+    return [CheckFailure("", sentence) for sentence in messages if sentence]
 
 
 def _network(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
@@ -32,7 +32,7 @@ def _network(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
     if not moved:
         return ""
     return (
-        f"{_told('network', moved, was, wanted)} would replace the network under the database and stop all"
+        f"{_changes('network', moved, was, wanted)} would replace the network under the database and stop all"
         " its members at once; revert it, or create another stack with it and move the data there"
     )
 
@@ -48,20 +48,20 @@ def _mode(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
 
 
 def _consul(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Off it takes its volumes along, and may come back under any name."""
+    """Disabling Consul deletes its volumes, so it can be enabled again under any name."""
     was, wanted = reached.get("consul") or {}, inputs.get("consul") or {}
     moved = [key for key in sorted(was) if wanted and changed(was[key], wanted.get(key))]
     if not moved:
         return ""
     return (
-        f"{_told('consul', moved, was, wanted)} would split the Consul cluster, because the agents'"
+        f"{_changes('consul', moved, was, wanted)} would split the Consul cluster, because the agents'"
         " certificates contain it; revert it, or disable Consul with a separate `galera-swarm up`, which"
         " deletes its key-value store, and enable it again"
     )
 
 
 def _tls(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Members change one after another, and each has to reach those before it and those behind it."""
+    """Members restart one at a time, so each must connect to both changed and unchanged peers."""
     was, wanted = (str(one.get("tls") or "none") for one in (reached, inputs))
     if not reached.get("members") or {was, wanted} != {"none", "required"}:
         return ""
@@ -72,23 +72,23 @@ def _tls(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
 
 
 def _uploads(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Files that lie on one server alone go with it; in another place there are none yet."""
+    """Uploads on a single server are lost with it, and a new location starts empty."""
     was, wanted = reached.get("uploads") or {}, inputs.get("uploads") or {}
     if not was or inputs.get("start_empty"):
         return ""
     keys = [key for key in ("kind", "server") if wanted and changed(was.get(key), wanted.get(key))][:1]
-    told = [*_lost(was.get("server"), reached, inputs)]
-    told += [_told("wordpress.uploads", keys, was, wanted)] if keys else []
-    if not told:
+    changes = [*_lost(was.get("server"), reached, inputs)]
+    changes += [_changes("wordpress.uploads", keys, was, wanted)] if keys else []
+    if not changes:
         return ""
     return (
-        f"{' and '.join(told)} would leave the site without the files that users uploaded; revert that, or"
+        f"{' and '.join(changes)} would leave the site without the files that users uploaded; revert that, or"
         " save the files and set wordpress.uploads.startEmpty to true for one `galera-swarm up`"
     )
 
 
 def _lost(server: str | None, reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> list[str]:
-    """What becomes of the server with the files, if that costs its disks."""
+    """Describes the change of the uploads' server, if that change destroys its disks."""
     before = Topology.from_props(reached).servers.get(str(server))
     after = Topology.from_props(inputs).servers.get(str(server))
     if before is None or before.fate(after) != REPLACING:
@@ -96,5 +96,5 @@ def _lost(server: str | None, reached: Mapping[str, Any], inputs: Mapping[str, A
     return [f"{'replacing' if after else 'removing'} {server}"]
 
 
-def _told(section: str, keys: Sequence[str], before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
+def _changes(section: str, keys: Sequence[str], before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
     return " and ".join(f"{section}.{key} {after.get(key)} instead of {before[key]}" for key in keys)

@@ -1,4 +1,4 @@
-"""The resource that every server depends on, and that refuses a change no quorum would survive (ADR 6)."""
+"""The resource that every server depends on, and that refuses changes that would cost a quorum (ADR 6)."""
 
 import hashlib
 import json
@@ -35,7 +35,7 @@ class ServerIdentity(TypedDict):
 
 
 class KeptCopies(TypedDict):
-    """The servers of a service, and on how many of them each record lies."""
+    """The servers of a service, and how many of them hold each record."""
 
     servers: Sequence[str]
     copies: int
@@ -43,20 +43,20 @@ class KeptCopies(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class TopologyArgs:
-    """Who carries what. All names are names of `servers`.
+    """What runs on which server. All names refer to `servers`.
 
-    servers: all of them, managers first.
+    servers: all servers, managers first.
     managers: how many of them, from the top, are swarm managers.
-    members: the servers that carry a Galera member. cluster: its name, which its members and volumes carry.
-    network: what the overlay network is, by the keys of its section in the config.
-    voters: for each other service with a quorum ("etcd", "consul") the servers that vote in it.
-    copies: for each service without a quorum that keeps its records several times, its nodes and how often.
-    stepwise: members leave one after another, each seen gone in order; so any number may be removed at once.
-    protected: the servers that the engine refuses to delete.
-    consul: what its certificates name, by the keys of its section in the config; nothing where it is off.
+    members: the servers with a Galera member. cluster: its name, which is part of member and volume names.
+    network: the overlay network's settings, keyed as in the config.
+    voters: for each other service with a quorum ("etcd", "consul"), the servers that vote in it.
+    copies: for each replicated service without a quorum, its nodes and replication factor.
+    stepwise: members leave gracefully, one at a time, so any number may be removed in one run.
+    protected: the servers that Pulumi refuses to delete.
+    consul: the settings that its certificates contain, keyed as in the config; empty if it is disabled.
     tls: between the members: "none", "optional" or "required".
-    uploads: where the files lie that users upload: the `kind` of place and, with `volume`, the `server` that
-        keeps them; nothing where WordPress is off.
+    uploads: where WordPress keeps uploads: the `kind` of storage and, for `volume`, the `server`; empty if
+        WordPress is disabled.
     """
 
     servers: Sequence[ServerIdentity]
@@ -73,7 +73,7 @@ class TopologyArgs:
     tls: str = _WITHOUT_TLS
 
     def props(self) -> dict[str, Any]:
-        """The form in which the topology travels, and in which `TopologySettled` gives it back."""
+        """The topology as resource properties, which is also how `TopologySettled` records it."""
         return {
             "servers": [dict(server) for server in self.servers],
             "managers": self.managers,
@@ -81,7 +81,7 @@ class TopologyArgs:
             "cluster": self.cluster,
             "network": dict(self.network),
             "voters": {service: list(names) for service, names in self.voters.items()},
-            # Left out while there is none, as it was before there were such services.
+            # Omitted when empty, to match states from before such services existed.
             **({"copies": {name: dict(kept) for name, kept in self.copies.items()}} if self.copies else {}),
             "stepwise": self.stepwise or None,
             "tls": None if self.tls == _WITHOUT_TLS else self.tls,
@@ -93,14 +93,14 @@ class TopologyArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class TopologyGuardArgs(TopologyArgs):
-    """settled: `TopologySettled.record` of the last deployment that came to its end, a stack output.
+    """settled: `TopologySettled.record` of the last complete deployment, a stack output.
 
     Without it the guard compares with the last deployment that began, and cannot know that the change of a
-    killed `up` is still under way.
-    start_empty: the files that users uploaded may be left behind.
-    lost: servers that the swarm and the database have given up, so that replacing them costs no vote.
-    orders: each server as it would be ordered, in properties of a guest; kept nowhere.
-    max_monthly_cost: the most that all of them may cost; kept nowhere.
+        killed `up` is unfinished.
+    start_empty: allow losing WordPress's uploads.
+    lost: servers already dropped from the swarm and the database, so that replacing them costs no vote.
+    orders: each server as it would be ordered, as a guest's properties; not stored.
+    max_monthly_cost: the limit for all servers together; not stored.
     """
 
     settled: pulumi.Input[Mapping[str, Any] | None] = None
@@ -111,12 +111,12 @@ class TopologyGuardArgs(TopologyArgs):
 
 
 class TopologyGuardProvider(StatelessProvider):
-    """Judges in `check`, which the engine calls in preview and in up, before anything is touched."""
+    """Validates in `check`, which Pulumi calls in preview and in up before it changes anything."""
 
     _cloud: Any = None
 
     def configure(self, req: ConfigureRequest) -> None:
-        """Take note of the credentials, with which the orders of replacements are verified."""
+        """Keep the cloud credentials, which are needed to verify the orders of replacements."""
         self._cloud = req.config.get(CONFIG_KEY)
 
     INPUTS: ClassVar = (
@@ -126,15 +126,14 @@ class TopologyGuardProvider(StatelessProvider):
     COMPARED: ClassVar = all_but(inputs_of(TopologyArgs), "stepwise")
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """One failure, one sentence, if any quorum would lose more than it can.
+        """Fails if any quorum would lose more voters than it can tolerate.
 
-        The cloud is asked only about servers that this change replaces, and only where nothing else is wrong:
-        it has to take the orders of all of them before the first one is touched. Where the costs have a
-        maximum, the prices are asked for, too.
+        If nothing else is wrong, the cloud verifies the orders of all replaced servers before the first one
+        is touched. If there is a maximum cost, prices are fetched too.
 
-        Adds two inputs of its own: `attempt`, another one for each change of the topology, and `in_flux`, the
-        servers that may be away until that attempt is settled. An attempt is settled when `TopologySettled`
-        gave back its name. A topology that is not known yet passes: the deployment itself judges it again.
+        Adds two inputs: `attempt`, a new id for each change of the topology, and `in_flux`, the servers that
+        may be down until `TopologySettled` has recorded that id. An unknown topology passes, because the
+        deployment itself checks it again.
         """
         inputs = without_provider(news)
         orders = inputs.pop("orders", None) or ()
@@ -159,24 +158,24 @@ class TopologyGuardProvider(StatelessProvider):
         )
         inputs["attempt"] = _olds["attempt"] if same else _attempt(_olds.get("attempt"), inputs)
         inputs["in_flux"] = sorted(verdict.in_flux)
-        # Named after no property, because the engine would print the whole value of it before the sentence.
+        # No property name, because Pulumi would print the property's whole value before the message.
         failures = [CheckFailure("", verdict.refusal)] if verdict.refusal else []
         if _olds.get("cluster") and _olds["cluster"] != inputs.get("cluster"):
             failures.append(CheckFailure("cluster", _renamed(str(_olds["cluster"]), str(inputs["cluster"]))))
         reached = record.get("topology") or {}
-        failures += [*_kept(reached or _olds, inputs), *fixed(reached, inputs, _olds)]
+        failures += [*_protected_failures(reached or _olds, inputs), *fixed(reached, inputs, _olds)]
         if not failures:
-            # Another one than both: what an interrupted run may have replaced already is left to the guest's
-            # own provider, which knows it.
-            anew = replaced(_olds, new) & replaced(reached or _olds, new)
-            failures += self._refused([order for order in orders if order.get("hostname") in anew])
+            # Only servers that differ from both topologies. If an interrupted run may already have replaced a
+            # server, the guest's own provider decides, since it knows.
+            replacements = replaced(_olds, new) & replaced(reached or _olds, new)
+            failures += self._refused([order for order in orders if order.get("hostname") in replacements])
         if not failures and budget and not holds_unknown(orders):
-            dear = too_dear(self._cloud, budget, orders, moves([reached, _olds], new))
-            failures += [CheckFailure("", dear)] if dear else []
+            over_budget = too_dear(self._cloud, budget, orders, moves([reached, _olds], new))
+            failures += [CheckFailure("", over_budget)] if over_budget else []
         return CheckResult(inputs, failures)
 
     def _refused(self, orders: Sequence[Mapping[str, Any]]) -> list[CheckFailure]:
-        """A failure for each order that the cloud would not take; what is not known yet is left for later."""
+        """A failure for each order that the cloud would reject. Orders with unknown values are skipped."""
         failures = []
         for order in orders:
             if holds_unknown(order):
@@ -196,9 +195,9 @@ class TopologyGuard(Resource, module="topology", name="TopologyGuard"):
     """Every server depends on it."""
 
     servers: pulumi.Output[list[dict[str, Any]]]
-    """The servers as they were judged: those of the last deployment, where a run leaves the guard out."""
+    """The servers as checked; those of the last deployment if a targeted run skips the guard."""
     attempt: pulumi.Output[str]
-    """Name of the change of the topology that this deployment makes or completes, for `TopologySettled`."""
+    """The id of the topology change that this deployment makes or completes, for `TopologySettled`."""
 
     def __init__(
         self, name: str, args: TopologyGuardArgs, opts: pulumi.ResourceOptions | None = None
@@ -224,26 +223,26 @@ def _renamed(before: str, after: str) -> str:
     )
 
 
-def _kept(before: Mapping[str, Any], inputs: Mapping[str, Any]) -> list[CheckFailure]:
-    """Servers that were protected when they were last registered, and would be deleted now.
+def _protected_failures(before: Mapping[str, Any], inputs: Mapping[str, Any]) -> list[CheckFailure]:
+    """A failure if servers that were last registered as protected would be deleted.
 
-    The engine refuses that itself, but only after it has deleted what depends on the server, and the server
-    stays protected once it is no longer in the config.
+    Pulumi refuses that too, but only after it has deleted the server's dependents, and a server that was
+    removed from the config stays protected.
     """
     identity = {one["name"]: one["identity"] for one in inputs.get("servers") or ()}
     was = {one["name"]: one["identity"] for one in before.get("servers") or ()}
     lost = [name for name in before.get("protected") or () if name in was and identity.get(name) != was[name]]
     if not lost:
         return []
-    said = (
+    message = (
         f"servers.protect keeps {', '.join(lost)} from being deleted or replaced, and nothing was touched:"
         " revert that change, set servers.protect to false, run `galera-swarm up`, then make the change"
     )
-    return [CheckFailure("", said)]
+    return [CheckFailure("", message)]
 
 
 def _attempt(before: str | None, inputs: Mapping[str, Any]) -> str:
-    """The same in preview and in up, and another one when a topology comes back to what it was before."""
+    """An id that is equal in preview and in up, and new even when a topology is reverted."""
     topology = {key: inputs.get(key) for key in TopologyGuardProvider.COMPARED}
     text = json.dumps([before, topology], sort_keys=True)
     return hashlib.sha256(text.encode()).hexdigest()[:16]

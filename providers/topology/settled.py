@@ -1,4 +1,4 @@
-"""The last resource of a deployment: says that the topology it was given has really been reached."""
+"""The last resource of a deployment, which records that its topology has been reached."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -16,8 +16,8 @@ from providers.topology.standing import foresee, refuse_loss, standing
 class TopologySettledArgs:
     """topology: what was reached. attempt: `TopologyGuard.attempt`.
 
-    network_id: of the overlay network. services: the ids of the members' services, by their names.
-    members: how many Galera members each of them carries.
+    network_id: the overlay network's id. services: the ids of the members' services, by name.
+    members: the number of Galera members in each of these services.
     """
 
     topology: TopologyArgs
@@ -28,38 +28,36 @@ class TopologySettledArgs:
 
 
 class TopologySettledProvider(StatelessProvider):
-    """Records what it is given, and answers for all members when something under them is to be replaced."""
+    """Records its inputs, and vetoes replacements that would stop too many members (see standing.py)."""
 
     INPUTS: ClassVar = ("record", "members", "network_id")
     COMPARED: ClassVar = ("record",)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Tell what is declared from what the engine asks by itself."""
+        """Mark declared inputs, so that `diff` can distinguish them from Pulumi's own probes."""
         return CheckResult(foresee(without_provider(news)), [])
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Raises TakenAwayError where an answer would cost the quorum."""
+        """Raises TakenAwayError if Pulumi is about to replace something that would cost the quorum."""
         refuse_loss(_news)
         return super().diff(_id, _olds, _news)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Everything it depends on has been done."""
         return CreateResult("settled", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Another topology was reached."""
         return UpdateResult(outs=without_provider(_news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """All that it has are inputs, those by the names of services too, and a refresh must not lose any."""
+        """All properties are inputs, including the per-service keys, and a refresh must keep them all."""
         return ReadResult(id_, outs=without_provider(props), inputs=without_provider(props))
 
 
 class TopologySettled(Resource, module="topology", name="TopologySettled"):
-    """Depends on everything whose quorum counts, and so exists in its new form only after all of it.
+    """Depends on every service with a quorum, so it is updated only after all of them.
 
-    Its `record` goes out as a stack output; the next deployment reads it from there, by a stack reference to
-    itself, and gives it to `TopologyGuardArgs.settled`.
+    Its `record` is a stack output. The next deployment reads it through a stack reference to itself, and
+    passes it as `TopologyGuardArgs.settled`.
     """
 
     record: pulumi.Output[dict[str, Any]]

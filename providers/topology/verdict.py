@@ -11,7 +11,7 @@
 | of a service with copies: removed | any number: they leave one after another | - |
 | added | any number | - |
 
-(n-1)//2 is what a majority quorum of n can lose. A member that leaves in order makes the quorum smaller
+(n-1)//2 is what a majority quorum of n can lose. A member that leaves gracefully makes the quorum smaller
 before it goes, so a single removal is fine even where the loss of one would not be.
 """
 
@@ -25,50 +25,50 @@ MEMBERS = "Galera members"
 MANAGERS = "swarm managers"
 
 
-#: What befalls a server whose change the new topology asks for, from the worst on.
+#: What the new topology does to a server, worst first.
 REPLACING, RESTARTING, RENAMING = "replacing", "restarting", "renaming"
-#: What befalls one that an update which did not finish may have left half changed.
+#: For a server that an unfinished update may have left half changed.
 FINISHING = "finishing the change of"
 
 
 @dataclass(frozen=True, kw_only=True)
 class ServerFacts:
-    """What makes a server this one, and what it is like."""
+    """A server's identity, whose change replaces it, and its size."""
 
     identity: tuple[str, str]
     shape: Mapping[str, Any]
 
     def fate(self, new: "ServerFacts | None") -> str | None:
-        """What has to be done to make it the new one; None if nothing."""
+        """What must happen to turn this server into `new`; None if nothing."""
         if new is None or new.identity != self.identity:
             return REPLACING
-        # Where the disks lie is part of the identity, and here only tells what another size costs.
-        lie = {"local_disk": bool(new.shape.get("has_local_disks"))}
-        effects, _ = compare({**self.shape, **lie}, {**new.shape, **lie})
+        # Local or SAN disks are part of the identity; here they only decide whether a resize replaces.
+        storage = {"local_disk": bool(new.shape.get("has_local_disks"))}
+        effects, _ = compare({**self.shape, **storage}, {**new.shape, **storage})
         if Effect.REPLACE in effects.values():
             return REPLACING
-        # The cloud gives another size to a server that it restarts for it.
+        # The cloud restarts a server to resize it.
         return (RENAMING if set(effects) == {"domain"} else RESTARTING) if effects else None
 
 
 @dataclass(frozen=True, kw_only=True)
 class Topology:
-    """Who is there, and who has a vote in what.
+    """The servers, and the groups in which they vote.
 
-    servers: name to the server, in the order of the stack.
-    groups: name of each quorum to the servers that vote in it.
-    copies: of groups that are no quorum, on how many of their servers each record lies.
+    servers: by name, in the order of the stack.
+    groups: the servers that vote in each quorum, by its name.
+    copies: the replication factor of each group that is not a quorum.
     """
 
     servers: Mapping[str, ServerFacts]
     groups: Mapping[str, tuple[str, ...]]
     copies: Mapping[str, int] = field(default_factory=dict)
     stepwise: frozenset[str] = frozenset()
-    """Groups whose members leave one after another, each seen gone in order."""
+    """Groups whose members leave gracefully, one at a time."""
 
     @classmethod
     def from_props(cls, props: Mapping[str, Any]) -> "Topology":
-        """From the form in which it travels (`TopologyArgs.props`)."""
+        """The inverse of `TopologyArgs.props`."""
         servers = {
             str(server["name"]): ServerFacts(
                 identity=(str(server.get("datacenter")), str(server.get("identity"))),
@@ -90,7 +90,7 @@ class Topology:
         return cls(servers=servers, groups=groups, copies=copies, stepwise=stepwise)
 
     def moved(self, new: "Topology") -> dict[str, str]:
-        """What befalls which server on the way to the new topology; who stays as it is, is left out."""
+        """What the new topology does to each server, omitting unchanged servers."""
         fates = {name: facts.fate(new.servers.get(name)) for name, facts in self.servers.items()}
         return {name: fate for name, fate in fates.items() if fate}
 
@@ -99,9 +99,9 @@ class Topology:
 class Loss:
     """What one quorum would lose.
 
-    size: its voters now. stays: voters that the new topology keeps.
-    changed: voters that it keeps, and what befalls each.
-    copies: on how many of them each record lies, for a group that is no quorum.
+    size: its current number of voters. stays: how many of them the new topology keeps.
+    changed: the kept voters that change, and what happens to each.
+    copies: the replication factor, for a group that is not a quorum.
     """
 
     group: str
@@ -115,12 +115,12 @@ class Loss:
 
     @property
     def tolerance(self) -> int:
-        """How many voters a majority can miss, or copies the records."""
+        """How many servers may be down without losing the majority, or the last copy of a record."""
         return (self.size - 1) // 2 if self.copies is None else self.copies - 1
 
     @property
     def away(self) -> tuple[str, ...]:
-        """Who would be missing at once."""
+        """The servers that would be down at the same time."""
         if self.copies is not None:
             return tuple(self.changed)
         lost = (*self.changed, *self.removed)
@@ -152,11 +152,11 @@ def judge(
     new: Topology,
     lost: frozenset[str] = frozenset(),
 ) -> Verdict:
-    """Whether the way from what is deployed to the new topology keeps every quorum.
+    """Whether the change from the deployed topology to the new one keeps every quorum.
 
     began: the topology of the last deployment that began; None before the first.
-    settled: that of the last one that came to its end, if it is another one than `began`.
-    in_flux: servers touched by deployments that began and did not come to their end.
+    settled: the topology of the last complete deployment, if it differs from `began`.
+    in_flux: servers touched by unfinished deployments.
     lost: servers that no longer vote among the members and managers; in other groups they still do.
     """
     base = settled or began
@@ -170,22 +170,22 @@ def judge(
     base = replace(base, groups={**base.groups, **voting})
     losses = [_loss(group, base, new, touched) for group in base.groups]
     unbearable = [loss for loss in losses if not loss.bearable]
-    refusal = _sentence(unbearable, unfinished) if unbearable else None
+    refusal = _refusal(unbearable, unfinished) if unbearable else None
     return Verdict(in_flux=frozenset(touched), refusal=refusal)
 
 
 def replaced(settled: Mapping[str, Any] | None, new: Topology) -> frozenset[str]:
-    """Servers that the new topology replaces; `settled` is the one last reached, as it travels."""
+    """The servers that the new topology replaces. `settled` is the last complete topology, as props."""
     fates = Topology.from_props(settled).moved(new) if settled else {}
     return frozenset(name for name, fate in fates.items() if fate == REPLACING and name in new.servers)
 
 
 def steps(size: int, target: int) -> list[int]:
     """Sizes to go through when shrinking, from `size` down to `target`: [5, 3, 2, 1] for 5 to 1."""
-    way = [size]
-    while way[-1] > target:
-        way.append(max(target, way[-1] - max(1, (way[-1] - 1) // 2)))
-    return way
+    sizes = [size]
+    while sizes[-1] > target:
+        sizes.append(max(target, sizes[-1] - max(1, (sizes[-1] - 1) // 2)))
+    return sizes
 
 
 def _loss(group: str, base: Topology, new: Topology, touched: Mapping[str, str]) -> Loss:
@@ -205,20 +205,22 @@ def _loss(group: str, base: Topology, new: Topology, touched: Mapping[str, str])
     )
 
 
-def _sentence(losses: Sequence[Loss], unfinished: frozenset[str]) -> str:
+def _refusal(losses: Sequence[Loss], unfinished: frozenset[str]) -> str:
     worst = max(losses, key=lambda loss: len(loss.away) - loss.tolerance)
     taken = " and ".join(f"{len(loss.away)} of {loss.size} {loss.group}" for loss in losses)
-    said = f"{_deed(worst)} would take {taken} down at once, and {_can_lose(worst)}; {_remedy(worst)}"
+    message = (
+        f"{_describe_change(worst)} would take {taken} down at once, and {_can_lose(worst)}; {_remedy(worst)}"
+    )
     late = sorted(unfinished & set(worst.away))
     if late:
-        said += (
+        message += (
             f" ({_names(late)} may still be down because of an unfinished update: first complete that"
             " update, with its settings)"
         )
-    return said
+    return message
 
 
-def _deed(loss: Loss) -> str:
+def _describe_change(loss: Loss) -> str:
     parts = [
         (fate, [name for name, its in loss.changed.items() if its == fate])
         for fate in (REPLACING, RESTARTING, RENAMING, FINISHING)
@@ -240,8 +242,8 @@ def _can_lose(loss: Loss) -> str:
 
 def _remedy(loss: Loss) -> str:
     if not loss.changed and loss.stays > 0:
-        way = " → ".join(str(size) for size in steps(loss.size, loss.stays))
-        return f"go in steps, one `galera-swarm up` for each: {way}"
+        sizes = " → ".join(str(size) for size in steps(loss.size, loss.stays))
+        return f"go in steps, one `galera-swarm up` for each: {sizes}"
     if not loss.changed and loss.group == MANAGERS:
         return "give the swarm three managers first"
     if not loss.changed:
