@@ -1,1 +1,1 @@
-"""What Pulumi has no provider for: dynamic resources, one package for each system they speak to."""
+"""Dynamic resources for systems that have no Pulumi provider, one package per system."""

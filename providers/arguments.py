@@ -1,4 +1,4 @@
-"""What a resource is given follows from the dataclass of its arguments: a new field is an input at once."""
+"""Derives a resource's inputs from its arguments dataclass, so that a new field needs no other change."""
 
 import inspect
 from collections.abc import Collection, Mapping, Sequence
@@ -15,21 +15,21 @@ def inputs_of(args: type) -> tuple[str, ...]:
 
 
 def all_but(inputs: Collection[str], *left_out: str) -> tuple[str, ...]:
-    """Inputs whose change counts, for `StatelessProvider.COMPARED`: a new one does unless it is left out.
+    """The inputs for `StatelessProvider.COMPARED`, by exclusion, so that a new input is compared by default.
 
-    Raises ValueError for a name that is no input.
+    Raises ValueError for a name that is not an input.
     """
     unknown = set(left_out) - set(inputs)
     if unknown:
-        said = f"{', '.join(sorted(unknown))} cannot be left out of {', '.join(inputs)}"
-        raise ValueError(said)
+        message = f"{', '.join(sorted(unknown))} cannot be left out of {', '.join(inputs)}"
+        raise ValueError(message)
     return tuple(name for name in inputs if name not in left_out)
 
 
 def props_of(args: Any, resource: type[Resource], *secrets: str) -> dict[str, Any]:
-    """The arguments as the engine takes them, with a place for each output that the resource annotates.
+    """The arguments as Pulumi properties, with a placeholder for each output that the resource annotates.
 
-    secrets: names of the arguments that are some.
+    secrets: the names of the arguments to mark as secret.
     """
     props = {one.name: _plain(getattr(args, one.name)) for one in fields(args)}
     outputs = [name for name in inspect.get_annotations(resource) if name not in props]
@@ -38,7 +38,7 @@ def props_of(args: Any, resource: type[Resource], *secrets: str) -> dict[str, An
 
 
 def _plain(value: Any) -> Any:
-    """Lists and dictionaries of the engine's own kind, all the way down."""
+    """Converts mappings and sequences, recursively, to the dicts and lists that Pulumi serialises."""
     if isinstance(value, Mapping):
         return {key: _plain(item) for key, item in value.items()}
     if isinstance(value, Sequence) and not isinstance(value, str):

@@ -1,14 +1,14 @@
-"""A word with the agent that takes the backups of a member, in its container (services/backup/do)."""
+"""Runs a command of a member's backup agent in its container (services/backup/do)."""
 
 import shlex
 
 from providers.ssh import Completed, Session
 
-#: The exit status where no such agent runs on the server.
+#: The exit status when the agent is not running on the server.
 NO_AGENT = 9
-#: Seconds for an answer; the store may be slow.
+#: The timeout of a command; the repository may be slow.
 _SECONDS = 150.0
-#: For questions that list the repository, which the agent gives up by itself once that makes no progress.
+#: For commands that list the repository. The agent aborts these itself when they make no progress.
 _LISTING_SECONDS = 3600.0
 _LISTING = ("backups", "windows", "plan", "unreplicated", "add-password", "retire-password")
 _COMMAND = """
@@ -20,7 +20,7 @@ exec docker exec {input}"$c" /opt/galera-swarm-backup/do {words}
 
 
 def ask_agent(server: Session, *words: str, service: str = "backup-[0-9]+", stdin: str = "") -> Completed:
-    """What it says. service: its name, a pattern; without one, the first agent on the server is asked."""
+    """Run an agent command. `service` is a pattern; the default matches the first agent on the server."""
     command = _COMMAND.format(
         service=service, no_agent=NO_AGENT, words=shlex.join(words), input="-i " * bool(stdin)
     )

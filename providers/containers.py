@@ -8,7 +8,7 @@ NOT_RUNNING = 3
 
 
 def list_containers(service: str, *, stopped: bool = False) -> str:
-    """A command that prints their ids, newest first; with `stopped` also those that have exited."""
+    """A command that prints the service's container ids, newest first; with `stopped`, exited ones too."""
     return f"docker ps -{'aq' if stopped else 'q'} --filter {shlex.quote(f'label={SERVICE_LABEL}={service}')}"
 
 

@@ -1,4 +1,4 @@
-"""How long to wait for something that may move: the time counts from the last sign of progress."""
+"""Polling with a timeout that restarts at every sign of progress."""
 
 import sys
 import time
@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-#: Seconds without a sign of progress that something may take which has data to take over, or to recover.
+#: Seconds without progress allowed for a service that has to transfer or recover data.
 DATA_SECONDS = 900
-#: The same for what only has to start, and to find the others.
+#: For a service that only has to start and find its peers.
 START_SECONDS = 300
-#: The same for what runs already, and only has to answer.
+#: For a service that is already running and only has to answer.
 ANSWER_SECONDS = 180
-#: Seconds between two polls: quick at first, since what is waited for is often there already.
+#: The pause between polls starts short, because the condition often holds already.
 FIRST_PAUSE_SECONDS = 0.3
 LONGEST_PAUSE_SECONDS = 2.0
 #: Seconds between two lines of progress.
@@ -23,22 +23,22 @@ Found = TypeVar("Found")
 
 @dataclass(frozen=True)
 class NotYet:
-    """What a look found to be lacking, for people."""
+    """The result of a poll that has to be repeated, with a reason for the user."""
 
     reason: str
 
 
 class Patience:
-    """A wait that is given `seconds` from its last sign of progress."""
+    """A wait that times out `seconds` after the last sign of progress."""
 
     def __init__(self, seconds: float) -> None:
         self.seconds = seconds
-        self._began = self._moved = self._reported = time.monotonic()
+        self._began = self._progress_at = self._reported = time.monotonic()
         self._seen: dict[str, object] = {}
 
     @classmethod
     def of(cls, props: Mapping[str, Any]) -> "Patience":
-        """As long as a resource's input `timeout_seconds` says."""
+        """Takes the timeout from a resource's input `timeout_seconds`."""
         return cls(float(props.get("timeout_seconds", DATA_SECONDS)))
 
     def until(
@@ -52,14 +52,14 @@ class Patience:
         told: Callable[[str], str] = str,
         by_reason: bool = False,
     ) -> Found:
-        """What `look` finds, as soon as it finds it; until then, people are told what is lacking.
+        """Poll `look` until it returns something other than NotYet, and print progress meanwhile.
 
-        who, told: how a line of progress begins, and how it goes on for a reason.
-        gives_up: given the last reason once patience is over. It raises, or says what counts as found.
-        passing: errors that are reasons too. let_go: called after each, to give up the session it broke.
-        by_reason: a reason not heard before is a sign of progress; else `look` notes by itself what moves.
+        who, told: the prefix of a progress line, and a function that turns a reason into the rest.
+        gives_up: called with the last reason on timeout. It raises, or returns the result.
+        passing: transient errors, treated as NotYet. let_go: called after each, to drop a broken session.
+        by_reason: count each new reason as progress; otherwise `look` reports progress through `saw`.
         """
-        reason, heard = "", set[str]()
+        reason, reasons = "", set[str]()
         for _ in self.pauses():
             try:
                 found = look()
@@ -70,15 +70,15 @@ class Patience:
                 return found
             reason = found.reason
             if by_reason:
-                heard.add(reason)
-                self.saw("reasons", len(heard))
+                reasons.add(reason)
+                self.saw("reasons", len(reasons))
             if self.is_time_to_report():
                 try:
-                    said = told(reason)
+                    message = told(reason)
                 except passing as exc:
-                    said = str(exc)
+                    message = str(exc)
                     let_go()
-                self.report(who, said)
+                self.report(who, message)
         return gives_up(reason)
 
     @property
@@ -88,11 +88,11 @@ class Patience:
 
     @property
     def is_over(self) -> bool:
-        """Whether nothing has moved for too long."""
-        return time.monotonic() - self._moved > self.seconds
+        """Whether the wait has timed out."""
+        return time.monotonic() - self._progress_at > self.seconds
 
     def pauses(self) -> Iterator[None]:
-        """One turn for each poll, with the pause between them, until patience is over."""
+        """Yields once per poll, and sleeps in between, until the timeout."""
         pause = FIRST_PAUSE_SECONDS
         while True:
             yield
@@ -102,11 +102,11 @@ class Patience:
             pause = min(LONGEST_PAUSE_SECONDS, pause * 1.15)
 
     def saw(self, what: str, value: object) -> bool:
-        """Note a value; one that has changed since it was last noted is a sign of progress."""
+        """Record a value. A change since the last call counts as progress."""
         moved = what in self._seen and self._seen[what] != value
         self._seen[what] = value
         if moved:
-            self._moved = time.monotonic()
+            self._progress_at = time.monotonic()
         return moved
 
     def is_time_to_report(self) -> bool:
@@ -117,16 +117,16 @@ class Patience:
         return True
 
     def report(self, who: str, what: str) -> None:
-        """One line of progress, which the engine shows beside the resource."""
+        """Print a progress line, which Pulumi shows beside the resource."""
         print(f"{who}: {what} ({self.elapsed:.0f} s)", file=sys.stderr, flush=True)
 
     def stuck(self, reason: str) -> str:
-        """For a message at its end: for how long nothing has moved, and what was lacking then."""
+        """The part of an error message that describes the timeout."""
         return f"there was no progress for {self.seconds:.0f} s (last seen: {reason})"
 
 
 def size_text(kilobytes: int) -> str:
-    """A size for people: "12 MiB", "1.4 GiB"."""
+    """A readable size: "12 MiB", "1.4 GiB"."""
     if kilobytes < 1024 * 1024:
         return f"{kilobytes // 1024} MiB"
     return f"{kilobytes / 1024 / 1024:.1f} GiB"

@@ -1,4 +1,4 @@
-"""The replication agents' reports, and the resource by which `up` waits for the source to be accepted."""
+"""The replication agents' reports, and the resource that makes `up` wait until the source is accepted."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -16,7 +16,7 @@ from providers.stateless import StatelessProvider, without_provider
 
 #: The agent's command line in its container.
 PROGRAM = "/opt/galera-swarm-replication/do"
-#: `up` waits this long for the copy, which then goes on by itself.
+#: `up` waits this long for the initial copy, which then continues in the background.
 COPY_SECONDS = 300
 #: An agent reports every second, unless a statement holds it up.
 _STALE_SECONDS = 120
@@ -28,7 +28,7 @@ class ReplicationRefusedError(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class AgentReport:
-    """As services/replication/replication_agent/report.py writes it; or `absent`, with the reason."""
+    """The report of services/replication/replication_agent/report.py, or state `absent` with the reason."""
 
     server: str
     state: str
@@ -47,7 +47,7 @@ class AgentReport:
 
     @property
     def progress(self) -> str:
-        """Of the copy."""
+        """The progress of the initial copy."""
         sizes = f"{size_text(self.copied >> 10)} of about {size_text(max(self.total, self.copied) >> 10)}"
         return f"{sizes}, {self.table}" if self.table else sizes
 
@@ -58,7 +58,7 @@ def agent_name(member: str) -> str:
 
 
 def ask_agent(session: Session, server: str, service: str) -> AgentReport:
-    """Raises SshError."""
+    """Read an agent's latest report. Raises SshError."""
     file = "/run/galera-swarm-replication/report.json"
     done = session.run(
         f'{require_container(service)}; date +%s; docker exec "$c" cat {file}', timeout_seconds=15
@@ -78,7 +78,7 @@ def ask_agent(session: Session, server: str, service: str) -> AgentReport:
 
 
 def reach_agent(target: Target, service: str, *, seconds: float, server: str = "") -> AgentReport:
-    """As `ask_agent`, in a session of its own. An unreachable server is a report, not an error."""
+    """Like `ask_agent`, in a new session. An unreachable server gives an `absent` report, not an error."""
     try:
         with connect(target, deadline_seconds=seconds) as session:
             return ask_agent(session, server or session.name, service)
@@ -87,7 +87,7 @@ def reach_agent(target: Target, service: str, *, seconds: float, server: str = "
 
 
 def holders_report(reports: Sequence[AgentReport]) -> AgentReport:
-    """That of the agent in charge; without one, an error with each agent's reason."""
+    """The report of the active agent, or an error report with each agent's reason if none is active."""
     for report in reports:
         if report.state not in ("idle", "absent"):
             return report
@@ -105,18 +105,18 @@ class ReplicationStartedArgs:
 
 
 class ReplicationStartedProvider(StatelessProvider):
-    """Changes nothing itself: the agents check, copy and follow, also when no `up` runs."""
+    """Only waits. The agents check, copy and replicate on their own, also when `up` is not running."""
 
     INPUTS: ClassVar = inputs_of(ReplicationStartedArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh", "members")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises ReplicationRefusedError with all that is wrong with the source."""
+        """Raises ReplicationRefusedError with a list of the source's problems."""
         _await_start(props, is_new=True)
         return CreateResult("replication", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same; but a standby can still be changed while its source is down."""
+        """Like `create`, but tolerates errors, so that a standby can be changed while its source is down."""
         _await_start(_news, is_new=False)
         return UpdateResult(outs=without_provider(_news))
 
@@ -134,7 +134,7 @@ def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
     patience, checks, warned = Patience(ANSWER_SECONDS), set[float](), set[str]()
     agents = list(zip(map(Target.from_inputs, props["ssh"]), map(agent_name, props["members"]), strict=True))
 
-    def look() -> AgentReport | NotYet:
+    def poll() -> AgentReport | NotYet:
         report = holders_report([reach_agent(target, service, seconds=8) for target, service in agents])
         patience.saw("progress", (report.state, report.copied))
         for warning in [one for one in report.warnings if one not in warned]:
@@ -151,7 +151,7 @@ def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
     def give_up(reason: str) -> AgentReport:
         return AgentReport(server="", state="refused", problems=[patience.stuck(reason)])
 
-    report = patience.until(look, who="replication", gives_up=give_up)
+    report = patience.until(poll, who="replication", gives_up=give_up)
     if report.state == "refused" or (report.state == "error" and is_new):
         listed = "".join(f"\n  - {problem}" for problem in report.problems)
         message = f"the source cannot be replicated:{listed}\nCorrect this and run `galera-swarm up` again."

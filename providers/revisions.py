@@ -1,8 +1,8 @@
-"""Values that change with every change of what they stand for, also with one that is taken back.
+"""Revisions: values that change with every change of a setting, even when the setting is reverted.
 
-A proof keeps the triggers with which it last succeeded. After a change that failed, or a run that was killed,
-what is set back equals them again, while the containers it belongs to start anew. So a proof is triggered by
-a revision, which is written down before anything is touched and never comes back to a former value.
+A readiness check stores the triggers of its last success. Reverting a failed or killed change would restore
+those triggers, although the containers restart. So checks are triggered by a revision, which is recorded
+before anything is touched and never repeats.
 """
 
 import hashlib
@@ -17,13 +17,13 @@ from providers.stateless import StatelessProvider, changed, holds_unknown, witho
 
 
 class RevisionsProvider(StatelessProvider):
-    """Tells the revisions in `check`, and so the same in preview and in up."""
+    """Computes the revisions in `check`, so that preview and up agree."""
 
     INPUTS: ClassVar = ("now", "revisions")
     COMPARED: ClassVar = ("now",)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Adds `revisions`: at first each value itself, after each change of it another text."""
+        """Adds the input `revisions`: initially each value itself, and a new hash after each change."""
         inputs = without_provider(news)
         now, before, known = inputs["now"], _olds.get("now") or {}, _olds.get("revisions") or {}
         if holds_unknown(now):
@@ -39,15 +39,15 @@ class RevisionsProvider(StatelessProvider):
         return CheckResult(inputs, [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Nothing but what `check` has told."""
+        """Stores what `check` computed."""
         return CreateResult("revisions", outs=without_provider(props))
 
 
 class Revisions(Resource, module="changes", name="Revisions"):
-    """Whatever `now` stands for has to depend on it, and be touched only after it."""
+    """Resources that use the values in `now` must depend on this one, so that they change after it."""
 
     revisions: pulumi.Output[dict[str, Any]]
-    """By the names of `now`."""
+    """Has the same keys as `now`."""
 
     def __init__(
         self, name: str, now: Mapping[str, pulumi.Input[Any]], opts: pulumi.ResourceOptions | None = None
@@ -55,7 +55,7 @@ class Revisions(Resource, module="changes", name="Revisions"):
         super().__init__(RevisionsProvider(), name, {"now": dict(now), "revisions": None}, opts)
 
     def of(self, name: str) -> pulumi.Output[Any]:
-        """One of them."""
+        """The revision of one value."""
         return self.revisions.apply(lambda known: known[name])
 
 

@@ -1,8 +1,8 @@
-"""The base of every dynamic provider here: no state of its own, and a diff that is spelled out.
+"""The base class of our dynamic providers: no instance state, and a declarative diff.
 
-A dynamic provider is pickled into the stack's state, and one copy of it is shared by all threads of the
-plugin, so it may hold nothing. Its diff receives the old *outputs* and the new *inputs*, either of which
-may be the marker of a value that is not known before the deployment runs.
+A dynamic provider is pickled into the stack's state, and one instance is shared by all threads of the plugin,
+so it must hold nothing. Its diff receives the old *outputs* and the new *inputs*. Either may contain the
+marker of a value that is unknown until the deployment runs.
 """
 
 import sys
@@ -20,18 +20,18 @@ class StatelessProvider(ResourceProvider):
     serialize_as_secret_always = False
 
     INPUTS: ClassVar[tuple[str, ...]] = ()
-    """Every input, so that `read` can give the inputs back among the outputs."""
+    """All inputs, so that `read` can pick them out of the outputs."""
     IDENTITY: ClassVar[tuple[str, ...]] = ()
-    """Inputs that make it another resource: a known change replaces."""
+    """Inputs whose change, once known, replaces the resource."""
     GOES_WITH: ClassVar[tuple[str, ...]] = ()
-    """Those of IDENTITY that are the id of the server underneath. Such an id is unknown only while the server
-    itself is being replaced, and then this resource has to leave before it does: unknown means replaced."""
+    """The IDENTITY inputs that hold the id of the underlying server. That id is unknown only while the server
+    is being replaced, and this resource must be deleted first, so an unknown value means replacement."""
     COMPARED: ClassVar[tuple[str, ...]] = ()
-    """Inputs whose change is an update. Inputs named nowhere (timeouts) change nothing by themselves."""
+    """Inputs whose change is an update. Inputs in no list, such as timeouts, never cause one."""
     DUE: ClassVar[tuple[str, ...]] = ()
-    """Inputs that ask for an update in every run in which they are true, whatever they were in the last."""
+    """Inputs that force an update in every run in which they are true, whatever their last value."""
     DELETE_FIRST: ClassVar[bool] = False
-    """Whether the old one must be gone before its replacement can be made."""
+    """Whether the old resource must be deleted before its replacement is created."""
 
     def __getstate__(self) -> dict[str, Any]:
         return {}
@@ -55,36 +55,36 @@ class StatelessProvider(ResourceProvider):
         return changed(old, new)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """What was recorded, for resources that are facts of the past."""
+        """Returns the recorded state, for resources that only record a past event."""
         return self.found(id_, props)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Take the new inputs over and keep what was found out at creation."""
+        """Store the new inputs and keep the outputs."""
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def taken_over(self, olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
-        """The new inputs beside the old outputs; an input that was taken away does not linger."""
+        """The new inputs merged with the old outputs, without inputs that were removed."""
         kept = {key: value for key, value in olds.items() if key not in self.INPUTS}
         return without_provider({**kept, **news})
 
     def found(self, id_: str, outs: Mapping[str, Any]) -> ReadResult:
-        """The answer of `read` for what is there: inputs go back too, or all of them show as changed."""
+        """The result of `read` for a resource that exists. Without the inputs, all would show as changed."""
         clean = without_provider(outs)
         return ReadResult(id_, outs=clean, inputs={key: clean[key] for key in self.INPUTS if key in clean})
 
     def unseen(self, id_: str, props: Mapping[str, Any], reason: Exception) -> ReadResult:
-        """The answer of `read` when nobody could be asked: what was recorded stands; the reason is shown."""
+        """The result of `read` for an unreachable resource: warns, and keeps the recorded state."""
         print(f"warning: {id_} could not be read, so its recorded state is kept: {reason}", file=sys.stderr)
         return self.found(id_, props)
 
 
 def gone() -> ReadResult:
-    """The answer of `read` for a resource that is no longer there."""
+    """The result of `read` for a resource that no longer exists."""
     return ReadResult("", outs={})
 
 
 def without_provider(props: Mapping[str, Any]) -> dict[str, Any]:
-    """A fresh copy: the plugin writes its own key into whatever dictionary it is given."""
+    """A copy without `__provider`, which the plugin adds to every dictionary that it is given."""
     return {key: value for key, value in props.items() if key != "__provider"}
 
 
@@ -98,14 +98,14 @@ def holds_unknown(value: Any) -> bool:
 
 
 def _unknown(value: Any) -> bool:
-    """Unknowns arrive as objects of the SDK, or, from older hosts, as its marker text."""
+    """Unknowns arrive as SDK objects or, from older plugin hosts, as the SDK's marker string."""
     return isinstance(value, Unknown) or bool(value == UNKNOWN)
 
 
 def changed(old: Any, new: Any) -> bool:
-    """Whether two values differ in a way that is known now.
+    """Whether two values are known to differ.
 
-    Unknown parts count as equal, 1 equals 1.0, and a missing key equals None, because None does not travel.
+    Unknown parts count as equal, 1 equals 1.0, and a missing key equals None, because Pulumi drops None.
     """
     if _unknown(old) or _unknown(new):
         return False
@@ -117,7 +117,7 @@ def changed(old: Any, new: Any) -> bool:
 
 
 def whole(props: Mapping[str, Any], key: str, default: int | None = None) -> int:
-    """A number of the properties as an int: every number arrives as a float.
+    """A numeric property as an int; Pulumi passes every number as a float.
 
     Raises KeyError if it is missing and there is no default.
     """

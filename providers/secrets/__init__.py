@@ -1,4 +1,4 @@
-"""Values that are secret and made here."""
+"""Generated secrets."""
 
 from providers.secrets.random_password import (
     RandomPassword,

@@ -1,4 +1,4 @@
-"""A password made once, kept in the stack's state as a secret, and never changed by anything after that."""
+"""A password that is generated once, stored as a secret in the stack's state, and never changed."""
 
 import secrets
 import string
@@ -11,17 +11,17 @@ from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, Resource
 from providers.arguments import inputs_of, props_of
 from providers.stateless import StatelessProvider, holds_unknown, whole, without_provider
 
-#: Nothing that a shell, a URL, SQL or a configuration file would take for something else.
+#: No character that is special in a shell, a URL, SQL or a configuration file.
 ALPHABET = string.ascii_letters + string.digits + "-_"
-#: Shorter ones could be guessed.
+#: Shorter passwords could be guessed.
 SHORTEST = 12
 
 
 @dataclass(frozen=True, kw_only=True)
 class RandomPasswordArgs:
-    """length: number of characters, at least 12; read when the password is made and never again.
+    """length: number of characters, at least 12. Both arguments are read only at creation.
 
-    initial: a secret to begin with instead of a random one, for data that has it; also read only then.
+    initial: a secret to use instead of a random password, for existing data that already has one.
     """
 
     length: int = 32
@@ -29,12 +29,12 @@ class RandomPasswordArgs:
 
 
 class RandomPasswordProvider(StatelessProvider):
-    """Names no property in its diff, so that nothing can change a password that is in use."""
+    """Compares no input, so that nothing can change a password that is in use."""
 
     INPUTS: ClassVar = inputs_of(RandomPasswordArgs)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse a length that is too short to be a password."""
+        """Refuse a length below SHORTEST."""
         length = news.get("length")
         if not holds_unknown(length) and whole(news, "length", 32) < SHORTEST:
             reason = f"a password needs at least {SHORTEST} characters, not {whole(news, 'length', 32)}"
@@ -42,7 +42,7 @@ class RandomPasswordProvider(StatelessProvider):
         return CheckResult(without_provider(news), [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Make the password; its id is independent of it."""
+        """Generate the password. The resource id is not derived from it."""
         result = props.get("initial") or random_password(whole(props, "length", 32))
         outs = {**without_provider(props), "result": result}
         return CreateResult(secrets.token_hex(8), outs=outs)
@@ -63,9 +63,9 @@ class RandomPassword(Resource, module="secrets", name="RandomPassword"):
 
 
 def random_password(length: int) -> str:
-    """Characters of ALPHABET from the system's source of randomness; the first is a letter or a digit.
+    """A cryptographically random string from ALPHABET that starts with a letter or a digit.
 
-    A leading dash would be taken for an option where the password is an argument.
+    A leading dash would be parsed as an option where the password is an argument.
     """
     first = secrets.choice(string.ascii_letters + string.digits)
     return first + "".join(secrets.choice(ALPHABET) for _ in range(length - 1))
