@@ -1,7 +1,7 @@
-"""What the account offers in the place of what it refused.
+"""Suggests alternatives when an order is refused.
 
-Operating systems are withdrawn, datacenters close, and cores and memory by themselves are on their way out in
-favour of flavors: the account knows which, and no list in here does.
+Operating systems are withdrawn, datacenters close, and flavors are replacing separate cores and memory. So
+the alternatives come from the account, not from a list in our code.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ _MB_PER_GB = 1024
 
 
 def alternatives(call: Callable[..., Any], inputs: GuestInputs) -> str:
-    """The end of a sentence on a refused order: for each choice that the account does not have, those it has.
+    """A suffix for a refused order's message: what the account offers in place of each unavailable choice.
 
-    Empty where it has them all, or does not say.
+    Empty if all choices are available, or the options cannot be read.
     """
     try:
         options = call("reading what the account offers", "Virtual_Guest", "getCreateObjectOptions")
     except CloudError:
         return ""
-    said = [*_gone(options or {}, inputs), *_flavor_instead(options or {}, inputs)]
-    return "".join(f"; {one}" for one in said)
+    hints = [*_unavailable(options or {}, inputs), *_flavor_instead(options or {}, inputs)]
+    return "".join(f"; {one}" for one in hints)
 
 
-def _gone(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator[str]:
+def _unavailable(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator[str]:
     datacenters = {
         str(one["datacenter"].get("name")) for one in _templates(options, "datacenters", "datacenter")
     }
@@ -43,7 +43,7 @@ def _gone(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator[str]:
 
 
 def _flavor_instead(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator[str]:
-    """The smallest flavor that has at least the cores and the memory; for a flavor that is gone, too."""
+    """Suggests the smallest sufficient flavor, for separate cores and memory or a withdrawn flavor."""
     key = "supplementalCreateObjectOptions"
     offered = {str(one[key].get("flavorKeyName")) for one in _templates(options, "flavors", key)}
     if inputs.flavor in offered:
@@ -73,7 +73,7 @@ def nearest(flavors: Iterable[str], inputs: GuestInputs) -> str | None:
 
 
 def _templates(options: Mapping[str, Any], kind: str, key: str) -> Iterator[Mapping[str, Any]]:
-    """The templates of one kind of option that say something under `key`."""
+    """The templates of one kind of option that have a value for `key`."""
     for option in options.get(kind) or []:
         template = option.get("template") or {}
         if template.get(key):

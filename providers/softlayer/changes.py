@@ -1,7 +1,7 @@
-"""Changes in place: bring a live guest to its declaration, one idempotent step at a time.
+"""Changes in place: brings a live guest to its declaration, one idempotent step at a time.
 
-Every step compares with the guest as it is, not with the state: whatever an interrupted update or a hand on
-the portal left, the same steps lead from there to the declaration.
+Every step compares with the live guest, not with the state, so the same steps also repair an interrupted
+update or a manual change in the portal.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ _INTERFACES = {
 
 
 def tag(api: Api, guest: Mapping[str, Any], wanted: GuestInputs) -> None:
-    """Set the declared tags and the mark among them."""
+    """Set the declared tags and the ownership tag."""
     tags = (*wanted.tags, wanted.mark)
     if {name.casefold() for name in tag_names(guest)} != {name.casefold() for name in tags}:
         api.call("tagging it", "Virtual_Guest", "setTags", ",".join(tags), id=int(guest["id"]))
 
 
 def label(api: Api, guest: Mapping[str, Any], wanted: GuestInputs) -> None:
-    """Set tags (the mark among them) and notes."""
+    """Set the tags and the notes."""
     guest_id = int(guest["id"])
     tag(api, guest, wanted)
     if str(guest.get("notes") or "") != wanted.notes:
@@ -43,7 +43,7 @@ def label(api: Api, guest: Mapping[str, Any], wanted: GuestInputs) -> None:
 
 
 def refuse_mismatch(guest: Mapping[str, Any], wanted: GuestInputs) -> None:
-    """Stop before adopting a guest that differs in what only a new guest could have. Raises MismatchError."""
+    """Refuse to adopt a guest that differs in a field that needs a replacement. Raises MismatchError."""
     real = observe(guest, wanted)
     effects, _ = compare(real.to_props(), wanted.to_props())
     different = [
@@ -53,7 +53,7 @@ def refuse_mismatch(guest: Mapping[str, Any], wanted: GuestInputs) -> None:
     keys = tuple(sorted(int(key["id"]) for key in guest.get("sshKeys") or [] if key.get("id")))
     if keys and keys != wanted.ssh_key_ids:
         different.append(f"SSH keys {keys} instead of {wanted.ssh_key_ids}")
-    # What a server enters by its order alone; the comparison above leaves out the stack's own groups.
+    # A guest joins a placement group only when ordered; `compare` skips the stack's own groups.
     group = int(guest.get("placementGroupId") or 0)
     if wanted.spread_group and group != wanted.placement_group_id:
         different.append(f"placement group {group or 'none'} instead of {wanted.placement_group_id}")
@@ -68,10 +68,10 @@ def refuse_mismatch(guest: Mapping[str, Any], wanted: GuestInputs) -> None:
 
 
 def apply(api: Api, guest_id: int, wanted: GuestInputs, fields: Collection[str]) -> None:
-    """Bring the guest to its declaration; sizes, which cost money, only where `fields` names them.
+    """Bring the guest to its declaration. Sizes cost money, so they change only if `fields` names them.
 
-    Raises NotFoundError when it is gone, OwnershipError when the new name is taken, MismatchError when the
-    declaration asks for what only a new guest can have, and the CloudErrors of a failing API.
+    Raises NotFoundError if the guest is gone, OwnershipError if the new name is taken, MismatchError if the
+    declaration needs a replacement, or the CloudError of a failing API.
     """
     guest = read_guest(api, guest_id)
     if guest is None:
@@ -95,7 +95,7 @@ def apply(api: Api, guest_id: int, wanted: GuestInputs, fields: Collection[str])
 
 
 def _rename(api: Api, guest: Mapping[str, Any], wanted: GuestInputs) -> None:
-    """Give the guest its declared name in the cloud's books; its own system's name is host prep's affair."""
+    """Rename the guest in the cloud. Host preparation sets the operating system's hostname."""
     name = {
         field: value
         for field, value in (("hostname", wanted.hostname), ("domain", wanted.domain))

@@ -1,8 +1,7 @@
-"""The API client of one operation: explicit endpoint and timeouts, a shared pace, safe retries.
+"""The API client of one operation: explicit endpoint and timeouts, a shared rate limit, safe retries.
 
-The SoftLayer package is imported on first use only: it pulls in every manager it has, and neither a preview
-nor the program itself needs it. An endpoint left out would silently be the real cloud, so it is always
-given.
+The SoftLayer package is imported on first use, because it loads all its managers, and neither a preview nor
+the program itself needs it. The endpoint is always passed, since the package's default is the real cloud.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ from providers.softlayer.request_budget import RequestBudget, budget_of
 
 LOOPBACK_HOSTS = frozenset({"127.0.0.1", "localhost", "::1"})
 CONNECT_TIMEOUT_SECONDS = 10.0
-# How long a call is repeated, in seconds, by what went wrong.
+# Seconds for which a call is retried, by kind of fault.
 PATIENCE: Mapping[Kind, float] = {Kind.RATE_LIMIT: 600.0, Kind.BROKEN: 120.0, Kind.NOT_SENT: 30.0}
 
 
@@ -58,10 +57,10 @@ class Api:
         self.doubt_seconds = doubt_seconds
 
     def call(self, doing: str, service: str, method: str, *args: Any, **options: Any) -> Any:
-        """Make a call that is safe to repeat (a read, or a write with the same outcome each time).
+        """Make an idempotent call.
 
-        Repeats it after rate limits, lost answers and failed connections; raises the mapped CloudError
-        otherwise.
+        Retries after rate limits, lost responses and failed connections; otherwise raises the mapped
+        CloudError.
         """
         started = self.clock.monotonic()
         for pause in growing(0.5, 2.0, 30.0):
@@ -76,7 +75,7 @@ class Api:
         raise AssertionError  # growing() never ends
 
     def call_once(self, doing: str, service: str, method: str, *args: Any, **options: Any) -> Any:
-        """Make a call without patience: what fails is raised as the mapped CloudError at once."""
+        """Make a call without retries; a failure raises the mapped CloudError."""
         result, fault = self._attempt(self._call, service, method, args, options)
         if fault is not None:
             raise fault.error(self.subject, doing, self.endpoint) from fault.cause
@@ -87,7 +86,7 @@ class Api:
     ) -> list[dict[str, Any]]:
         """Read a whole list, page by page.
 
-        Raises BrokenCallError for an answer that is no list of objects: that nothing is there has to be said.
+        Raises BrokenCallError for a response that is not a list of objects, so that it cannot pass for empty.
         """
         found = self.call(doing, service, method, mask=mask, filter=filters, iter=True)
         if not isinstance(found, list) or not all(isinstance(one, dict) and one.get("id") for one in found):
@@ -95,20 +94,20 @@ class Api:
         return found
 
     def found(self, doing: str, service: str, id_: int, *, mask: str) -> dict[str, Any] | None:
-        """Read one object; None when the API says that there is none of that id.
+        """Read one object; None only if the API reports that the id does not exist.
 
-        Raises BrokenCallError for an answer that is not this object: nobody said that it is gone.
+        Raises BrokenCallError for any other response that is not this object.
         """
         try:
-            told = self.call(doing, service, "getObject", id=id_, mask=mask)
+            result = self.call(doing, service, "getObject", id=id_, mask=mask)
         except NotFoundError:
             return None
-        if not isinstance(told, dict) or str(told.get("id")) != str(id_):
+        if not isinstance(result, dict) or str(result.get("id")) != str(id_):
             raise self.senseless(doing)
-        return told
+        return result
 
     def senseless(self, doing: str) -> CloudError:
-        """The error for an answer without a fault that cannot be what was asked for."""
+        """The error for a response that is not a fault, but has the wrong shape."""
         fault = Fault(Kind.BROKEN, "", "the API's answer has an unexpected format")
         return fault.error(self.subject, doing, self.endpoint)
 
@@ -140,9 +139,9 @@ def connect(endpoint: str, credentials: Credentials, subject: str, clock: Clock 
 
 
 class Paced:
-    """A transport whose requests, each page of a list by itself, wait for their turn.
+    """A transport that rate-limits its requests, including each page of a list.
 
-    The first refusal because of the rate is said, and slows down whoever shares the budget.
+    A rate limit fault slows down all users of the budget; the first one prints a notice.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Time as the provider sees it: one seam, so that every deadline can be tested without waiting."""
+"""An injectable clock, so that deadlines can be tested without waiting."""
 
 from __future__ import annotations
 
@@ -10,10 +10,8 @@ from typing import Protocol
 
 
 class Clock(Protocol):
-    """What the provider asks of time."""
-
     def monotonic(self) -> float:
-        """Seconds that only grow; for deadlines."""
+        """For deadlines."""
 
     def utc_now(self) -> datetime:
         """The wall clock, with its zone; for comparing with the API's createDate."""
@@ -23,23 +21,18 @@ class Clock(Protocol):
 
 
 class SystemClock:
-    """The machine's own time."""
-
     def monotonic(self) -> float:
-        """Seconds that only grow."""
         return time.monotonic()
 
     def utc_now(self) -> datetime:
-        """The wall clock in UTC."""
         return datetime.now(UTC)
 
     def sleep(self, seconds: float) -> None:
-        """Wait that many seconds."""
         time.sleep(seconds)
 
 
 def growing(first: float, factor: float, largest: float) -> Iterator[float]:
-    """Yield waiting times in seconds that grow from `first` by `factor` up to `largest`, without end."""
+    """Yields pauses in seconds, endlessly, growing from `first` by `factor` up to `largest`."""
     current = first
     while True:
         yield current
@@ -47,5 +40,5 @@ def growing(first: float, factor: float, largest: float) -> Iterator[float]:
 
 
 def jittered(seconds: float) -> float:
-    """Spread one waiting time over its upper half, so that parallel retries do not meet again."""
+    """A random pause between half and all of `seconds`, so that parallel retries do not collide again."""
     return seconds * random.uniform(0.5, 1.0)  # noqa: S311 (spreads load, keeps no secret)

@@ -1,8 +1,8 @@
 """What each server of a stack costs now, and what it would cost after a run.
 
-Asked is the account, not the state: a guest that an interrupted run ordered is adopted and not bought again.
-What runs is told by its billing item, what is ordered by the order's own verification. A change in place is
-the difference of two orders, so its price is known to a user who may not see billing items, too.
+The source is the account, not the state, because a guest from an interrupted run is adopted and not bought
+again. A running guest's price comes from its billing item, and a new one's from verifying its order. A resize
+is the difference of two orders, so its price is known even to a user who may not see billing items.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from providers.softlayer.mark import carries
 from providers.softlayer.price import Price, billed, quote
 from providers.softlayer.upgrade import max_speed, needed
 
-#: Why nobody can tell what a guest costs that runs.
+#: The reason shown when a running guest has no visible price.
 UNSEEN = "the API does not show it to this user, who may lack the permission to view the account summary"
-#: Free, as all systems are that a host is prepared for, and never withdrawn.
+#: Free, like every operating system that we support, and never withdrawn.
 _ANY_SYSTEM = "UBUNTU_LATEST"
 
 NOTHING = Price()
@@ -36,8 +36,8 @@ ORDERED, ANEW, RESIZED, CANCELLED, KEPT = "ordered", "ordered again", "resized",
 class Moves:
     """What a run does to the servers of the last deployment.
 
-    names: host name and domain of each. replaced: the host names of those that are cancelled and ordered
-    anew. resized: of those that the cloud changes in place.
+    names: the host name and domain of each. replaced: the host names that are cancelled and ordered again.
+    resized: the host names that are resized in place.
     """
 
     names: frozenset[tuple[str, str]] = frozenset()
@@ -47,9 +47,9 @@ class Moves:
 
 @dataclass(frozen=True, kw_only=True)
 class Cost:
-    """One server's. deed: what the run does to it, one of the words above.
+    """The cost of one server. deed: what the run does to it: ORDERED, RESIZED and so on.
 
-    Each of the others is a price, or the reason why it is not known.
+    `now`, `after` and `change` are each a price, or the reason why it is unknown.
     """
 
     fqdn: str
@@ -60,10 +60,10 @@ class Cost:
 
 
 def costs(api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: bool = False) -> list[Cost]:
-    """The costs of the declared guests, then of those that would be cancelled.
+    """The costs of the declared guests, then of the guests that would be cancelled.
 
-    patiently: ask again after trouble that may pass. Raises CloudError when the account cannot be asked what
-    it has; a single price that cannot be had is a reason in its place.
+    patiently: retry after transient errors. Raises CloudError if the account's guests cannot be listed; a
+    single unavailable price is replaced by the reason.
     """
     live = _live(api, guests, moves, patiently=patiently)
     known: dict[GuestInputs, Price | str] = {}
@@ -80,12 +80,12 @@ def costs(api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: b
         if hostname not in declared:
             now = billed(guest) or UNSEEN
             name = f"{hostname}.{guest.get('domain')}"
-            found.append(Cost(fqdn=name, deed=CANCELLED, now=now, change=_less(NOTHING, now)))
+            found.append(Cost(fqdn=name, deed=CANCELLED, now=now, change=_minus(NOTHING, now)))
     return found
 
 
 def _quoted(api: Api, guest: GuestInputs, *, patiently: bool) -> Price | str:
-    """The price where the order would end: in the first of its datacenters that has room."""
+    """The price in the first of the guest's datacenters that has capacity, where the order would go."""
     why = ""
     for place in (guest.datacenter, *guest.fallback_datacenters):
         try:
@@ -106,15 +106,15 @@ def _cost(
     if guest is None:
         new = price(wanted)
         return Cost(fqdn=wanted.fqdn, deed=ORDERED, after=new, change=new)
-    # One that is on its way may not be billed yet: it will cost what was ordered.
+    # A guest that is being provisioned may have no billing item yet; it will cost what was ordered.
     now = billed(guest) or (UNSEEN if guest.get("provisionDate") else price(wanted))
     if wanted.hostname in moves.replaced:
         new = price(wanted)
-        return Cost(fqdn=wanted.fqdn, deed=ANEW, now=now, after=new, change=_less(new, now))
+        return Cost(fqdn=wanted.fqdn, deed=ANEW, now=now, after=new, change=_minus(new, now))
     sizes = (*SIZES, "disks") if wanted.hostname in moves.resized else ()
     if needed(guest, wanted, ("nic_speed", *sizes)):
         new, old = (price(shape) for shape in _shapes(guest, wanted))
-        change = _less(new, old)
+        change = _minus(new, old)
         return Cost(fqdn=wanted.fqdn, deed=RESIZED, now=now, after=_plus(now, change), change=change)
     return Cost(fqdn=wanted.fqdn, deed=KEPT, now=now, after=now)
 
@@ -131,7 +131,8 @@ def _shapes(guest: Mapping[str, Any], wanted: GuestInputs) -> tuple[GuestInputs,
 def _live(
     api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: bool
 ) -> dict[str, Mapping[str, Any]]:
-    """The stack's guests by host name. Two stacks of one name share a mark: their names tell them apart."""
+    """The stack's guests by host name. Stacks of the same name share a mark, so host names are compared
+    too."""
     names = moves.names.union((guest.hostname, guest.domain) for guest in guests)
     ask = api.call if patiently else api.call_once
     doing = "looking up its servers"
@@ -156,7 +157,7 @@ def total(prices: Iterable[Price | str]) -> Price:
 
 
 def unknown(found: Sequence[Cost]) -> Iterator[str]:
-    """For each reason why a price is not known, a sentence with the servers."""
+    """One message for each reason why prices are unknown, naming the servers."""
     reasons: dict[tuple[str, str], list[str]] = {}
     for cost in found:
         if isinstance(cost.now, str):
@@ -171,5 +172,5 @@ def _plus(one: Price | str, other: Price | str) -> Price | str:
     return one if isinstance(one, str) else other if isinstance(other, str) else one + other
 
 
-def _less(one: Price | str, other: Price | str) -> Price | str:
+def _minus(one: Price | str, other: Price | str) -> Price | str:
     return _plus(one, other if isinstance(other, str) else -other)

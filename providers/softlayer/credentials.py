@@ -1,6 +1,6 @@
-"""Who asks the API: from the stack config's `cloud` object, else from the environment.
+"""API credentials, from the stack config's `cloud` object or else from the environment.
 
-The provider host hands the config over decrypted (`configure`); credentials never become inputs, outputs or
+The provider host passes the decrypted config to `configure`. Credentials never become inputs, outputs or
 messages.
 """
 
@@ -14,13 +14,13 @@ from typing import Any
 
 from providers.softlayer.errors import CredentialsError, InputError
 
-# With its namespace: a key without one is that of the engine's project, which may have another name.
+# With its namespace: a bare key belongs to the Pulumi project, which may have another name.
 CONFIG_KEY = "galera-swarm:cloud"
-# The settings say the same where the key is left out (cloud.timeoutSeconds).
+# Must match the default of cloud.timeoutSeconds in the settings.
 DEFAULT_TIMEOUT_SECONDS = 120.0
-# An order is answered late rather than never: a shorter timeout only turns a slow order into a doubtful one.
+# Orders can be slow, and a shorter timeout would only leave their outcome unknown.
 LEAST_ORDER_TIMEOUT_SECONDS = 120.0
-# How long an order of unknown outcome is searched for: it may show late.
+# How long to search for an order of unknown outcome, which may be listed late.
 DEFAULT_DOUBT_SECONDS = 300.0
 
 
@@ -38,8 +38,7 @@ class Credentials:
 def from_config(cloud: Any, environment: Mapping[str, str] | None = None) -> Credentials:
     """Read the `cloud` object (JSON text, mapping or None); what it lacks comes from the environment.
 
-    Raises CredentialsError when a name or key is missing, InputError when the object is not what it should
-    be.
+    Raises CredentialsError if the user name or key is missing, InputError if the object is malformed.
     """
     env = os.environ if environment is None else environment
     given = config_object(cloud)

@@ -1,8 +1,8 @@
-"""What a guest has otherwise than declared, where only another guest or a restart would bring that.
+"""Drift in properties that only a replacement or a restart could correct.
 
-Changed by hand in the portal, or told in other words by the API: a refresh alone must never end a server that
-runs, nor restart all of them side by side past the guard, which judges declarations. So such a property stays
-in the state as declared, and what the cloud tells is kept beside it.
+It comes from manual changes in the portal, or from the API reporting a value differently. A refresh must
+never destroy a running server, nor restart all of them at once behind the guard, which checks only
+declarations. So the state keeps the declared value, and the real one is stored in a separate output.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from providers.softlayer.guest_inputs import GuestInputs
 
 
 def apart(real: GuestInputs, declared: GuestInputs) -> tuple[GuestInputs, dict[str, Any]]:
-    """What belongs into the state, and the properties whose real value does not, by their names."""
+    """Splits the real guest into the inputs for the state, and the real values of the drifted fields."""
     effects, _ = compare(real.to_props(), declared.to_props())
     fields = [
         *fields_with(effects, Effect.REPLACE),
@@ -27,7 +27,7 @@ def apart(real: GuestInputs, declared: GuestInputs) -> tuple[GuestInputs, dict[s
 
 
 def noted(drift: Mapping[str, Any]) -> dict[str, Any]:
-    """The drift as outputs, for the next diff; nothing where there is none."""
+    """The drift as outputs, for the next diff; empty if there is none."""
     return {DRIFT: dict(drift)} if drift else {}
 
 

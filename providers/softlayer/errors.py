@@ -1,7 +1,6 @@
 """The errors of the SoftLayer provider: each message names the resource, the cause and the remedy.
 
-Users see only `str(error)` (the dynamic provider host passes nothing else on), so a message stands for
-itself.
+The dynamic provider host passes on only `str(error)`, so each message must be self-contained.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ class CloudError(Exception):
 
 
 class InputError(CloudError):
-    """A declared input cannot be what it is."""
+    """A declared input is invalid."""
 
 
 class CredentialsError(CloudError):
@@ -40,7 +39,7 @@ class RefusedError(CloudError):
 
 
 class CapacityError(RefusedError):
-    """The datacenter has no room for the guest: nothing was bought."""
+    """The datacenter has no capacity for the guest: nothing was bought."""
 
 
 class NoPriceError(CloudError):
@@ -52,11 +51,11 @@ class OrderDoubtError(CloudError):
 
 
 class AccountError(CloudError):
-    """The credentials are those of another account than the guest's: that they see no guest says nothing."""
+    """The credentials belong to another account than the guest, so "not found" means nothing."""
 
 
 class OwnershipError(CloudError):
-    """Something of that name exists and does not carry this stack's mark."""
+    """An object of that name exists, but lacks this stack's ownership tag."""
 
 
 class MismatchError(CloudError):
@@ -68,4 +67,4 @@ class TransactionTimeoutError(CloudError):
 
 
 class AbandonedError(CloudError):
-    """The engine that asked for the order is gone: nothing was ordered."""
+    """The Pulumi process that requested the order has exited: nothing was ordered."""

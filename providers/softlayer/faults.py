@@ -1,7 +1,7 @@
-"""What a failed API call means: one table from what the client raises to what may be done about it.
+"""Classifies failed API calls, which decides whether they may be retried and what the user is advised.
 
-Faults come as HTTP 200 with a string code, other statuses and broken connections as TransportError with a
-number, unreadable bodies as the XML parser's own errors.
+Faults arrive as HTTP 200 with a string code, other statuses and broken connections as TransportError with a
+number, and unreadable bodies as the XML parser's own errors.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ from providers.softlayer import errors
 TEXT_LIMIT = 300
 # Fault codes of the XML-RPC layer that say "something broke inside", not "your call was wrong".
 _BROKEN_SERVER_CODES = frozenset({"-32603", "-32500", "-32400", "-32300", "-32700"})
-# The API says this of a passing failure of its own, under the code of refusals (softlayer-python#1849).
+# The API's text for a transient internal failure, sent with a refusal's code (softlayer-python#1849).
 _BROKEN_SERVER_TEXT = "internal error"
-# Said of a datacenter without placement groups, under the code of failures (terraform-provider-ibm#418).
+# For a datacenter without placement groups, sent with a failure's code (terraform-provider-ibm#418).
 _UNAVAILABLE_TEXT = "is not available for use by this placement group"
 _CREDENTIAL_CODES = frozenset({"SoftLayer_Exception_InvalidLegacyToken", "SoftLayer_Exception_AccessDenied"})
 _CREDENTIAL_TEXTS = ("invalid api token", "access denied", "no valid authentication headers")
@@ -37,12 +37,12 @@ class Kind(Enum):
     CREDENTIALS = "credentials"
     CAPACITY = "capacity"
     BUSY = "busy"  # refused because a transaction is running
-    REFUSED = "refused"  # refused for good
+    REFUSED = "refused"  # refused permanently
 
 
 @dataclass(frozen=True)
 class Fault:
-    """A failed call: its meaning, the API's code and the API's words."""
+    """A failed call: its kind, and the API's code and message."""
 
     kind: Kind
     code: str
@@ -99,12 +99,12 @@ _REMEDIES: dict[Kind, tuple[type[errors.CloudError], str]] = {
 
 
 def classify(exc: Exception) -> Fault:
-    """Say what an error means; `exc` comes from the client, the transport or the XML parser."""
+    """Classify an exception from the client, the transport or the XML parser."""
     raw_code = getattr(exc, "faultCode", None)
     text = _tidy(str(getattr(exc, "faultString", None) or exc) or type(exc).__name__)
     if raw_code is None:
-        words = f"the API's answer is not XML-RPC ({type(exc).__name__}: {text})"
-        return Fault(Kind.BROKEN, "", words, exc)
+        description = f"the API's answer is not XML-RPC ({type(exc).__name__}: {text})"
+        return Fault(Kind.BROKEN, "", description, exc)
     if isinstance(raw_code, int):
         return Fault(_kind_of_status(raw_code, text, exc), str(raw_code), text, exc)
     return Fault(_kind_of_code(str(raw_code), text), str(raw_code), text, exc)
@@ -124,7 +124,7 @@ def _kind_of_status(status: int, text: str, exc: Exception) -> Kind:
 
 
 def _kind_of_code(code: str, text: str) -> Kind:
-    """The meaning of a fault that the API itself formulated."""
+    """The meaning of a fault code from the API itself."""
     lowered = text.lower()
     if "RateLimit" in code or lowered.startswith("rate limit of"):
         return Kind.RATE_LIMIT
@@ -144,7 +144,7 @@ def _kind_of_code(code: str, text: str) -> Kind:
 
 
 def _is_capacity(code: str, text: str) -> bool:
-    """Whether the datacenter is full; the code's ending was renamed once, the words were not."""
+    """Whether the datacenter is full. The end of the code was renamed once; the text was not."""
     return _CAPACITY_MARK in f"{code} {text}".lower() or _CAPACITY_TEXT in text.lower()
 
 
@@ -169,6 +169,6 @@ def _never_connected(exc: BaseException) -> bool:
 
 
 def _tidy(text: str) -> str:
-    """One line, of bearable length."""
+    """The text on one line, truncated to TEXT_LIMIT."""
     line = " ".join(text.split())
     return line if len(line) <= TEXT_LIMIT else line[: TEXT_LIMIT - 1] + "…"

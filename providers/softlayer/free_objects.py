@@ -1,4 +1,4 @@
-"""Making and removing what costs nothing: keys and groups, which the cloud knows by a text or a name."""
+"""Creates and removes objects that cost nothing: SSH keys and groups, identified by their text or name."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ Template = Callable[[], Mapping[str, Any]]
 
 
 def made_once(api: Api, doing: str, service: str, find: Find, template: Template) -> dict[str, Any]:
-    """What `find` finds, or else what the service's createObject makes of the template.
+    """The object that `find` returns, or else a new one that createObject makes from the template.
 
-    After any fault it is looked for again, and tried again only where that may help. Raises CloudError.
+    After any fault it searches again, and retries only if the fault is transient. Raises CloudError.
     """
     found = find()
     if found is not None:
@@ -42,9 +42,9 @@ def made_once(api: Api, doing: str, service: str, find: Find, template: Template
 def removed_when_free(
     api: Api, service: str, id_: int, mask: str, is_free: Callable[[Mapping[str, Any]], bool]
 ) -> None:
-    """Remove a group as soon as the cloud lets it go: a cancelled guest holds it until it is reclaimed.
+    """Remove a group as soon as the cloud allows; a cancelled guest blocks that until it is reclaimed.
 
-    Raises TransactionTimeoutError where that does not come, and what `is_free` raises.
+    Raises TransactionTimeoutError on timeout, and whatever `is_free` raises.
     """
     progress = Progress(api.clock, api.subject)
     for pause in growing(0.3, 1.5, 10.0):
@@ -53,7 +53,7 @@ def removed_when_free(
             return
         if progress.elapsed_seconds + pause > GONE_SECONDS:
             if is_free(found):
-                # Not a cancelled guest holds it: the cloud's own words say what does.
+                # No cancelled guest blocks it, so let the cloud's own error explain what does.
                 api.call("removing it", service, "deleteObject", id=id_)
                 return
             message = (
@@ -67,7 +67,7 @@ def removed_when_free(
 
 
 def _is_removed(api: Api, service: str, id_: int) -> bool:
-    """Remove it; False where the cloud says that it is still in use."""
+    """Remove the object; False if the cloud refuses because it is still in use."""
     try:
         api.call("removing it", service, "deleteObject", id=id_)
     except NotFoundError:

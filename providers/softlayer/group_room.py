@@ -10,17 +10,17 @@ from providers.softlayer.errors import RefusedError
 from providers.softlayer.guest_wire import is_cancelled
 from providers.softlayer.progress import Progress
 
-#: Guests that a group takes (IBM's guide: vsi_placegroup).
+#: The most guests in one group (IBM's guide: vsi_placegroup).
 LARGEST_GROUP = 5
 _RECLAIM_SECONDS = 1800.0
 _MASK = "id,guests[id,billingItem[id,cancellationDate],activeTransaction[transactionStatus[name]]]"
 
 
 def wait_for_room(api: Api, group_id: int, still_wanted: Callable[[], None]) -> None:
-    """Wait while cancelled guests hold places that new ones need. Raises RefusedError if they do not go.
+    """Wait while cancelled guests hold places that new ones need. Raises RefusedError on timeout.
 
-    A stack puts four into a group, so one cancelled guest is in nobody's way, however many of the four are
-    being ordered anew at the same time. Whether there is room at all is for the order to find out.
+    A stack puts four guests into a group, so one cancelled guest blocks nothing, however many of the four are
+    being replaced at once. Whether there is room at all is left to the order.
     """
     progress = Progress(api.clock, api.subject)
     for pause in growing(0.3, 1.5, 10.0):

@@ -1,4 +1,4 @@
-"""The resource VirtualGuest: one server, ordered once, known by its name and this stack's mark."""
+"""The resource VirtualGuest: a server that is ordered once, and identified by its name and ownership tag."""
 
 from __future__ import annotations
 
@@ -29,13 +29,12 @@ _OUTPUTS = (
 class VirtualGuestArgs:
     """A guest's declaration.
 
-    Its size is a `flavor`, or `cpus` and `memory_mb` (MB, a multiple of 1024); its system an `os_code` or an
-    `image_id` (global identifier). `disks` are GB, the first is the boot disk; `nic_speed` is Mbps for both
-    interfaces; `spread_group` names the placement group of `placement_group_id` where this stack makes it;
-    `security_group_id` is that of the public interface; `fallback_datacenters` are tried in their order where
-    `datacenter` has no room; `mark` is the text by which this stack knows its guests, the same for all.
-    `user_data` must be a comment-tolerant text (a shell script or cloud-config), since the mark is its last
-    line.
+    The size is a `flavor`, or `cpus` and `memory_mb` (a multiple of 1024). The operating system is an
+    `os_code` or an `image_id` (global identifier). `disks` are in GB, boot disk first. `nic_speed` is in
+    Mbps, for both interfaces. `spread_group` names the group of `placement_group_id` if this stack creates
+    it. `security_group_id` applies to the public interface. `fallback_datacenters` are tried in order if
+    `datacenter` is full. `mark` is the stack's ownership tag. `user_data` must allow comments (a shell script
+    or cloud-config), since the mark becomes its last line.
     """
 
     endpoint: pulumi.Input[str]
@@ -96,10 +95,10 @@ class VirtualGuest(pulumi.dynamic.Resource, module="softlayer", name="VirtualGue
     ) -> None:
         """Declare a guest; see VirtualGuestArgs.
 
-        unjudged: whether the run leaves out the guard, which has not judged the guest as it is declared: a
-        guest that is there is not changed then. Kept nowhere.
+        unjudged: true if a targeted run skips the topology guard, which has therefore not checked this
+        declaration. An existing guest is then not changed. Not stored.
         """
-        # One name, one guest: also where the user asks for a replacement that no diff has planned.
+        # Names are unique, also when the user forces a replacement that no diff has planned.
         first = pulumi.ResourceOptions(delete_before_replace=True)
         super().__init__(
             VirtualGuestProvider(),

@@ -1,7 +1,7 @@
-"""What a changed declaration asks of an existing guest: nothing, a change in place, or a new guest.
+"""What a changed declaration requires for an existing guest: nothing, an update, or a replacement.
 
-An unknown value alone never asks for a new guest: a preview that cannot know must not announce the loss of a
-server.
+An unknown value alone never causes a replacement, so that a preview does not announce the loss of a server
+without knowing.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ from typing import Any
 from providers.softlayer.guest_inputs import FLAVOR, PARSERS, GuestInputs, has_local_disks
 from providers.stateless import holds_unknown
 
-#: The output with what the cloud told of a guest otherwise than the state says (providers.softlayer.drift).
+#: The output that holds real values which differ from the state (providers.softlayer.drift).
 DRIFT = "drift"
 
 
 class Effect(Enum):
-    """What one field's change asks for."""
+    """What the change of one field requires."""
 
     NOTHING = "nothing"
     UPDATE = "update"
@@ -35,14 +35,13 @@ def _flavor_effect(old: str | None, new: str | None) -> Effect:
 
 
 def _disks_effect(old: tuple[int, ...], new: tuple[int, ...]) -> Effect:
-    """Disks can be added. The cloud answers the order of a larger one with a new, empty disk in the place of
-    the old (softlayer.github.io#127), and never shrinks or removes one.
-    """
+    """Disks can only be added. Ordering a larger one replaces the old disk with an empty one
+    (softlayer.github.io#127), and the cloud never shrinks or removes a disk."""
     return Effect.UPDATE if new[: len(old)] == old else Effect.REPLACE
 
 
 def _size_effect(old: int | None, new: int | None) -> Effect:
-    """Single cpus and memory change in place; to and from a flavor is the flavor's affair."""
+    """Cores and memory change in place. A change to or from a flavor is decided by `_flavor_effect`."""
     return Effect.NOTHING if old is None or new is None else Effect.UPDATE
 
 
@@ -72,13 +71,13 @@ EFFECTS: Mapping[str, Callable[[Any, Any], Effect]] = {
     "disks": _disks_effect,
     # Only how long to wait: never a reason to touch a guest.
     "provision_timeout_minutes": _always(Effect.NOTHING),
-    # With which keys it was ordered: a guest that runs takes another one over SSH (`make rotate-key`).
+    # Used only when ordering: a running guest gets a new key over SSH (`galera-swarm rotate-key`).
     "ssh_key_ids": _always(Effect.NOTHING),
-    # Where it was looked for room when it was ordered.
+    # Used only when ordering.
     "fallback_datacenters": _always(Effect.NOTHING),
 }
 
-# The guest's shape, for the effects that need more than one field.
+# The values of fields that are left out.
 _DEFAULTS: Mapping[str, Any] = {
     name: field.default for name, field in GuestInputs.__dataclass_fields__.items() if name in PARSERS
 }
@@ -87,14 +86,14 @@ _DEFAULTS: Mapping[str, Any] = {
 def compare(old: Mapping[str, Any], new: Mapping[str, Any]) -> tuple[dict[str, Effect], bool]:
     """The effect of each changed field, and whether some field is unknown; `old` and `new` are properties.
 
-    A field that was found otherwise in the cloud asks for nothing while its declaration stays the same. A new
-    declaration is compared with what was found: where they are equal, the state only takes note of it.
+    A drifted field has no effect while its declaration is unchanged. A new declaration is compared with the
+    real value; if they are equal, only the state is updated.
     """
     effects: dict[str, Effect] = {}
     unknown = False
     drift = old.get(DRIFT) or {}
     for field, parse in PARSERS.items():
-        # The id of a group that the stack makes itself is not known before, and its name says the same.
+        # The id of the stack's own group is unknown until it exists; `spread_group` identifies it instead.
         if field == "ssh_key_ids" or (field == "placement_group_id" and new.get("spread_group")):
             continue
         if holds_unknown(old.get(field)) or holds_unknown(new.get(field)):

@@ -1,7 +1,7 @@
-"""What is declared of a guest: its fields, their canonical form, and what is refused before any call.
+"""A guest's inputs: their canonical form, and the validation that needs no API call.
 
-The rules for names, memory and disks are the cloud's; rules that only its catalogue knows (flavors, OS codes,
-datacenters) are left to the API, which answers before anything is bought.
+The rules for names, memory and disks are the cloud's. Rules that depend on its catalogue (flavors, OS codes,
+datacenters) are left to the API, which checks them before anything is bought.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _DOMAIN = re.compile(r"([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?\.)+[A-Za-z]{
 
 
 def has_local_disks(local_disk: bool, flavor: str | None) -> bool:
-    """Whether a guest's disks lie on its own host: with a flavor, the family says so."""
+    """Whether a guest has local rather than SAN disks. With a flavor, its family decides."""
     shape = FLAVOR.fullmatch(flavor or "")
     return shape["family"].startswith("BL") if shape else local_disk
 
@@ -72,17 +72,17 @@ class GuestInputs:
 
     @property
     def fqdn(self) -> str:
-        """The name that may exist once in the account."""
+        """The full name, which we keep unique in the account."""
         return f"{self.hostname}.{self.domain}"
 
     @property
     def subject(self) -> str:
-        """How messages call this guest."""
+        """The guest's name in messages."""
         return f"guest {self.fqdn}"
 
     @classmethod
     def from_props(cls, props: Mapping[str, Any]) -> GuestInputs:
-        """Read properties from the engine; none of them may be unknown. Raises InputError."""
+        """Parse Pulumi properties, none of which may be unknown. Raises InputError."""
         parsed: dict[str, Any] = {}
         for field, parse in PARSERS.items():
             try:
@@ -99,7 +99,7 @@ class GuestInputs:
             raise InputError(message) from exc
 
     def to_props(self) -> dict[str, Any]:
-        """The same as properties for the engine; what is not set is left out, as the engine does."""
+        """The inputs as Pulumi properties. Unset fields are left out, as Pulumi does."""
         return {
             field: list(value) if isinstance(value, tuple) else value
             for field, value in dataclasses.asdict(self).items()
@@ -107,7 +107,7 @@ class GuestInputs:
         }
 
 
-# One parser for each field; whatever they make equal, the diff calls unchanged.
+# One parser for each field. The diff compares the parsed values.
 PARSERS: Mapping[str, Callable[[Any], Any]] = {
     "endpoint": values.text,
     "hostname": lambda value: values.text(value).strip().lower(),
@@ -145,7 +145,7 @@ PARSERS: Mapping[str, Callable[[Any], Any]] = {
 
 
 def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Every refused declaration as (field, sentence); unknown values are left for later."""
+    """All validation errors as (field, message); unknown values are skipped."""
     found: list[tuple[str, str]] = []
     known: dict[str, Any] = {}
     for field, parse in PARSERS.items():
@@ -157,8 +157,8 @@ def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
         except (TypeError, ValueError) as exc:
             found.append((field, f"{exc}, it is {raw!r}"))
     for field, rule in _RULES.items():
-        if field in known and (sentence := rule(known[field])):
-            found.append((field, sentence))
+        if field in known and (problem := rule(known[field])):
+            found.append((field, problem))
     found += [
         (field, "is required")
         for field in ("endpoint", "hostname", "domain", "datacenter", "mark")
@@ -168,7 +168,7 @@ def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 
 def _conflicts(props: Mapping[str, Any], known: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """What is wrong about two fields together."""
+    """Errors that involve two fields."""
     given = {field for field, value in props.items() if value not in (None, "")}
     found: list[tuple[str, str]] = []
     if {"os_code", "image_id"} <= given or not {"os_code", "image_id"} & given:
@@ -219,7 +219,7 @@ def endpoint_problem(value: str) -> str | None:
 
 
 def text_problem(value: str) -> str | None:
-    """Why a text cannot travel over the API, or None."""
+    """Why a text cannot be sent to the API, or None."""
     return (
         "holds control characters, which the API cannot carry"
         if values.has_control_characters(value)

@@ -1,4 +1,4 @@
-"""The order of a guest: the template that the cloud makes an order of, and what that leaves out."""
+"""Builds a guest's order: the template for generateOrderTemplate, and the fields that this call drops."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from providers.softlayer.mark import sign
 
 # Device 1 is the swap partition; extra disks begin at device 2.
 _DEVICES = ("0", "2", "3", "4", "5")
-# Disks are refused beside an image (softlayer-python#325), so an order from one is prepared with a system,
-# whose price is then taken out, as terraform-provider-ibm does.
+# The API refuses disks together with an image (softlayer-python#325). So such an order is generated with an
+# operating system, whose price is then removed, as terraform-provider-ibm does.
 _NO_SYSTEM = "UBUNTU_LATEST"
 
 
@@ -51,10 +51,10 @@ def create_template(inputs: GuestInputs) -> dict[str, Any]:
 
 
 def _components(inputs: GuestInputs, *, ordered: bool = False) -> dict[str, Any]:
-    """The interfaces, as far as something of them is declared, for the template or, `ordered`, for the order.
+    """The declared settings of the network interfaces, for the template or, if `ordered`, for the order.
 
-    A security group that comes later would filter after a restart only. The private interface has none: the
-    cloud itself comes in there while it provisions, and waits for ever where it cannot.
+    A security group that is attached later filters only after a restart. The private interface gets none: the
+    cloud provisions through it, and hangs if it is blocked.
     """
     public = _network(inputs.public_vlan_id, inputs.public_subnet_id, ordered=ordered)
     if inputs.security_group_id is not None:
@@ -94,6 +94,6 @@ def complete_order(container: Mapping[str, Any], inputs: GuestInputs) -> dict[st
 
 
 def _is_system(price: Mapping[str, Any]) -> bool:
-    """Whether it is the price of an operating system; not every answer says the category."""
+    """Whether the price is for an operating system; not every response includes the category."""
     categories = {category.get("categoryCode") for category in price.get("categories") or []}
     return "os" in categories or "ubuntu" in str((price.get("item") or {}).get("description")).lower()

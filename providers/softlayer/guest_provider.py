@@ -1,8 +1,7 @@
-"""The life of a virtual guest: check, diff, create, read, update, delete.
+"""The provider of a virtual guest.
 
-The Python provider host has no way to report a half-made resource, so `create` is written to be repeated: a
-guest that an interrupted run ordered is found again by its name and mark, and the next create goes on where
-that one stopped.
+A Python dynamic provider cannot report a partly created resource, so `create` is safe to repeat: it finds a
+guest from an interrupted run by its name and ownership tag, and continues with it.
 """
 
 from __future__ import annotations
@@ -44,42 +43,42 @@ from providers.softlayer.replacement import ensure_orderable
 from providers.softlayer.roll_call import roll_call
 from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
 
-#: The input that is true where a run changes a server and has not asked the guard; kept nowhere.
+#: An input that is true when a run changes a server but skips the topology guard; not stored.
 UNJUDGED = "unjudged"
-# A cancellation that meets a transaction which began after the guest was seen idle is tried again this often.
+# How often to try cancelling, since a transaction may begin just after the guest was seen idle.
 _CANCEL_ATTEMPTS = 5
 
 
 class VirtualGuestProvider(StatelessProvider):
-    """Stateless but for what `configure` reads: the config's `cloud` object and the engine's process id."""
+    """Stateless except for what `configure` reads: the config's `cloud` object and Pulumi's process id."""
 
     _cloud: Any = None
-    _engine: int | None = None
+    _pulumi_pid: int | None = None
 
     def configure(self, req: ConfigureRequest) -> None:
-        """Take note of the credentials; they are judged when a call needs them."""
+        """Keep the credentials; they are validated when a call needs them."""
         self._cloud = req.config.get(CONFIG_KEY)
-        self._engine = os.getppid()
+        self._pulumi_pid = os.getppid()
 
     def connect(self, props: Mapping[str, Any], subject: str) -> client.Api:
         """The API client for one operation. Raises CredentialsError when the credentials are incomplete."""
         return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse what the cloud is known to refuse, and what the guard was not asked about; asks nobody."""
+        """Refuse invalid inputs, and changes that bypass the topology guard. Makes no API call."""
         inputs = without_provider(news)
         failures = [CheckFailure(field, reason) for field, reason in problems(news)]
         if inputs.pop(UNJUDGED, None) is True:
             if _olds:
-                failures.append(CheckFailure("", _unjudged(news)))
+                failures.append(CheckFailure("", _unguarded_message(news)))
             elif config_object(self._cloud).get("maxMonthlyCost"):
-                failures.append(CheckFailure("", _unpriced(news)))
+                failures.append(CheckFailure("", _unpriced_message(news)))
         return CheckResult(inputs, failures)
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Replace, change in place, or nothing; names are unique, so the old guest goes first.
+        """Names are unique, so a replacement deletes the old guest first.
 
-        A replacement is planned only if the cloud would take its order, which is asked where all is known.
+        Once all inputs are known, a replacement is planned only if the cloud would accept its order.
         """
         effects, unknown = compare(_olds, _news)
         replaces = fields_with(effects, Effect.REPLACE)
@@ -89,12 +88,12 @@ class VirtualGuestProvider(StatelessProvider):
         return DiffResult(changes=changed, replaces=replaces, delete_before_replace=True)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Find or order the guest, mark it, wait until it is ready."""
+        """Find or order the guest, tag it, and wait until it is ready."""
         wanted = GuestInputs.from_props(props)
         api = self.connect(props, wanted.subject)
-        engine = os.getppid() if self._engine is None else self._engine
+        pulumi_pid = os.getppid() if self._pulumi_pid is None else self._pulumi_pid
         with order_lock(wanted.endpoint, wanted.fqdn, api.clock):
-            acquired = acquire(api, wanted, lambda: ensure_engine(engine, wanted.subject))
+            acquired = acquire(api, wanted, lambda: ensure_engine(pulumi_pid, wanted.subject))
         _tag_early(api, acquired.guest_id, wanted)
         guest = wait_until_ready(
             api,
@@ -115,9 +114,9 @@ class VirtualGuestProvider(StatelessProvider):
         )
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The guest as it is; an empty id when it is gone or about to go.
+        """The guest as it is; an empty id if it is gone or about to go.
 
-        What only another guest could have stays as declared; a difference is shown.
+        Fields that only a replacement could change stay as declared, with a warning if they have drifted.
         """
         declared = GuestInputs.from_props(props)
         api = self.connect(props, declared.subject)
@@ -126,8 +125,8 @@ class VirtualGuestProvider(StatelessProvider):
             ensure_same_account(api, id_, props)
             return gone()
         kept, drift = apart(observe(guest, declared), declared)
-        for sentence in warnings(declared, drift):
-            print(f"warning: {sentence}", file=sys.stderr)
+        for warning in warnings(declared, drift):
+            print(f"warning: {warning}", file=sys.stderr)
         inputs = kept.to_props()
         return ReadResult(id_, {**inputs, **_outputs(guest, declared, _order_id(props))}, dict(inputs))
 
@@ -146,7 +145,7 @@ class VirtualGuestProvider(StatelessProvider):
         return UpdateResult({**wanted.to_props(), **_outputs(guest, wanted, _order_id(_olds))})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Cancel the guest by its id, if it carries this stack's mark; one that is gone is a success."""
+        """Cancel the guest, if it has this stack's ownership tag. Succeeds if it is already gone."""
         declared = GuestInputs.from_props(_props)
         api = self.connect(_props, declared.subject)
         for attempt in range(_CANCEL_ATTEMPTS):
@@ -171,14 +170,14 @@ class VirtualGuestProvider(StatelessProvider):
         wait_until_gone(api, int(_id))
 
 
-def _unjudged(props: Mapping[str, Any]) -> str:
+def _unguarded_message(props: Mapping[str, Any]) -> str:
     return (
         f"guest {props.get('hostname')}.{props.get('domain')}: this run skips the quorum guard, so the"
         " change is refused; run without `--target` and `--exclude`, or revert the change first"
     )
 
 
-def _unpriced(props: Mapping[str, Any]) -> str:
+def _unpriced_message(props: Mapping[str, Any]) -> str:
     return (
         f"guest {props.get('hostname')}.{props.get('domain')}: this run skips the check against"
         " cloud.maxMonthlyCost, so it is not ordered; run without `--target` and `--exclude`"
@@ -186,14 +185,14 @@ def _unpriced(props: Mapping[str, Any]) -> str:
 
 
 def _tag_early(api: client.Api, guest_id: int, wanted: GuestInputs) -> None:
-    """Show whose the guest is as soon as it is seen; a refusal is settled when it is ready."""
+    """Tag the guest as soon as it is visible. If that is refused, it is tagged once it is ready."""
     guest = wait_until_seen(api, guest_id)
     with contextlib.suppress(RefusedError):
         changes.tag(api, guest, wanted)
 
 
 def _ensure_ours(guest: Mapping[str, Any], declared: GuestInputs) -> None:
-    """Only what carries this stack's mark may be cancelled."""
+    """Only a guest with this stack's ownership tag may be cancelled."""
     if not carries(guest, declared.mark):
         message = (
             f"{declared.subject}: id {guest.get('id')} has this stack's ownership tag {declared.mark}"

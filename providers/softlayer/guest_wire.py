@@ -1,4 +1,4 @@
-"""A guest as the API shows it: the mask it is asked with, and the way back to inputs."""
+"""The API's representation of a guest: the object mask, and the conversion to inputs and outputs."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ GUEST_MASK = ",".join(
         "activeChildren[hourlyRecurringFee,recurringFee],orderItem[order[id],preset[keyName]]]",
     )
 )
-# Device 1 is the swap partition, 7 carries the metadata; behind the fourth disk a number may be left out.
+# Device 1 is the swap partition, and 7 holds the metadata. Numbers may be skipped after the fourth disk.
 _NO_DISKS = ("1", "7")
-# A cancellation takes effect within the hour that is paid, or on a later day that somebody chose.
+# A cancellation takes effect within the paid hour, unless it was scheduled for a later day.
 _AT_ONCE = timedelta(hours=1)
 
 
 def observe(guest: Mapping[str, Any], declared: GuestInputs) -> GuestInputs:
-    """The inputs that would declare the guest as it is; what the API tells unreliably stays as declared."""
+    """The inputs that describe the live guest. Fields that the API reports unreliably stay as declared."""
     preset = _preset(guest)
     text, _ = unsign(user_data_of(guest))
     changes: dict[str, Any] = {
@@ -76,9 +76,9 @@ _VLANS = {"public_vlan_id": "primaryNetworkComponent", "private_vlan_id": "prima
 
 
 def outputs(guest: Mapping[str, Any], mark: str, order_id: int | None) -> dict[str, Any]:
-    """What a guest gives to the rest of the program; fees as decimal text, for the billing the guest has.
+    """A guest's outputs. Fees are decimal text, hourly or monthly according to its billing.
 
-    `tagged` tells the next diff whether the mark is among the tags, so that a lost one is set again.
+    `tagged` lets the next diff restore the ownership tag if it was removed.
     """
     billing = guest.get("billingItem") or {}
     order = ((billing.get("orderItem") or {}).get("order") or {}).get("id") or order_id
@@ -99,16 +99,16 @@ def outputs(guest: Mapping[str, Any], mark: str, order_id: int | None) -> dict[s
 
 
 def is_cancelled(guest: Mapping[str, Any]) -> bool:
-    """Whether a guest that still shows is cancelled, be it for a later day: the name it holds is free again.
+    """Whether a listed guest is cancelled, even for a later day. Its name is then free again.
 
-    That it shows no billing item says nothing: there are users who may not see any (taken for cancelled, each
-    run would buy their guests again).
+    A missing billing item means nothing, because some users may not see any. If it counted as cancelled,
+    every run would buy their guests again.
     """
     return bool(_cancellation(guest)) or _is_reclaimed(guest)
 
 
 def is_going(guest: Mapping[str, Any], now: datetime) -> bool:
-    """Whether a cancelled guest is about to go: one that is cancelled for a later day runs until then."""
+    """Whether a cancelled guest is about to go. A guest cancelled for a later day runs until then."""
     date = _date(_cancellation(guest))
     later = date is not None and date > now + _AT_ONCE
     return _is_reclaimed(guest) or (is_cancelled(guest) and not later)
@@ -124,7 +124,7 @@ def _is_reclaimed(guest: Mapping[str, Any]) -> bool:
 
 
 def created_at(record: Mapping[str, Any]) -> datetime | None:
-    """The createDate of a guest or order, or None when the API does not tell it."""
+    """The createDate of a guest or order, or None if the API omits it."""
     return _date(record.get("createDate"))
 
 
@@ -144,7 +144,7 @@ def _preset(guest: Mapping[str, Any]) -> str | None:
 
 
 def _datacenter(guest: Mapping[str, Any], declared: GuestInputs) -> str:
-    """Where it is; as declared where it was ordered elsewhere for want of room."""
+    """The guest's datacenter; the declared one if the guest is in a fallback datacenter."""
     real = str((guest.get("datacenter") or {}).get("name") or declared.datacenter)
     return declared.datacenter if real in declared.fallback_datacenters else real
 
@@ -154,10 +154,10 @@ def _flag(raw: Any, declared: bool) -> bool:
 
 
 def _disks(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[int, ...]:
-    """The sizes of the real disks in device order, without swap and metadata, as far as they were declared.
+    """The sizes of the disks in device order, without swap and metadata, capped at the declaration.
 
-    A disk that was grown or attached by hand satisfies the declaration: taken for a change it would ask for a
-    new guest, and the old one would go with its data.
+    A disk that was grown or attached by hand satisfies the declaration. Treated as a change, it would replace
+    the guest and destroy its data.
     """
     sizes: dict[int, int] = {}
     for block in guest.get("blockDevices") or []:
@@ -174,7 +174,7 @@ def _disks(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[int, ...]:
 
 
 def _nic_speed(guest: Mapping[str, Any], declared: GuestInputs) -> int:
-    """The speed in force; when one interface alone differs, that one's, so that the difference is seen."""
+    """The current speed. If only one interface differs from the declaration, that one's."""
     parts = ["primaryBackendNetworkComponent"] + (
         [] if declared.private_only else ["primaryNetworkComponent"]
     )

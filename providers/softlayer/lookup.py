@@ -1,7 +1,7 @@
-"""Finding what the account already has under a name: live guests, and orders whose guest does not show yet.
+"""Finds what the account already has under a name: live guests, and orders without a visible guest.
 
-Both lookups are needed before anything is ordered: an order waiting for approval is no guest yet, and buying
-its name again would be buying it twice.
+Both lookups precede every order. An order that awaits approval has no guest yet, and ordering the name again
+would buy the server twice.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from providers.softlayer.mark import carries, is_unsigned
 
 # The zone in which the API compares order dates is not documented: ask for a day more, compare here.
 _ZONE_MARGIN = timedelta(days=1)
-# An order may wait for its approval over weekends and holidays (every order of that time has to be read); an
-# approved one brings its guest within minutes, and an older one is the history of a guest that was cancelled.
+# An order may await approval over weekends and holidays, so all orders of that period are read. An approved
+# order produces its guest within minutes; an older one belongs to a guest that was cancelled.
 _PENDING_WINDOW = timedelta(days=14)
 _APPROVED_WINDOW = timedelta(hours=1)
 _ITEM_MASK = "hostName,domainName,categoryCode,billingItem[id,cancellationDate,provisionTransaction[guestId]]"
@@ -29,7 +29,7 @@ _DEAD_ORDER = ("CANCEL", "REJECT", "DENIED", "DELETED")
 
 @dataclass(frozen=True)
 class Order:
-    """An order that names a guest, `fqdn` in small letters; `guest_id` is known once the guest is billed."""
+    """An order for a guest, with `fqdn` in lower case; `guest_id` is known once the guest is billed."""
 
     order_id: int
     status: str
@@ -39,7 +39,7 @@ class Order:
 
 @dataclass(frozen=True)
 class Holders:
-    """The live guests of one name: with the mark, without user data (so far), and all others."""
+    """The live guests of one name: with our ownership tag, without user data (so far), and all others."""
 
     ours: tuple[Mapping[str, Any], ...]
     unsigned: tuple[Mapping[str, Any], ...]
@@ -47,7 +47,7 @@ class Holders:
 
 
 def holders(api: Api, inputs: GuestInputs) -> Holders:
-    """Look up who holds the guest's name; cancelled guests that still show hold nothing."""
+    """Look up the guests that have the declared name, ignoring cancelled ones."""
     found = api.listing(
         "looking up the name",
         "Account",
@@ -71,14 +71,14 @@ def holders(api: Api, inputs: GuestInputs) -> Holders:
 
 
 def open_orders(api: Api, inputs: GuestInputs, since: datetime | None = None) -> tuple[Order, ...]:
-    """The orders that name the guest and may still bring it; `since` leaves out older ones."""
+    """The orders for this name that may still produce a guest; `since` excludes older ones."""
     return orders_of(api, lambda *name: name == (inputs.hostname, inputs.domain), since)
 
 
 def orders_of(
     api: Api, wanted: Callable[[str, str], bool], since: datetime | None = None
 ) -> tuple[Order, ...]:
-    """The orders that may still bring a guest of a wanted host name and domain, one for each such name."""
+    """The orders that may still produce a guest with a wanted host name and domain, one for each name."""
     now = api.clock.utc_now()
     begin = ((since or now - _PENDING_WINDOW) - _ZONE_MARGIN).strftime("%m/%d/%Y %H:%M:%S")
     found = api.listing(
@@ -100,7 +100,7 @@ def orders_of(
 
 
 def _is_fresh(raw: Mapping[str, Any], since: datetime | None, now: datetime) -> bool:
-    """Whether an order is young enough to be on its way; one without a date is."""
+    """Whether an order is recent enough to be in progress. An order without a date counts as recent."""
     made = created_at(raw)
     if made is None:
         return True
@@ -109,7 +109,7 @@ def _is_fresh(raw: Mapping[str, Any], since: datetime | None, now: datetime) -> 
 
 
 def _open_orders(raw: Mapping[str, Any], wanted: Callable[[str, str], bool]) -> Iterator[Order]:
-    """The order, for each wanted name that it may still bring."""
+    """An Order for each wanted name that the raw order may still produce."""
     status = str(raw.get("status") or "")
     if any(word in status.upper() for word in _DEAD_ORDER):
         return

@@ -1,8 +1,7 @@
-"""The stack's mark: how a guest shows whose it is, from the moment it is ordered.
+"""The mark, a stack's ownership tag, which identifies its guests from the moment they are ordered.
 
-Tags can only be set after an order, and a process can die in between. What rides on the order itself is the
-user data, so the mark is its last line, a comment to shells and to cloud-init alike; a tag of the same text
-follows later.
+Tags can only be set after an order, and the process can die in between. User data is part of the order, so
+the mark is its last line, as a comment for both shells and cloud-init. A real tag with the same text follows.
 """
 
 from __future__ import annotations
@@ -16,9 +15,9 @@ _LINE = re.compile(rf"# galera-swarm mark: ({MARK.pattern})")
 
 
 def mark_of(stack: str) -> str:
-    """What tells a stack's servers from all others of the account.
+    """The ownership tag that distinguishes a stack's servers from all others in the account.
 
-    stack: its name, which may carry an organization before it; the program knows none.
+    stack: its name. An organization prefix is dropped, because the Pulumi program does not see it.
     """
     return f"galera-swarm:{stack.rpartition('/')[2]}"
 
@@ -30,7 +29,7 @@ def sign(user_data: str, mark: str) -> str:
 
 
 def unsign(signed: str) -> tuple[str, str | None]:
-    """Take user data apart into the user's text and the mark it carries (None without one)."""
+    """Split user data into the user's text and the mark, which is None if there is none."""
     text, _, last = signed.rpartition("\n")
     found = _LINE.fullmatch(last)
     return (text, found.group(1)) if found else (signed, None)
@@ -48,13 +47,13 @@ def tag_names(guest: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def user_data_of(guest: Mapping[str, Any]) -> str:
-    """The user data of a guest as the API shows it, mark and all."""
+    """The user data of a guest, including the mark."""
     entries = guest.get("userData") or []
     return str(entries[0].get("value") or "") if entries else ""
 
 
 def is_tagged(guest: Mapping[str, Any], mark: str) -> bool:
-    """Whether the guest carries the mark as a tag; the API does not tell the case of tags apart."""
+    """Whether the guest has the mark as a tag. Tags are case-insensitive."""
     return mark.casefold() in (name.casefold() for name in tag_names(guest))
 
 

@@ -1,11 +1,11 @@
-"""Whether a run keeps to the most that a stack may cost in a month.
+"""Whether a run stays within the stack's maximum monthly cost.
 
-| The run | Its prices are known | One is not |
+| The run | All prices are known | A price is unknown |
 | --- | --- | --- |
-| leaves the stack at the maximum or below | passes | - |
-| surely makes it no dearer | passes, however much it costs | passes |
-| makes it dearer, above the maximum | refused | - |
-| may do so | - | refused, but by no preview |
+| leaves the stack at or below the maximum | passes | - |
+| certainly does not raise the cost | passes, whatever the cost | passes |
+| raises the cost above the maximum | refused | - |
+| may do so | - | refused, except in a preview |
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ KEY = "cloud.maxMonthlyCost"
 
 @dataclass(frozen=True, kw_only=True)
 class Refusal:
-    """Why a run orders nothing. is_certain: not for want of a price, so that a preview fails, too."""
+    """Why a run is refused. is_certain: not caused by a missing price, so a preview fails too."""
 
     reason: str
     is_certain: bool
 
 
 def refusal(found: Sequence[Cost], maximum: int) -> Refusal | None:
-    """The judgement of the table above."""
+    """Applies the table in the module's docstring."""
     after = total(cost.after for cost in found)
     is_whole = not any(isinstance(cost.after, str) for cost in found)
     if (is_whole and after.monthly <= maximum) or sum(_at_most(cost) for cost in found) <= 0:
@@ -50,7 +50,7 @@ def refusal(found: Sequence[Cost], maximum: int) -> Refusal | None:
 
 
 def _at_most(cost: Cost) -> Decimal:
-    """By how much a server can make the stack dearer in a month."""
+    """An upper bound on what a server adds to the monthly cost."""
     for known in (cost.change, cost.after):
         if isinstance(known, Price):
             return known.monthly

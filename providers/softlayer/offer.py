@@ -1,6 +1,6 @@
-"""What a preview says of money: what a run orders, changes and cancels, and what the stack costs with it.
+"""The cost lines of a preview: what a run orders, resizes and cancels, and the stack's total.
 
-It is never in the way: a price that cannot be had is told with its reason.
+They never fail a run: an unavailable price is reported with its reason.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ from providers.softlayer.guest_inputs import GuestInputs
 from providers.softlayer.maximum import KEY, refusal
 from providers.softlayer.price import Price
 
-#: Seconds after which a preview does without the answer to one question.
+#: The timeout of each API call in a preview.
 PATIENCE_SECONDS = 10.0
 
 
 def offer(
     guests: Sequence[GuestInputs], moves: Moves, *, maximum: int | None, username: str, api_key: str
 ) -> list[str]:
-    """Lines for people: each server whose price a run changes, then what the whole stack costs.
+    """A line for each server whose price the run changes, then the stack's total.
 
-    moves: what the run does to the servers that are there. maximum: of the stack's monthly cost, if it has
-    one. Never raises a CloudError.
+    moves: what the run does to the existing servers. maximum: the limit on the monthly cost, if any. Never
+    raises a CloudError.
     """
     credentials = Credentials(username=username, api_key=api_key, timeout_seconds=PATIENCE_SECONDS)
     try:
@@ -36,25 +36,25 @@ def offer(
 
 
 def lines(api: Api, guests: Sequence[GuestInputs], moves: Moves, maximum: int | None = None) -> list[str]:
-    """As `offer`. Raises CloudError when the account cannot be asked what it has."""
+    """Like `offer`, but raises CloudError if the account's guests cannot be listed."""
     found = costs(api, guests, moves)
-    said = [*(_line(cost) for cost in found if cost.deed), *_sum(found, maximum)]
+    summary = [*(_line(cost) for cost in found if cost.deed), *_sum(found, maximum)]
     refused = None if maximum is None else refusal(found, maximum)
     if refused and not refused.is_certain:
-        return [*said, f"`up` would refuse this: {refused.reason}"]
-    return [*said, *unknown(found)]
+        return [*summary, f"`up` would refuse this: {refused.reason}"]
+    return [*summary, *unknown(found)]
 
 
 def _line(cost: Cost) -> str:
-    """A server's own; `tools/driver/changes.py` reads it."""
+    """The line for one server; `tools/driver/changes.py` parses it."""
     is_difference = cost.deed in (RESIZED, CANCELLED)
     shown = cost.change if is_difference else cost.after
-    told = "at an unknown price" if isinstance(shown, str) else _each(shown, "+" if is_difference else "")
-    return f"{cost.fqdn} would be {cost.deed}: {told}"
+    price = "at an unknown price" if isinstance(shown, str) else _each(shown, "+" if is_difference else "")
+    return f"{cost.fqdn} would be {cost.deed}: {price}"
 
 
 def _sum(found: Sequence[Cost], maximum: int | None) -> Iterator[str]:
-    """What the stack costs now, and with the change; nothing where not one price is known."""
+    """The total before and after the change; nothing if no price is known at all."""
     now, after, change = (total(getattr(cost, part) for cost in found) for part in ("now", "after", "change"))
     if all(isinstance(cost.now, str) and not cost.deed for cost in found):
         return

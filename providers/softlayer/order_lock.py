@@ -1,7 +1,7 @@
-"""One order at a time for one name on this machine, and none on behalf of an engine that is gone.
+"""Allows one order at a time per name on this machine, and none after Pulumi has exited.
 
-A killed engine can leave its provider process behind for a moment, on its way to an order; the next run must
-not look for the guest before that order is either placed or given up. The lock dies with its process.
+A killed Pulumi can briefly leave its provider process behind, about to place an order. The next run must not
+look for the guest until that order is placed or abandoned. The lock ends with its process.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from pathlib import Path
 from providers.softlayer.clock import Clock, growing
 from providers.softlayer.errors import AbandonedError, OrderDoubtError
 
-# Longer than a doubtful order keeps its process busy (order timeout and search).
+# Longer than an order of unknown outcome keeps its process busy (order timeout plus search).
 PATIENCE_SECONDS = 900.0
 
 
@@ -25,7 +25,7 @@ PATIENCE_SECONDS = 900.0
 def order_lock(
     endpoint: str, fqdn: str, clock: Clock, patience_seconds: float = PATIENCE_SECONDS
 ) -> Iterator[None]:
-    """Hold this machine's right to look up and order `fqdn`; OrderDoubtError when another keeps it."""
+    """Hold the lock for looking up and ordering `fqdn`. Raises OrderDoubtError on timeout."""
     digest = hashlib.sha256(f"{endpoint}\0{fqdn}".encode()).hexdigest()[:32]
     path = Path(tempfile.gettempdir()) / f"galera-swarm-order-{os.getuid()}-{digest}.lock"
     deadline = clock.monotonic() + patience_seconds
@@ -50,7 +50,7 @@ def order_lock(
 
 
 def ensure_engine(parent: int, subject: str) -> None:
-    """Refuse to spend money for an engine that no longer runs; `parent` is its process id."""
+    """Refuse to spend money once Pulumi has exited; `parent` is its process id."""
     if os.getppid() != parent:
         message = (
             f"{subject}: nothing was ordered, because the Pulumi process has exited; run `galera-swarm up`"
@@ -70,7 +70,7 @@ def _open(path: Path) -> int:
 
 
 def _locked(handle: int, path: Path) -> bool:
-    """Whether the lock is ours now; a file that its last holder removed meanwhile guards nothing."""
+    """Try to take the lock. A lock on a file that its last holder has unlinked does not count."""
     try:
         fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
         return path.stat().st_ino == os.fstat(handle).st_ino

@@ -1,7 +1,7 @@
-"""From a declaration to one guest id, without ever buying twice.
+"""Finds or orders the guest of a declaration, without ever buying it twice.
 
-There is no idempotency token, so the name is one: look before ordering, order once, adopt on doubt (ADR 5).
-Each outcome of an order is one line of `_place`.
+The API has no idempotency token, so the name serves as one: look before ordering, order once, and search if
+the outcome is unknown (ADR 5). `_place` handles each outcome.
 """
 
 from __future__ import annotations
@@ -39,11 +39,10 @@ class Acquired:
 
 
 def acquire(api: Api, inputs: GuestInputs, still_wanted: Callable[[], None]) -> Acquired:
-    """Find the declared guest or order it once; `still_wanted` is asked just before money is spent.
+    """Find the declared guest, or order it once. `still_wanted` is called just before money is spent.
 
-    Raises OwnershipError when the name belongs to somebody else, OrderDoubtError when an order's outcome
-    stays unknown, CapacityError or RefusedError when the cloud declines, and the other CloudErrors of a
-    failing API.
+    Raises OwnershipError if the name belongs to somebody else, OrderDoubtError if an order's outcome stays
+    unknown, CapacityError or RefusedError if the cloud declines, or the CloudError of a failing API.
     """
     found = _existing(api, inputs)
     if found is not None:
@@ -62,20 +61,20 @@ def acquire(api: Api, inputs: GuestInputs, still_wanted: Callable[[], None]) -> 
 
 
 def _existing(api: Api, inputs: GuestInputs) -> Acquired | None:
-    """The guest of an earlier run, waited for if only its order shows; None when the name is free."""
+    """The guest of an earlier run, awaited if only its order is listed; None if the name is free."""
     held = holders(api, inputs)
-    unborn = [guest for guest in held.unsigned if not guest.get("provisionDate")]
-    _refuse_others(inputs, (*held.foreign, *(guest for guest in held.unsigned if guest not in unborn)))
+    too_new = [guest for guest in held.unsigned if not guest.get("provisionDate")]
+    _refuse_others(inputs, (*held.foreign, *(guest for guest in held.unsigned if guest not in too_new)))
     if held.ours:
         return Acquired(_only(inputs, held.ours), None, adopted=True)
-    if unborn:
+    if too_new:
         why = (
-            f"guest {unborn[0].get('id')} has that name and shows no user data yet, so no ownership tag"
+            f"guest {too_new[0].get('id')} has that name and shows no user data yet, so no ownership tag"
             " either"
         )
         return _search(api, inputs, since=None, why=why)
     orders = open_orders(api, inputs)
-    pending = [order for order in orders if not _is_history(api, inputs, order)]
+    pending = [order for order in orders if not _is_obsolete(api, inputs, order)]
     if not pending:
         return None
     return _search(
@@ -86,7 +85,7 @@ def _existing(api: Api, inputs: GuestInputs) -> Acquired | None:
 def _place(
     api: Api, inputs: GuestInputs, order: Mapping[str, Any], still_wanted: Callable[[], None]
 ) -> Acquired:
-    """Send the order; repeat it only when it surely was not carried out, and after another look."""
+    """Send the order. Retries only if it was certainly not carried out, and after another lookup."""
     begun = api.clock.monotonic()
     sent_at = api.clock.utc_now()
     for pause in growing(1.0, 2.0, 30.0):
@@ -107,7 +106,7 @@ def _place(
 
 
 def _from_receipt(api: Api, inputs: GuestInputs, receipt: Any, sent_at: datetime) -> Acquired:
-    """The guest named by an order's receipt; a receipt that names none leaves a search."""
+    """The guest in an order's receipt. Falls back to a search if the receipt names none."""
     details = receipt.get("orderDetails") or {} if isinstance(receipt, dict) else {}
     containers = details.get("orderContainers") or [details]
     guests = [guest for box in containers for guest in box.get("virtualGuests") or [] if guest.get("id")]
@@ -118,7 +117,7 @@ def _from_receipt(api: Api, inputs: GuestInputs, receipt: Any, sent_at: datetime
 
 
 def _search(api: Api, inputs: GuestInputs, *, since: datetime | None, why: str) -> Acquired:
-    """Look for a guest whose order went out; `since` is when we sent it, None for an earlier run."""
+    """Search for a guest that was ordered; `since` is when we sent the order, None for an earlier run."""
     progress = Progress(api.clock, inputs.subject)
     deadline = api.clock.monotonic() + api.doubt_seconds
     begin = None if since is None else since - CLOCK_SKEW
@@ -128,16 +127,16 @@ def _search(api: Api, inputs: GuestInputs, *, since: datetime | None, why: str) 
             return found
         orders = open_orders(api, inputs, begin)
         for order in orders:
-            if _brought_ours(api, inputs, order, since):
+            if _produced_our_guest(api, inputs, order, since):
                 return Acquired(order.guest_id or 0, order.order_id, adopted=True)
         if api.clock.monotonic() + pause > deadline:
-            raise OrderDoubtError(_doubt(api, inputs, why, orders))
+            raise OrderDoubtError(_unknown_outcome_message(api, inputs, why, orders))
         progress.say(f"looking for the guest, {why}")
         api.clock.sleep(pause)
     raise AssertionError  # growing() never ends
 
 
-def _brought_ours(api: Api, inputs: GuestInputs, order: Order, since: datetime | None) -> bool:
+def _produced_our_guest(api: Api, inputs: GuestInputs, order: Order, since: datetime | None) -> bool:
     """Whether an order's guest, not in the account's list yet, can already be read and is ours."""
     guest = None if order.guest_id is None else read_guest(api, order.guest_id)
     if guest is None or is_cancelled(guest) or not holds_name(guest, inputs):
@@ -145,8 +144,8 @@ def _brought_ours(api: Api, inputs: GuestInputs, order: Order, since: datetime |
     return carries(guest, inputs.mark) or (since is not None and is_unsigned(guest))
 
 
-def _doubt(api: Api, inputs: GuestInputs, why: str, orders: tuple[Order, ...]) -> str:
-    """The sentence for an order whose guest did not show up."""
+def _unknown_outcome_message(api: Api, inputs: GuestInputs, why: str, orders: tuple[Order, ...]) -> str:
+    """The message for an order whose guest did not appear."""
     known = ", ".join(f"{order.order_id} ({order.status})" for order in orders)
     seen = (
         f"order {known} exists without a guest"
@@ -161,7 +160,7 @@ def _doubt(api: Api, inputs: GuestInputs, why: str, orders: tuple[Order, ...]) -
 
 
 def _new_holder(inputs: GuestInputs, held: Holders, since: datetime | None) -> Acquired | None:
-    """The guest that took the name: by its mark, or, without one so far, as younger than our order."""
+    """The guest that took the name: it has our mark, or has none yet but is newer than our order."""
     young = [
         guest
         for guest in held.unsigned
@@ -185,7 +184,7 @@ def _refuse_others(inputs: GuestInputs, others: tuple[Mapping[str, Any], ...]) -
 
 
 def _only(inputs: GuestInputs, guests: tuple[Mapping[str, Any], ...]) -> int:
-    """The id of the one guest; two of a name are for the user to sort out."""
+    """The id of the only guest. The user has to resolve duplicates."""
     if len(guests) > 1:
         ids = ", ".join(str(guest.get("id")) for guest in guests)
         message = (
@@ -196,18 +195,18 @@ def _only(inputs: GuestInputs, guests: tuple[Mapping[str, Any], ...]) -> int:
     return int(guests[0]["id"])
 
 
-def _is_history(api: Api, inputs: GuestInputs, order: Order) -> bool:
-    """Whether the guest that an order brought is on its way out or has another name by now.
+def _is_obsolete(api: Api, inputs: GuestInputs, order: Order) -> bool:
+    """Whether the order's guest has since been cancelled or renamed.
 
-    A guest that cannot be read is not history: it may not show yet.
+    False for a guest that cannot be read, since it may not be visible yet.
     """
     guest = None if order.guest_id is None else read_guest(api, order.guest_id)
     return guest is not None and (is_cancelled(guest) or not holds_name(guest, inputs))
 
 
 def read_guest(api: Api, guest_id: int) -> dict[str, Any] | None:
-    """Read a guest with everything the provider knows about; None when there is no such guest any more.
+    """Read a guest with the full mask; None only if the API reports that it does not exist.
 
-    Raises BrokenCallError for an answer that is not this guest: nobody said that it is gone.
+    Raises BrokenCallError for any other response that is not this guest.
     """
     return api.found("reading it", "Virtual_Guest", guest_id, mask=GUEST_MASK)

@@ -1,7 +1,7 @@
-"""The life of a placement group: found by its name or made, renamed in place, removed when it is empty.
+"""A placement group: adopted by name or created, renamed in place, and removed once it is empty.
 
-It takes five guests, all behind one router and from their order on, and goes only when the last one is
-reclaimed (IBM's guide: vsi_placegroup, vsi_managing_placegroup; softlayer-python: PlacementManager).
+It holds five guests, all behind one router, which join only when ordered. It can be removed only after the
+last is reclaimed (IBM's guide: vsi_placegroup, vsi_managing_placegroup; softlayer-python: PlacementManager).
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _GUESTS_MASK = (
     "activeTransaction[transactionStatus[name]]]"
 )
 _POD_MASK = "name,capabilities,datacenterName,frontendRouterId,backendRouterId"
-# What the cloud says of a pod in which nothing new should begin.
+# The capability of a pod that is closing, and should get no new servers.
 _CLOSING = "CLOSURE_ANNOUNCED"
 
 
@@ -41,8 +41,8 @@ _CLOSING = "CLOSURE_ANNOUNCED"
 class PlacementGroupArgs:
     """A group's declaration.
 
-    group_name: what it is called in the account, by which a later run finds it again; has to tell the stack.
-    vlan_id: a VLAN of its guests, behind whose router it has to be; without it the cloud's first one.
+    group_name: its name in the account. Later runs find it by that, so it must identify the stack.
+    vlan_id: a VLAN of its guests, whose router the group must use; by default the datacenter's first.
     """
 
     endpoint: pulumi.Input[str]
@@ -52,11 +52,11 @@ class PlacementGroupArgs:
 
 
 class _InUseError(Exception):
-    """Guests run in a group, and are not on their way out. Its text names them."""
+    """A group has guests that are not being reclaimed. The message lists them."""
 
 
 class PlacementGroupProvider(StatelessProvider):
-    """Stateless but for the config's `cloud` object that `configure` reads."""
+    """Stateless except for the config's `cloud` object."""
 
     INPUTS: ClassVar = inputs_of(PlacementGroupArgs)
     IDENTITY: ClassVar = ("datacenter", "vlan_id")
@@ -65,7 +65,7 @@ class PlacementGroupProvider(StatelessProvider):
     _cloud: Any = None
 
     def configure(self, req: ConfigureRequest) -> None:
-        """Take note of the credentials; they are judged when a call needs them."""
+        """Keep the credentials; they are validated when a call needs them."""
         self._cloud = req.config.get(CONFIG_KEY)
 
     def connect(self, props: Mapping[str, Any]) -> Api:
@@ -74,13 +74,13 @@ class PlacementGroupProvider(StatelessProvider):
         return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse an endpoint that cannot be used; asks nobody."""
+        """Refuse an invalid endpoint. Makes no API call."""
         endpoint = news.get("endpoint")
         fault = None if holds_unknown(endpoint) else endpoint_problem(values.text(endpoint))
         return CheckResult(without_provider(news), [CheckFailure("endpoint", fault)] if fault else [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Make the group behind its router, or go on with the one of that name."""
+        """Create the group, or adopt an existing one of that name."""
         api = self.connect(props)
 
         def find() -> dict[str, Any] | None:
@@ -117,8 +117,8 @@ class PlacementGroupProvider(StatelessProvider):
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Remove the group as soon as the cloud has reclaimed its cancelled guests.
 
-        Where others run in it, it stays: a guest cannot leave its group, and a group costs nothing. A later
-        run finds it by its name. Raises TransactionTimeoutError where cancelled ones stay.
+        A group with running guests is left in place: a guest cannot leave its group, a group is free, and a
+        later run adopts it by name. Raises TransactionTimeoutError if cancelled guests are not reclaimed.
         """
         api = self.connect(_props)
 
@@ -130,8 +130,8 @@ class PlacementGroupProvider(StatelessProvider):
         try:
             removed_when_free(api, SERVICE, int(_id), _GUESTS_MASK, is_free)
         except _InUseError as exc:
-            said = f"warning: {api.subject} stays in the account, at no cost: {exc} runs in it"
-            print(said, file=sys.stderr, flush=True)
+            message = f"warning: {api.subject} stays in the account, at no cost: {exc} runs in it"
+            print(message, file=sys.stderr, flush=True)
 
     def _outs(self, props: Mapping[str, Any], group: Mapping[str, Any]) -> dict[str, Any]:
         return {**without_provider(props), "group_id": int(group["id"])}
@@ -145,12 +145,11 @@ class PlacementGroup(pulumi.dynamic.Resource, module="softlayer", name="Placemen
     def __init__(
         self, name: str, args: PlacementGroupArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        """Declare a group; see PlacementGroupArgs."""
         super().__init__(PlacementGroupProvider(), name, props_of(args, PlacementGroup), opts)
 
 
 def _rule(api: Api) -> int:
-    """The id of the rule that spreads."""
+    """The id of the rule SPREAD."""
     doing = "looking up its rule"
     rules = api.call(doing, f"{SERVICE}_Rule", "getAllObjects")
     for rule in rules if isinstance(rules, list) else []:
@@ -190,7 +189,7 @@ def _router(api: Api, props: Mapping[str, Any]) -> int:
 
 
 def _running(group: Mapping[str, Any], now: datetime) -> list[str]:
-    """The names of guests that are surely not on their way out: waiting for them would not help."""
+    """The names of guests that are certainly not being reclaimed, so that waiting would not help."""
     return [
         str(guest.get("fullyQualifiedDomainName") or guest.get("id"))
         for guest in group.get("guests") or []

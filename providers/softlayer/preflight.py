@@ -1,7 +1,7 @@
-"""One harmless question before anything is declared: does the endpoint answer, and does it know the user?
+"""One read-only call before anything is declared, to check the endpoint and the credentials.
 
-Without it, an endpoint that is down or a wrong key would show only when the first server is to be ordered, as
-one failure for each of them. The package's client is not used: importing it takes longer than the question.
+Without it, a dead endpoint or a wrong key would show only at the first order, as one failure per server. It
+avoids the SoftLayer package, whose import takes longer than the call.
 """
 
 from __future__ import annotations
@@ -22,10 +22,9 @@ _ATTEMPTS = 2
 def preflight(endpoint: str, username: str, api_key: str) -> tuple[str, str] | None:
     """The config key at fault and what is wrong with it, or None.
 
-    Only what certainly stops every call is a problem: trouble that may pass is left to the calls themselves,
-    which are repeated.
+    Reports only errors that would certainly stop every call. The real calls retry after transient ones.
     """
-    trouble = ""
+    last_error = ""
     for _ in range(_ATTEMPTS):
         try:
             _ask(endpoint, username, api_key)
@@ -40,12 +39,12 @@ def preflight(endpoint: str, username: str, api_key: str) -> tuple[str, str] | N
                 return "cloud.endpoint", f"something answers there, but not the SoftLayer API ({refusal})"
             return None
         except (OSError, http.client.HTTPException) as fault:
-            trouble = str(getattr(fault, "reason", fault)) or type(fault).__name__
+            last_error = str(getattr(fault, "reason", fault)) or type(fault).__name__
         except (ExpatError, xmlrpc.client.ResponseError, ValueError) as fault:
             return "cloud.endpoint", f"something answers there, but not the SoftLayer XML-RPC API ({fault})"
         else:
             return None
-    return "cloud.endpoint", f"does not answer ({trouble}); check the address, the network and any proxy"
+    return "cloud.endpoint", f"does not answer ({last_error}); check the address, the network and any proxy"
 
 
 def _ask(endpoint: str, username: str, api_key: str) -> None:

@@ -1,4 +1,4 @@
-"""What a guest costs: one that runs by its billing item, a new one by Product_Order::verifyOrder, which
+"""What a guest costs: a running one from its billing item, a new one from Product_Order::verifyOrder, which
 prices an order without placing it.
 
 Fees are decimal text on the wire (".02") and stay decimal here. A month of an hourly guest counts as 730
@@ -23,9 +23,9 @@ HOURS_PER_MONTH = 730
 
 @dataclass(frozen=True, kw_only=True)
 class Price:
-    """A price before tax, or the difference of two; `hourly` is None where something is billed by the month.
+    """A price before tax, or the difference of two; `hourly` is None if anything is billed monthly.
 
-    currency: empty where nobody told it; the API documents its fees in US dollars then.
+    currency: empty if the API named none; its documentation then specifies US dollars.
     """
 
     hourly: Decimal | None = Decimal(0)
@@ -43,10 +43,10 @@ class Price:
 
 
 def billed(guest: Mapping[str, Any]) -> Price | None:
-    """What a guest that runs is billed; None where the API shows no fee of it to this user.
+    """What a running guest is billed; None if the API shows this user no fee.
 
-    The item of a guest has its core's fee alone, its children have the rest (softlayer-python#749).
-    `recurringFee` is a price only by the month: by the hour it is what has accrued so far.
+    A guest's billing item has only the fee for its cores; its children have the rest (softlayer-python#749).
+    `recurringFee` is a price only with monthly billing; with hourly billing it is what has accrued so far.
     """
     item = guest.get("billingItem") or {}
     parts = [item, *(item.get("activeChildren") or [])]
@@ -74,7 +74,7 @@ def price_of(verified: Mapping[str, Any]) -> Price | None:
 def quote(api: Api, inputs: GuestInputs, *, patiently: bool = False) -> Price:
     """Ask the API what the guest would cost; buys nothing.
 
-    patiently: ask again after trouble that may pass. Raises CloudError as the order would, and NoPriceError.
+    patiently: retry after transient errors. Raises NoPriceError, or the CloudError that the order would.
     """
     price = price_of(_verified(api.call if patiently else api.call_once, inputs)[1])
     if price is None:
@@ -104,9 +104,9 @@ def _verified(call: Callable[..., Any], inputs: GuestInputs) -> tuple[dict[str, 
 def _ordered(
     verified: Mapping[str, Any], sum_: str, prices: Iterable[Mapping[str, Any]], key: str
 ) -> Decimal | None:
-    """The order's own total, or, as the stock client reckons, the sum of its prices.
+    """The order's own total or, as the official client computes it, the sum of its prices.
 
-    A total of nothing says nothing: an order whose prices are hidden has it, too.
+    A total of zero is ignored, because an order with hidden prices has it too.
     """
     return _total([verified], sum_) or _total(prices, key)
 

@@ -1,4 +1,4 @@
-"""Signs of life during long waits: one line to stderr now and then, which the engine shows as information."""
+"""Progress lines during long waits. They go to stderr, which Pulumi shows as diagnostics."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ INTERVAL_SECONDS = 15.0
 
 
 class Progress:
-    """Says what is being waited for, and for how long already; at most one line each interval."""
+    """Prints what is being waited for, and for how long; at most one line per interval."""
 
     def __init__(self, clock: Clock, subject: str) -> None:
         self._clock = clock
@@ -24,7 +24,7 @@ class Progress:
         return self._clock.monotonic() - self._begun
 
     def say(self, what: str) -> None:
-        """Print `what` with the time waited, if the last line is an interval ago."""
+        """Print `what` with the elapsed time, unless the last line is too recent."""
         now = self._clock.monotonic()
         if now < self._next:
             return

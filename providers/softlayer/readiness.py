@@ -21,14 +21,14 @@ _POLL_GROWTH = 1.3
 _LARGEST_POLL_SECONDS = 10.0
 # A cancelled guest leaves the account soon; one that does not is reported, not waited for all day.
 GONE_SECONDS = 1800.0
-# A cancelled guest may be reclaimed at once or stay on the books for a day: give it only this long to vanish.
+# A cancelled guest may be reclaimed at once or stay listed for a day, so wait only this long.
 VANISH_SECONDS = 5.0
 
 
 def wait_until_seen(api: Api, guest_id: int) -> dict[str, Any]:
-    """Wait until a guest that was just ordered can be read; a receipt may come first.
+    """Wait until a newly ordered guest can be read, which may be later than its receipt.
 
-    Raises OrderDoubtError when it does not show.
+    Raises OrderDoubtError if it does not appear.
     """
     progress = Progress(api.clock, api.subject)
     for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
@@ -113,12 +113,12 @@ def wait_until_gone(api: Api, guest_id: int) -> None:
 
 
 def transaction_of(guest: Mapping[str, Any]) -> str:
-    """The running transaction in words: its friendly name, its name, its id and its age."""
+    """Describes the active transaction: its friendly name, name, id and age."""
     transaction = guest.get("activeTransaction") or {}
     status = transaction.get("transactionStatus") or {}
-    words = status.get("friendlyName") or status.get("name") or "a transaction"
+    title = status.get("friendlyName") or status.get("name") or "a transaction"
     age = f", {transaction['elapsedSeconds']} s old" if transaction.get("elapsedSeconds") is not None else ""
-    return f"'{words}' (transaction {transaction.get('id')} {status.get('name') or ''}{age})"
+    return f"'{title}' (transaction {transaction.get('id')} {status.get('name') or ''}{age})"
 
 
 def _present(api: Api, guest_id: int) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Before a server is replaced: nothing is cancelled for an order that would be refused."""
+"""Verifies a replacement's order first, so that no server is cancelled for an order that would be refused."""
 
 from __future__ import annotations
 
@@ -13,10 +13,9 @@ from providers.softlayer.price import verified_order
 
 
 def ensure_orderable(cloud: Any, props: Mapping[str, Any]) -> None:
-    """Stop where the cloud would not take the order of a replacement; asking buys nothing.
+    """Raises the CloudError that the replacement's order would raise; buys nothing.
 
-    cloud: the config's object of that name. props: the new guest's, all of them known.
-    Raises the CloudError that the order would raise.
+    cloud: the `cloud` section of the config. props: the new guest's, all of them known.
     """
     wanted = GuestInputs.from_props(props)
     try:

@@ -1,8 +1,8 @@
-"""One pace for all requests that this machine sends for one user of the API.
+"""A rate limit shared by all requests that this machine sends for one API user.
 
-The cloud counts the requests of each API user: 50 a second, or what the account's owner set for that user (5
-have been seen). The next one is answered with a fault that names the number and says nothing of when to ask
-again (softlayer-python#884). A run has several processes, so the pace lies in a file that they share.
+The cloud allows each API user 50 requests a second, or what the account's owner has set (5 has been seen).
+Further requests get a fault that names the limit, but not when to retry (softlayer-python#884). A run has
+several processes, so they share the limiter's state through a file.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from pathlib import Path
 
 from providers.softlayer.clock import Clock, SystemClock
 
-# Of the 50, since the user's other programs ask too: a second's worth at once and one second more are 40.
+# Below 50, to leave room for the user's other programs: a burst plus one more second makes 40.
 REQUESTS_PER_SECOND = 20.0
 _SHARE = 0.4
 _NAMED_LIMIT = re.compile(r"(\d+) requests? for every (\d+) second")
-# A refusal is news when there was none for so long; its number is forgotten after an hour without another.
+# A refusal is reported after this long without one. The limit that it names is forgotten after an hour.
 _QUIET_SECONDS = 600.0
 _MEMORY_SECONDS = 3600.0
-# No queue is that long: what lies further ahead was written before the machine's last start.
+# No queue is this long, so a later `due` was written before the last reboot.
 _LONGEST_QUEUE_SECONDS = 120.0
 _LAYOUT = struct.Struct("=3d")
 
 
 @dataclass
 class _Pace:
-    """`due` is when the last request given out would go at an even pace; times are the clock's."""
+    """`due` is when the last granted request would go out at an even pace; times are monotonic."""
 
     per_second: float
     due: float = float("-inf")
@@ -63,9 +63,9 @@ class RequestBudget:
             self._clock.sleep(wait)
 
     def refused(self, text: str) -> bool:
-        """Slow everybody down after the cloud's refusal; whether it is the first for a while.
+        """Slow all users down after a rate limit fault. Returns whether it is the first in a while.
 
-        text: the refusal, which names the limit.
+        text: the fault's message, which names the limit.
         """
         named = _NAMED_LIMIT.search(text)
         requests, seconds = (int(named[1]), int(named[2])) if named else (0, 1)
@@ -79,7 +79,7 @@ class RequestBudget:
 
     @contextmanager
     def _shared(self) -> Iterator[tuple[_Pace, float]]:
-        """The pace, for nobody else meanwhile; the process's own where there is no file to be had."""
+        """Locks and yields the shared pace; the process's own if the file is unavailable."""
         with self._lock:
             handle = self._open()
             try:
@@ -89,9 +89,9 @@ class RequestBudget:
                     self._own = (
                         _Pace(*_LAYOUT.unpack(written)) if len(written) == _LAYOUT.size else _Pace(self._most)
                     )
-                # Only now: what another one wrote while this one waited for the lock is not of the future.
+                # Read the clock after locking, or a value written during the wait would lie in the future.
                 now = self._clock.monotonic()
-                self._own = self._still_true(self._own, now)
+                self._own = self._without_stale(self._own, now)
                 yield self._own, now
                 if handle is not None:
                     os.pwrite(handle, _LAYOUT.pack(*astuple(self._own)), 0)
@@ -99,8 +99,8 @@ class RequestBudget:
                 if handle is not None:
                     os.close(handle)
 
-    def _still_true(self, pace: _Pace, now: float) -> _Pace:
-        """A pace without what was learned too long ago, or before this machine's last start."""
+    def _without_stale(self, pace: _Pace, now: float) -> _Pace:
+        """The pace without values that are outdated, or from before the last reboot."""
         possible = pace.refused <= now and pace.due <= now + _LONGEST_QUEUE_SECONDS and pace.per_second > 0
         if not possible:
             return _Pace(self._most)

@@ -1,8 +1,8 @@
-"""Reads of many guests at about the same time, answered by one list of them all.
+"""Batches concurrent reads of guests into one list request.
 
-A refresh reads each server by itself; the cloud counts requests, and lists a hundred servers with one. An
-answer is given out once, so who reads a guest again gets news. A guest that the list leaves out is asked for
-by its id: only that answer can say that there is none.
+A refresh reads each server separately, but the cloud limits requests, and one request lists a hundred
+servers. Each cached guest is handed out once, so a second read is fresh. A guest that is missing from the
+list is read by id, since only that response shows that it does not exist.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from providers.softlayer.errors import CloudError
 from providers.softlayer.guest_wire import GUEST_MASK
 from providers.softlayer.ordering import read_guest
 
-# The engine asks for the next server within milliseconds of the one before.
+# Pulumi reads the next server within milliseconds of the previous one.
 _FRESH_SECONDS = 10.0
-# For so long servers are read one by one where the account did not give the list.
+# After a failed list request, servers are read one by one for this long.
 _DISTRUST_SECONDS = 600.0
 
 
 class RollCall:
-    """The guests that carry one mark, as they were listed last."""
+    """A short-lived cache of the guests that have one ownership tag."""
 
     def __init__(self, mark: str) -> None:
         self._mark = mark
@@ -34,7 +34,7 @@ class RollCall:
         self._asked: set[int] = set()
 
     def read(self, api: Api, guest_id: int) -> dict[str, Any] | None:
-        """As `read_guest`."""
+        """Like `read_guest`."""
         with self._lock:
             now = api.clock.monotonic()
             if now - self._listed > _FRESH_SECONDS or guest_id in self._asked:
@@ -64,5 +64,5 @@ class RollCall:
 
 @functools.cache
 def roll_call(_endpoint: str, mark: str) -> RollCall:
-    """The one of this process for a stack."""
+    """This process's cache for a stack."""
     return RollCall(mark)

@@ -1,8 +1,8 @@
-"""The life of a security group: found by its name and mark or made, its rules exchanged in place.
+"""A security group: adopted by name and ownership tag or created, with its rules changed in place.
 
-Rules only permit, and what none of them permits is dropped, in both directions; answers pass (IBM's guide:
-security-groups, sg_guidelines). So a door is opened before another one is closed, and a group that would shut
-this program out is refused.
+Rules only allow; all other traffic is dropped in both directions, except replies (IBM's guide:
+security-groups, sg_guidelines). So new rules are added before old ones are removed, and a group that would
+lock this program out is refused.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ SSH_PORT = 22
 #: IBM's guide: sg_perf_limits.
 LARGEST_GROUP_RULES = 50
 _NUMBERS = ("portRangeMin", "portRangeMax", "remoteGroupId")
-_WORDS = ("direction", "ethertype", "protocol", "remoteIp")
-#: What the API tells of a rule that leaves it out.
+_TEXTS = ("direction", "ethertype", "protocol", "remoteIp")
+#: The values that the API fills in when a rule omits them.
 _IMPLIED = {"ethertype": "IPv4", "remoteIp": "0.0.0.0/0"}
-_MASK = f"id,name,description,rules[id,{','.join((*_WORDS, *_NUMBERS))}]"
+_MASK = f"id,name,description,rules[id,{','.join((*_TEXTS, *_NUMBERS))}]"
 _BOUND_MASK = (
     "id,networkComponentBindings[networkComponentId,networkComponent[id,guest[id,fullyQualifiedDomainName,"
     "userData[value],tagReferences[tag[name]],billingItem[id,cancellationDate],"
@@ -44,19 +44,19 @@ _BOUND_MASK = (
 
 
 def plain(rule: Mapping[str, Any]) -> dict[str, Any]:
-    """A rule's own properties, those that say nothing left out, so that two equal rules look alike."""
-    words = {key: str(rule[key]) for key in _WORDS if rule.get(key) and rule[key] != _IMPLIED.get(key)}
-    return words | {key: int(rule[key]) for key in _NUMBERS if rule.get(key) not in (None, "")}
+    """A rule in canonical form, without its id and default values, so that equal rules compare equal."""
+    texts = {key: str(rule[key]) for key in _TEXTS if rule.get(key) and rule[key] != _IMPLIED.get(key)}
+    return texts | {key: int(rule[key]) for key in _NUMBERS if rule.get(key) not in (None, "")}
 
 
 def in_order(rules: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Each different rule once; the order of rules means nothing to the cloud."""
+    """The distinct rules, sorted; their order means nothing to the cloud."""
     texts = {json.dumps(plain(rule), sort_keys=True) for rule in rules}
     return [json.loads(text) for text in sorted(texts)]
 
 
 def lets_ssh_in(rules: Iterable[Mapping[str, Any]]) -> bool:
-    """Whether anybody may reach SSH, as this program has to, whose address is not known."""
+    """Whether SSH is open to any address. This program needs that, since its own address is unknown."""
     return any(
         rule["direction"] == "ingress"
         and rule.get("protocol") in (None, "tcp")
@@ -71,8 +71,8 @@ def lets_ssh_in(rules: Iterable[Mapping[str, Any]]) -> bool:
 class SecurityGroupArgs:
     """A group's declaration.
 
-    group_name and mark: by both a later run finds it again; the mark is the group's description.
-    rules: what passes, with the keys of SoftLayer_Network_SecurityGroup_Rule; everything else is dropped.
+    group_name, mark: later runs find the group by both. The mark is stored as its description.
+    rules: the allowed traffic, with the keys of SoftLayer_Network_SecurityGroup_Rule.
     """
 
     endpoint: pulumi.Input[str]
@@ -82,7 +82,7 @@ class SecurityGroupArgs:
 
 
 class SecurityGroupProvider(StatelessProvider):
-    """Stateless but for the config's `cloud` object that `configure` reads."""
+    """Stateless except for the config's `cloud` object."""
 
     INPUTS: ClassVar = inputs_of(SecurityGroupArgs)
     COMPARED: ClassVar = INPUTS
@@ -90,7 +90,7 @@ class SecurityGroupProvider(StatelessProvider):
     _cloud: Any = None
 
     def configure(self, req: ConfigureRequest) -> None:
-        """Take note of the credentials; they are judged when a call needs them."""
+        """Keep the credentials; they are validated when a call needs them."""
         self._cloud = req.config.get(CONFIG_KEY)
 
     def connect(self, props: Mapping[str, Any]) -> Api:
@@ -99,7 +99,7 @@ class SecurityGroupProvider(StatelessProvider):
         return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse rules that shut this program out; asks nobody."""
+        """Refuse rules that would lock this program out. Makes no API call."""
         inputs = without_provider(news)
         if holds_unknown(inputs):
             return CheckResult(inputs, [])
@@ -107,15 +107,17 @@ class SecurityGroupProvider(StatelessProvider):
         fault = endpoint_problem(values.text(inputs["endpoint"]))
         failures = [CheckFailure("endpoint", fault)] if fault else []
         if not lets_ssh_in(inputs["rules"]):
-            said = f"must allow port {SSH_PORT} from anywhere, or galera-swarm is locked out of its servers"
-            failures.append(CheckFailure("rules", said))
+            message = (
+                f"must allow port {SSH_PORT} from anywhere, or galera-swarm is locked out of its servers"
+            )
+            failures.append(CheckFailure("rules", message))
         if len(inputs["rules"]) > LARGEST_GROUP_RULES:
-            said = f"has {len(inputs['rules'])} rules, and a security group takes {LARGEST_GROUP_RULES}"
-            failures.append(CheckFailure("rules", said))
+            message = f"has {len(inputs['rules'])} rules, and a security group takes {LARGEST_GROUP_RULES}"
+            failures.append(CheckFailure("rules", message))
         return CheckResult(inputs, failures)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Make the group, or go on with the one of that name and mark; its rules are there when this ends."""
+        """Create the group, or adopt the one with that name and mark, and set its rules."""
         api = self.connect(props)
 
         def find() -> dict[str, Any] | None:
@@ -143,7 +145,7 @@ class SecurityGroupProvider(StatelessProvider):
         return self.found(id_, {**props, **real, "group_id": int(id_)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Name it, and exchange its rules; attached interfaces follow by themselves."""
+        """Set the name and the rules. Attached interfaces get the new rules automatically."""
         api = self.connect(_news)
         name = {"name": _news["group_name"], "description": _news["mark"]}
         api.call("naming it", SERVICE, "editObject", name, id=int(_id))
@@ -151,9 +153,9 @@ class SecurityGroupProvider(StatelessProvider):
         return UpdateResult(self.taken_over(_olds, _news))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Take the group off this stack's servers and remove it.
+        """Detach the group from this stack's servers and remove it.
 
-        Raises RefusedError where somebody else's server has it, which would be open without it.
+        Raises RefusedError if somebody else's server uses it, and would be left unprotected.
         """
         api = self.connect(_props)
 
@@ -178,19 +180,18 @@ class SecurityGroup(pulumi.dynamic.Resource, module="softlayer", name="SecurityG
     def __init__(
         self, name: str, args: SecurityGroupArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        """Declare a group; see SecurityGroupArgs."""
         super().__init__(SecurityGroupProvider(), name, props_of(args, SecurityGroup), opts)
 
 
 def _align(api: Api, group_id: int, wanted: Iterable[Mapping[str, Any]]) -> None:
-    """Open the doors that are missing, SSH among them, then close those that are too many."""
+    """Add the missing rules first, so that SSH stays open, then remove the surplus ones."""
     rules = in_order(wanted)
     missing = [rule for rule in rules if rule not in in_order(_rules(api, group_id))]
     if missing:
         try:
             api.call("adding its rules", SERVICE, "addRules", missing, id=group_id)
         except RefusedError:
-            # Its answer may have been lost, and the repeated call be refused.
+            # The first call may have succeeded with its response lost, and the retry been refused.
             there = in_order(_rules(api, group_id))
             if any(rule not in there for rule in missing):
                 raise
@@ -211,7 +212,7 @@ def _rules(api: Api, group_id: int) -> list[dict[str, Any]]:
 
 
 def _refuse_others(api: Api, bound: Iterable[Mapping[str, Any]], mark: str) -> None:
-    """Stop where the group is attached to a server that shows itself and is not this stack's."""
+    """Refuse if the group is attached to a visible server that is not this stack's."""
     guests = [(one.get("networkComponent") or {}).get("guest") or {} for one in bound]
     others = sorted(
         str(guest.get("fullyQualifiedDomainName") or guest["id"])

@@ -11,9 +11,9 @@ from providers.softlayer.ssh_key_provider import SshKeyProvider
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class SshKeyArgs:
-    """A key's declaration: the OpenSSH public key line, the label it is listed under, and notes.
+    """A key's declaration: the OpenSSH public key line, its label, and notes.
 
-    The label (or the notes) tells a later run that a key found in the account is its own.
+    Later runs recognise their own key in the account by the label or the notes.
     """
 
     endpoint: pulumi.Input[str]
@@ -29,6 +29,5 @@ class SshKey(pulumi.dynamic.Resource, module="softlayer", name="SshKey"):
     fingerprint: pulumi.Output[str]
 
     def __init__(self, name: str, args: SshKeyArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        """Declare a key; see SshKeyArgs."""
         props = {field.name: getattr(args, field.name) for field in dataclasses.fields(args)}
         super().__init__(SshKeyProvider(), name, {**props, "key_id": None, "fingerprint": None}, opts)

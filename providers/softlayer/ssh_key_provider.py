@@ -1,7 +1,6 @@
-"""The life of a registered SSH key: found by its text, adopted when it is ours, registered once.
+"""A registered SSH key: found by its text, adopted if it is ours, and otherwise registered once.
 
-The API refuses the same key text twice in an account, so the text is the identity; label and notes change in
-place.
+The API refuses a duplicate key in an account, so the text is the identity. Label and notes change in place.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ class KeyInputs:
 
     @classmethod
     def from_props(cls, props: Mapping[str, Any]) -> KeyInputs:
-        """Read properties from the engine. Raises InputError."""
+        """Parse Pulumi properties. Raises InputError."""
         try:
             return cls(**{field: values.text(props.get(field)).strip() for field in _FIELDS})
         except ValueError as exc:
@@ -56,11 +55,10 @@ class KeyInputs:
 
     @property
     def subject(self) -> str:
-        """How messages call this key."""
+        """The key's name in messages."""
         return f"SSH key {self.label}"
 
     def to_props(self) -> dict[str, Any]:
-        """The same as properties for the engine."""
         return {field: getattr(self, field) for field in _FIELDS}
 
 
@@ -70,7 +68,7 @@ def key_text(public_key: str) -> str:
 
 
 def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Every refused declaration as (field, sentence); unknown values are left for later."""
+    """All validation errors as (field, message); unknown values are skipped."""
     rules = {
         "endpoint": endpoint_problem,
         "label": text_problem,
@@ -84,8 +82,8 @@ def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
             continue
         if not isinstance(raw, str) or (not raw.strip() and field != "notes"):
             found.append((field, "is required and has to be text"))
-        elif sentence := rule(values.text(raw).strip()):
-            found.append((field, sentence))
+        elif problem := rule(values.text(raw).strip()):
+            found.append((field, problem))
     return found
 
 
@@ -100,12 +98,12 @@ def _public_key_problem(value: str) -> str | None:
 
 
 class SshKeyProvider(StatelessProvider):
-    """Stateless but for the config's `cloud` object that `configure` reads."""
+    """Stateless except for the config's `cloud` object."""
 
     _cloud: Any = None
 
     def configure(self, req: ConfigureRequest) -> None:
-        """Take note of the credentials; they are judged when a call needs them."""
+        """Keep the credentials; they are validated when a call needs them."""
         self._cloud = req.config.get(CONFIG_KEY)
 
     def connect(self, props: Mapping[str, Any], subject: str) -> Api:
@@ -113,7 +111,7 @@ class SshKeyProvider(StatelessProvider):
         return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse what is no public key; asks nothing of the network."""
+        """Refuse anything but a public key. Makes no API call."""
         return CheckResult(
             without_provider(news), [CheckFailure(field, reason) for field, reason in problems(news)]
         )
@@ -168,7 +166,7 @@ class SshKeyProvider(StatelessProvider):
         return UpdateResult({**wanted.to_props(), **_outputs(key)})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Remove the key by its id, if it still is the declared one; one that is gone is a success."""
+        """Remove the key, if its id still holds the declared text. Succeeds if it is already gone."""
         declared = KeyInputs.from_props(_props)
         api = self.connect(_props, declared.subject)
         key = _read(api, int(_id))

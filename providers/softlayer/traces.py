@@ -1,7 +1,7 @@
-"""What an account has of a stack, whatever the stack's state knows: its servers, and those on their way.
+"""Finds a stack's servers and pending orders in the account, independently of the stack's state.
 
-A server shows its mark as soon as it shows its user data. Before that its name is all there is: a guest
-without user data, or an order alone.
+A server's ownership tag is visible as soon as its user data is. Before that, a guest or an order can only be
+matched by name.
 """
 
 from __future__ import annotations
@@ -33,8 +33,8 @@ class Names:
 
 @dataclass(frozen=True, kw_only=True)
 class Traces:
-    """Live guests with the mark; guests of the names that cannot show a mark yet; orders whose guest does
-    not show."""
+    """marked: live guests with the ownership tag. unborn: matching guests that are too new to show it.
+    orders: matching orders without a visible guest."""
 
     marked: tuple[Mapping[str, Any], ...]
     unborn: tuple[Mapping[str, Any], ...]
@@ -42,43 +42,40 @@ class Traces:
 
 
 def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Traces:
-    """All of them but what is known by its id already. Raises CloudError when the account does not tell."""
+    """The stack's traces, except the guests with `known` ids. Raises CloudError."""
     guests = api.listing(
         "looking for servers of this stack", "Account", "getVirtualGuests", mask=GUEST_MASK, filters=None
     )
     live = [guest for guest in guests if not is_cancelled(guest)]
-    strange = [guest for guest in live if str(guest["id"]) not in known]
+    unknown = [guest for guest in live if str(guest["id"]) not in known]
     held = {fqdn_of(guest) for guest in live}
     return Traces(
-        marked=tuple(guest for guest in strange if carries(guest, mark)),
+        marked=tuple(guest for guest in unknown if carries(guest, mark)),
         unborn=tuple(
             guest
-            for guest in strange
+            for guest in unknown
             if names.have(str(guest.get("hostname") or ""), str(guest.get("domain") or ""))
-            and _is_unborn(guest, mark)
+            and _is_too_new_for_mark(guest, mark)
         ),
         orders=tuple(
             order
             for order in orders_of(api, names.have)
-            if order.fqdn not in held
-            and str(order.guest_id) not in known
-            and _may_bring_ours(api, order, mark)
+            if order.fqdn not in held and str(order.guest_id) not in known and _may_be_ours(api, order, mark)
         ),
     )
 
 
 def fqdn_of(guest: Mapping[str, Any]) -> str:
-    """A guest's full name in small letters."""
+    """A guest's full name in lower case."""
     return f"{guest.get('hostname') or ''}.{guest.get('domain') or ''}".lower()
 
 
-def _is_unborn(guest: Mapping[str, Any], mark: str) -> bool:
+def _is_too_new_for_mark(guest: Mapping[str, Any], mark: str) -> bool:
     return not carries(guest, mark) and is_unsigned(guest) and not guest.get("provisionDate")
 
 
-def _may_bring_ours(api: Api, order: Order, mark: str) -> bool:
-    """Whether the guest of an order that shows no guest may be the stack's; who cannot be read may not show
-    yet."""
+def _may_be_ours(api: Api, order: Order, mark: str) -> bool:
+    """Whether the order's guest may be the stack's. A guest that cannot be read may not be visible yet."""
     guest = None if order.guest_id is None else read_guest(api, order.guest_id)
     if guest is None:
         return True

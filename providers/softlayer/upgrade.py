@@ -1,8 +1,7 @@
-"""Changing the size of a running guest: cpus, memory, flavor, disks, and the upper limit of its interfaces.
+"""Resizes a running guest: cpus, memory, flavor, disks, and the maximum speed of its interfaces.
 
-An upgrade is an order too, with the same hazard: it is sent once, after a look at what the guest already is,
-and its outcome is read from the guest. It reboots the guest. Memory is counted in GB here, in MB everywhere
-else.
+An upgrade is an order too, and could also be bought twice. So it is sent once, after reading the guest's
+size, and its outcome is read from the guest. It reboots the guest. Memory is in GB here, and in MB elsewhere.
 """
 
 from __future__ import annotations
@@ -21,8 +20,8 @@ from providers.softlayer.progress import Progress
 from providers.softlayer.readiness import transaction_of, wait_until_idle
 
 _PRICE_MASK = "id,locationGroupId,categories[name,id,categoryCode],item[description,capacity,units]"
-# How an item's description says where a disk lies. One of the other kind is added beside the guest's own, and
-# nobody uses it (bosh-softlayer-cpi-release#294).
+# How an item's description marks the kind of disk. A disk of the wrong kind would be added beside the guest's
+# own, unused (bosh-softlayer-cpi-release#294).
 _LOCAL, _SAN = "(LOCAL)", "(SAN)"
 _DEDICATED_UNITS = ("PRIVATE_CORE", "DEDICATED_CORE")
 # How long an accepted upgrade may take until its transaction shows.
@@ -32,8 +31,7 @@ APPEAR_SECONDS = 600.0
 def needed(guest: Mapping[str, Any], wanted: GuestInputs, fields: Collection[str]) -> dict[str, Any]:
     """What to order to get from the real size to the wanted one: option to value, in catalogue units.
 
-    Only `fields` are looked at: money is spent on what the plan announced, not on what merely reads
-    otherwise.
+    Only `fields` are compared, so that money is spent on what the plan announced, never on drift.
     """
     real = observe(guest, wanted)
     options: dict[str, Any] = {}
@@ -66,7 +64,7 @@ def upgrade(api: Api, guest: Mapping[str, Any], wanted: GuestInputs, fields: Col
             break
         wait = jittered(pause)
         if api.clock.monotonic() - begun + wait > PATIENCE.get(fault.kind, 0.0):
-            raise fault.error(api.subject, f"ordering {_words(options)}", api.endpoint) from fault.cause
+            raise fault.error(api.subject, f"ordering {_describe(options)}", api.endpoint) from fault.cause
         api.clock.sleep(wait)
     _await_upgrade(api, int(guest["id"]), wanted, fields, fault)
 
@@ -91,17 +89,17 @@ def _await_upgrade(
         if progress.elapsed_seconds + pause > patience:
             cause = "was accepted" if fault is None else f"was cut off ({fault.text})"
             message = (
-                f"{api.subject}: the order of {_words(options)} {cause}, and after {patience:.0f} s the "
+                f"{api.subject}: the order of {_describe(options)} {cause}, and after {patience:.0f} s the "
                 "guest neither has it nor works on it: check `slcli account orders`, then run again, which "
                 "orders only what is still missing"
             )
             raise OrderDoubtError(message)
-        progress.say(f"waiting for the upgrade to {_words(options)}")
+        progress.say(f"waiting for the upgrade to {_describe(options)}")
         api.clock.sleep(pause)
 
 
 def max_speed(guest: Mapping[str, Any]) -> int | None:
-    """The upper limit of the guest's interfaces in Mbps, where the API tells it."""
+    """The maximum speed of the guest's interfaces in Mbps, if the API reports it."""
     component = guest.get("primaryNetworkComponent") or guest.get("primaryBackendNetworkComponent") or {}
     return int(component["maxSpeed"]) if component.get("maxSpeed") else None
 
@@ -127,7 +125,7 @@ def _order(
             id=int(guest["id"]),
             mask=_PRICE_MASK,
         )
-        # Prices of one location stand beside those that are good everywhere, which an order names.
+        # Location-specific prices are listed beside the standard ones; an order uses the standard ones.
         everywhere_first = sorted(offers or [], key=lambda offer: bool(offer.get("locationGroupId")))
         order["prices"] = [
             _price(api, everywhere_first, option, value, wanted) for option, value in single.items()
@@ -160,7 +158,7 @@ def _price(
 
 
 def _is_of_kind(item: Mapping[str, Any], option: str, wanted: GuestInputs) -> bool:
-    """Whether an item is for guests such as this one, of those that have the same size."""
+    """Whether an item suits this guest; several items can have the same size."""
     description = str(item.get("description"))
     if option == "guest_core":
         is_dedicated = wanted.dedicated or wanted.dedicated_host_id is not None
@@ -187,5 +185,5 @@ def _preset_id(api: Api, guest: Mapping[str, Any], flavor: str) -> int:
     raise RefusedError(message)
 
 
-def _words(options: Mapping[str, Any]) -> str:
+def _describe(options: Mapping[str, Any]) -> str:
     return ", ".join(f"{option} {value}" for option, value in options.items())

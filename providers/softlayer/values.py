@@ -1,7 +1,7 @@
-"""Values as they cross the engine's wire: unknowns, numbers that became floats, canonical forms.
+"""Parsers that bring Pulumi property values into a canonical form.
 
-`parse` functions accept what the engine delivers and what the program wrote, and give one canonical value,
-so that two spellings of the same thing never differ.
+They accept both what Pulumi delivers (numbers as floats) and what the program wrote, so that two spellings of
+the same value never cause a diff.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f]")
 
 
 def integer(value: Any) -> int | None:
-    """A whole number; the engine's wire knows only floats. Raises ValueError for anything else."""
+    """An int; Pulumi delivers floats. Raises ValueError for anything but a whole number."""
     if value is None or value == "":
         return None
     if isinstance(value, bool) or float(value) != int(float(value)):
@@ -24,7 +24,7 @@ def integer(value: Any) -> int | None:
 
 
 def flag(value: Any) -> bool:
-    """A yes or no; the API writes 1 and 0, nothing counts as no."""
+    """A boolean. The API writes 1 and 0; a missing value is false."""
     if value in (None, ""):
         return False
     if value in (True, False):  # 1, 0, 1.0 and 0.0 among them
@@ -34,7 +34,7 @@ def flag(value: Any) -> bool:
 
 
 def text(value: Any) -> str:
-    """Text with plain line ends, as XML delivers it; nothing is the empty text."""
+    """Text with LF line endings, as XML delivers it; None becomes the empty string."""
     if value is None:
         return ""
     if not isinstance(value, str):
@@ -44,12 +44,12 @@ def text(value: Any) -> str:
 
 
 def name(value: Any) -> str | None:
-    """A name or nothing."""
+    """A stripped name; None if it is empty."""
     return text(value).strip() or None
 
 
 def names(value: Any) -> tuple[str, ...]:
-    """A list of names in small letters, in order."""
+    """A list of names in lower case, in order."""
     return tuple(text(item).strip().lower() for item in _items(value))
 
 
@@ -64,7 +64,7 @@ def integer_set(value: Any) -> tuple[int, ...]:
 
 
 def label_set(value: Any) -> tuple[str, ...]:
-    """A set of tags, sorted; the API does not tell their case apart, the first spelling stays."""
+    """A set of tags, sorted. Tags are case-insensitive, and the first spelling is kept."""
     by_key: dict[str, str] = {}
     for item in _items(value):
         label = text(item).strip()
