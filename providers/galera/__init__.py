@@ -1,4 +1,4 @@
-"""A Galera cluster as the program sees it: its birth, its members seen Synced, its databases and users."""
+"""Resources of a Galera cluster: the initial bootstrap, readiness checks, databases and users."""
 
 from providers.galera.absent import AbsentMembers, AbsentMembersArgs, AbsentMembersProvider
 from providers.galera.birth_provider import (

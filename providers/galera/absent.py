@@ -1,4 +1,4 @@
-"""Members that the operator names as gone for good, told to those left: no decision waits for them."""
+"""Sends `database.absent` to the remaining members, so that crash recovery does not wait for lost ones."""
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -15,10 +15,10 @@ from providers.galera.volume_state import locating
 from providers.ssh import SshError, Target, connect
 from providers.stateless import StatelessProvider, without_provider
 
-#: Seconds for the server of a member that is left to answer.
+#: How long to wait for a remaining member's server to answer.
 PATIENCE_SECONDS = 30.0
 
-# The member reads the file each time it decides, so nobody has to start anew. No volume yet: nobody decides.
+# Members read the file for each decision, so none has to restart. One without a volume is skipped.
 _WRITE = r"""
 notes=$m/.galera-swarm/operator
 mkdir -p "$notes" && chmod 0755 "$notes" && cat >"$notes/absent.new" && mv "$notes/absent.new" "$notes/absent"
@@ -27,32 +27,32 @@ mkdir -p "$notes" && chmod 0755 "$notes" && cat >"$notes/absent.new" && mv "$not
 
 @dataclass(frozen=True, kw_only=True)
 class AbsentMembersArgs:
-    """members: all of the cluster. absent: names of those that no decision has to wait for any more."""
+    """members: every member of the cluster. absent: the names of the permanently lost ones."""
 
     members: Sequence[MemberVolume]
     absent: Sequence[str]
 
 
 class AbsentMembersProvider(StatelessProvider):
-    """Writes the names into the data volume of every member that is left, all of them at once."""
+    """Writes the absent members' names into every remaining member's data volume, in parallel."""
 
     INPUTS: ClassVar = inputs_of(AbsentMembersArgs)
     COMPARED: ClassVar = all_but(INPUTS, "members")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Nothing to tell is nothing to do. Raises GaleraError when a member that is left does not answer."""
+        """Write the list unless it is empty. Raises GaleraError if a remaining member is unreachable."""
         if props.get("absent"):
-            _tell(props["members"], props["absent"])
+            _write_absent(props["members"], props["absent"])
         return CreateResult("absent", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The names as they are now; none ends the exception."""
-        _tell(_news["members"], _news.get("absent") or ())
+        """Write the current list. An empty one lifts the override."""
+        _write_absent(_news["members"], _news.get("absent") or ())
         return UpdateResult(outs=without_provider(_news))
 
 
 class AbsentMembers(Resource, module="galera", name="AbsentMembers"):
-    """The operator's word on who is gone for good."""
+    """The operator's override that declares members permanently lost."""
 
     def __init__(
         self, name: str, args: AbsentMembersArgs, opts: pulumi.ResourceOptions | None = None
@@ -60,10 +60,10 @@ class AbsentMembers(Resource, module="galera", name="AbsentMembers"):
         super().__init__(AbsentMembersProvider(), name, props_of(args, AbsentMembers), opts)
 
 
-def _tell(members: Sequence[Mapping[str, Any]], absent: Sequence[str]) -> None:
+def _write_absent(members: Sequence[Mapping[str, Any]], absent: Sequence[str]) -> None:
     left = [member for member in members if member["member"] not in absent]
 
-    def one(member: Mapping[str, Any]) -> None:
+    def write(member: Mapping[str, Any]) -> None:
         try:
             with connect(Target.from_inputs(member["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
                 server.must(
@@ -72,11 +72,11 @@ def _tell(members: Sequence[Mapping[str, Any]], absent: Sequence[str]) -> None:
                     stdin=",".join(absent) + "\n",
                 )
         except SshError as exc:
-            said = (
+            message = (
                 f"{member['member']} cannot be told that {', '.join(absent) or 'nobody'} is absent: {exc};"
                 " bring its server back, or add it to database.absent if it is permanently lost"
             )
-            raise GaleraError(said) from exc
+            raise GaleraError(message) from exc
 
     with ThreadPoolExecutor(max_workers=max(1, len(left))) as pool:
-        list(pool.map(one, left))
+        list(pool.map(write, left))

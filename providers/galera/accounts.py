@@ -1,6 +1,6 @@
-"""How an account's password is written and recognised: MariaDB's way, or MySQL 8's (Percona XtraDB Cluster).
+"""Sets and checks account passwords on MariaDB and on MySQL 8 (Percona XtraDB Cluster).
 
-What to do is asked of the server that answers, so nothing about it has to be kept in the stack's state.
+The flavor is queried from the server, so the stack's state does not have to record it.
 """
 
 import hashlib
@@ -22,13 +22,13 @@ _MYSQL = "IDENTIFIED WITH caching_sha2_password AS %s"
 
 
 def stored_password(connection: "SqlConnection", user: str, host: str) -> str | None:
-    """What the server keeps of the account's password; None if there is no such account."""
+    """The account's password hash, or None if there is no such account."""
     found = rows(connection, _SELECT, user, host)
     return _text(found[0][0]) if found else None
 
 
 def is_password(password: str, stored: str) -> bool:
-    """Whether this is what the server keeps of that password, in either form."""
+    """Whether `stored` is the password's hash, in MariaDB's or MySQL's format."""
     return stored == password_hash(password) or is_form_of(password, stored)
 
 
@@ -54,7 +54,7 @@ def set_password(
 
     Only hashes go to the server. previous: a second password, which only MariaDB accepts.
     """
-    if not is_mariadb(connection):  # salted: written again, the same password would look like another one
+    if not is_mariadb(connection):  # a new salt would make the same password look changed
         stored = stored_password(connection, user, host)
         if stored is not None and is_form_of(password, stored):
             return
@@ -67,14 +67,14 @@ def set_password(
 
 
 def set_passwords(connection: "SqlConnection", accounts: Sequence[tuple[object, ...]], password: str) -> None:
-    """Give accounts that are there this password, all in one statement."""
+    """Set the password of existing accounts, all in one statement."""
     form, secret = _prepare(connection, password)
     values = [value for user, host in accounts for value in (_text(user), _text(host), secret)]
     rows(connection, "ALTER USER " + ", ".join([f"%s@%s {form}"] * len(accounts)), *values)
 
 
 def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
-    """The clause of a statement and its hash, which this session then keeps out of the slow log."""
+    """The IDENTIFIED clause and its hash. Also keeps this session out of the slow log."""
     if not is_mariadb(connection):  # MySQL masks it
         return _MYSQL, stored_form(password)
     rows(connection, "SET SESSION slow_query_log = OFF")
@@ -82,12 +82,12 @@ def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
 
 
 def is_mariadb(connection: "SqlConnection") -> bool:
-    """By the server's own word: "10.11.6-MariaDB-0+deb12u1", or "8.0.43-34.1"."""
+    """Whether the version looks like "10.11.6-MariaDB-0+deb12u1", as opposed to "8.0.43-34.1"."""
     return "mariadb" in _text(rows(connection, "SELECT VERSION()")[0][0]).lower()
 
 
 def password_hash(password: str) -> str:
-    """mysql_native_password's form, so that the password itself never goes to the server or into its logs."""
+    """The mysql_native_password hash, which keeps the password itself off the server and out of its logs."""
     inner = hashlib.sha1(password.encode(), usedforsecurity=False).digest()
     return "*" + hashlib.sha1(inner, usedforsecurity=False).hexdigest().upper()
 

@@ -1,6 +1,6 @@
-"""A backup from before an upgrade to another line: no older server opens the data afterwards.
+"""Ensures a recent backup before an upgrade to a newer release series, which cannot be undone.
 
-Asked of the agents beside the members (services/backup/do). A stack without agents goes without.
+The members' backup agents take it (services/backup/do). A stack without agents is upgraded without one.
 """
 
 import time
@@ -13,7 +13,7 @@ from providers.galera.upgrade_path import UNTOUCHED, MemberRun, Release
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import Completed, SshError, Target, connect
 
-#: Seconds for which a backup counts as fresh: by then the next one of a daily schedule is there.
+#: How long a backup counts as recent: the interval of a daily schedule.
 FRESH_SECONDS = 86_400
 _SSH_SECONDS = 15.0
 
@@ -26,13 +26,13 @@ def ensure_backup(
     *,
     has_agents: bool = False,
 ) -> None:
-    """Raises GaleraError if there is none of the last day, and none can be taken.
+    """Raise GaleraError if there is no backup from the last day and none can be taken.
 
-    members: as in `MemberVolume`. runs: what they run. An upgrade that has begun goes on.
-    has_agents: whether the stack has agents, also if none of them runs.
+    members: `MemberVolume`s. runs: what they run. An upgrade that has already begun is not held up.
+    has_agents: whether the stack declares agents, even if none is running.
     """
-    lines = {run.release.line for run in runs if run.release}
-    if not lines or max(lines) >= to.line:
+    series = {run.release.line for run in runs if run.release}
+    if not series or max(series) >= to.line:
         return
     health = _first_answer(members, "ask health")
     if health is None and has_agents:
@@ -46,7 +46,7 @@ def ensure_backup(
         return
     turn = _first_answer(members, "ask turn")
     taking = [one for one in members if turn and one["member"] == turn.stdout.strip()]
-    why = _taken(taking[0]) if taking else health.stderr.strip() or "no agent can take one"
+    why = _take_backup(taking[0]) if taking else health.stderr.strip() or "no agent can take one"
     if why:
         message = (
             f"{image} is an irreversible upgrade, the last backup is older than a day, and a new one failed:"
@@ -60,12 +60,12 @@ def _is_fresh(health: str) -> bool:
     return any(line[0] == "backup" and time.time() - int(line[1]) < FRESH_SECONDS for line in lines)
 
 
-def _first_answer(members: Sequence[Mapping[str, Any]], words: str) -> Completed | None:
-    """That of the first agent which has one, else the last refusal; None where no agent runs."""
+def _first_answer(members: Sequence[Mapping[str, Any]], request: str) -> Completed | None:
+    """The first successful answer of an agent, else the last failure. None if no agent is running."""
     refused = None
     for member in members:
         try:
-            done = _do(member, words)
+            done = _ask(member, request)
         except SshError:
             continue
         if done.ok:
@@ -74,31 +74,31 @@ def _first_answer(members: Sequence[Mapping[str, Any]], words: str) -> Completed
     return refused
 
 
-def _do(member: Mapping[str, Any], words: str) -> Completed:
+def _ask(member: Mapping[str, Any], request: str) -> Completed:
     with connect(Target.from_inputs(member["ssh"]), deadline_seconds=_SSH_SECONDS) as server:
-        return ask_agent(server, *words.split())
+        return ask_agent(server, *request.split())
 
 
-def _taken(member: Mapping[str, Any]) -> str:
-    """Have it take a backup, and wait for its end; why there is none."""
+def _take_backup(member: Mapping[str, Any]) -> str:
+    """Take a backup on the member and wait for it. Returns why it failed, or "" on success."""
     patience = Patience(DATA_SECONDS)
 
-    def look() -> str | NotYet:
-        done = _do(member, "look take 1")
-        state, _, said = done.stdout.partition("\n")
-        last = next((line.strip() for line in reversed(said.splitlines()) if line.strip()), "begins")
+    def poll() -> str | NotYet:
+        done = _ask(member, "look take 1")
+        state, _, output = done.stdout.partition("\n")
+        last = next((line.strip() for line in reversed(output.splitlines()) if line.strip()), "begins")
         if state == "running":
             return NotYet(last)
         return "" if state == "0" else last
 
     try:
-        begun = _do(member, "start take")
+        begun = _ask(member, "start take")
     except SshError as exc:
         return str(exc)
     if not begun.ok:
         return begun.reason()
     return patience.until(
-        look,
+        poll,
         who=f"backup of {member['member']} before the upgrade",
         gives_up=patience.stuck,
         passing=(SshError,),

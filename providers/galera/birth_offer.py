@@ -1,11 +1,11 @@
-"""What the first member is given to be born with: the permit, and with it the init scripts.
+"""Uploads the bootstrap permit and the init scripts to the first member.
 
-Laid into its volume as `.galera-swarm/birth`, whole or not at all:
+They appear atomically in its volume, in the directory `.galera-swarm/birth`:
 
-    permit      its id; in a second line a digest of the rest, where there is any
-    initdb.d/   the scripts
-    database    name, character set and collation of the database for scripts that name none
-    accounts    user and host, one pair a line, of accounts that the stack makes itself afterwards
+- permit: the permit's ID and, if there are init scripts, a second line with a digest of the other files
+- initdb.d/: the init scripts
+- database: name, character set and collation of the scripts' default database
+- accounts: user and host, one pair a line, of the accounts that the stack creates afterwards
 """
 
 import base64
@@ -21,14 +21,14 @@ from pathlib import Path
 from providers.galera.errors import GaleraError
 from providers.ssh import Session
 
-#: Bytes of a script that travel at a time: memory stays the same however large it is.
+#: Scripts are uploaded in chunks of this size, so that memory use does not depend on their size.
 CHUNK_BYTES = 4 * 1024 * 1024
-#: Seconds that such a piece may take: 14 KB/s.
+#: The timeout for one chunk, which allows for 14 KB/s.
 _CHUNK_SECONDS = 300.0
 
 
 class BirthOffer:
-    """One offer for one member."""
+    """A bootstrap permit together with its init scripts."""
 
     def __init__(
         self,
@@ -46,12 +46,12 @@ class BirthOffer:
         }
         for name in self._scripts:
             if "/" in name or name.startswith("."):
-                said = f"the init script {name!r} needs a plain file name"
-                raise GaleraError(said)
+                message = f"the init script {name!r} needs a plain file name"
+                raise GaleraError(message)
 
     @cached_property
     def digest(self) -> str:
-        """Of everything beside the permit; empty if there are no scripts, since the rest is for them."""
+        """A digest of everything but the permit. Empty without scripts, which the other files only serve."""
         if not self._scripts:
             return ""
         whole = hashlib.sha256(repr(self._notes).encode())
@@ -62,13 +62,13 @@ class BirthOffer:
 
     @property
     def text(self) -> str:
-        """The file `permit`: another text is another offer."""
+        """The content of the file `permit`, which identifies the offer."""
         return f"{self.permit}\n" + (f"{self.digest}\n" if self.digest else "")
 
     def place(self, server: Session, mountpoint: str, sent: Callable[[str, int], None]) -> None:
-        """Lay it into the volume, in place of one that is not used up, or of one that was refused.
+        """Write the offer into the volume, replacing an unused or refused one.
 
-        sent: told the name of the script at hand and how many bytes have arrived, again and again.
+        sent: called after each chunk with the script's name and the bytes uploaded so far.
         """
         keep = f"{shlex.quote(mountpoint)}/.galera-swarm"
         draft = f"{keep}/birth.draft"
@@ -78,7 +78,7 @@ class BirthOffer:
             timeout_seconds=30.0,
         )
         for name, path in self._scripts.items():
-            self._hand_over(server, f"{draft}/initdb.d/{shlex.quote(name)}", name, path, sent)
+            self._upload(server, f"{draft}/initdb.d/{shlex.quote(name)}", name, path, sent)
         if self._scripts:
             for name, note in self._notes.items():
                 server.must(
@@ -94,7 +94,7 @@ class BirthOffer:
             timeout_seconds=300.0,
         )
 
-    def _hand_over(
+    def _upload(
         self, server: Session, to: str, name: str, path: Path, sent: Callable[[str, int], None]
     ) -> None:
         mode = "755" if os.access(path, os.X_OK) else "644"
@@ -111,7 +111,7 @@ class BirthOffer:
 
 
 def _chunks(path: Path) -> Iterator[bytes]:
-    """The file in pieces; an empty one is one empty piece."""
+    """The file in chunks. An empty file yields one empty chunk."""
     with _read(path) as file:
         chunk = file.read(CHUNK_BYTES)
         yield chunk
@@ -123,5 +123,5 @@ def _read(path: Path) -> BufferedReader:
     try:
         return path.open("rb")
     except OSError as exc:
-        said = f"the init script {path} cannot be read: {exc.strerror}"
-        raise GaleraError(said) from exc
+        message = f"the init script {path} cannot be read: {exc.strerror}"
+        raise GaleraError(message) from exc

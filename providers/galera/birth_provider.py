@@ -1,4 +1,4 @@
-"""What happens at a `ClusterBirth`: nobody has data, one is permitted to begin, its history UUID is kept."""
+"""The initial bootstrap: checks that no member has data, lets one bootstrap, records the cluster UUID."""
 
 import hashlib
 import json
@@ -30,13 +30,13 @@ from providers.ssh import (
 )
 from providers.stateless import StatelessProvider, without_provider
 
-#: Seconds for the server of a member to answer.
+#: How long to wait for a member's server to answer.
 PATIENCE_SECONDS = 60.0
-#: Two tries of one birth differ by less than this.
+#: Two attempts at the same bootstrap differ in size by less than this.
 _STEP_KILOBYTES = 64
 
-#: What the member says of its birth: its end, or why there is none (services/galera/birth.sh).
-_END = r"""
+#: Prints that the bootstrap has finished, or why the member refused it (services/galera/birth.sh).
+_BOOTSTRAP_RESULT = r"""
 k={at}/.galera-swarm
 [ ! -r "$k/born" ] || echo "born=$(head -n 1 "$k/born")"
 sed -n 's/^uuid: */uuid=/p' {at}/grastate.dat 2>/dev/null
@@ -46,10 +46,10 @@ sed -n 's/^uuid: */uuid=/p' {at}/grastate.dat 2>/dev/null
 
 
 class MemberVolume(TypedDict):
-    """Where a member keeps its data: a named volume on its server.
+    """The location of a member's data: a named volume on its server.
 
-    service: the member's service, where it is not called like the member. With an empty `volume` the data
-        goes with the container of that service.
+    service: the member's service, if its name differs from the member's. If `volume` is empty, the data is in
+    that service's container.
     """
 
     member: str
@@ -60,12 +60,12 @@ class MemberVolume(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class InitScripts:
-    """What runs once on the new data, and what it has to know of the stack.
+    """Scripts that run once, on the new cluster's empty data directory.
 
-    files: file name to path on this machine; they run in the order of the names.
-    database: name, character set and collation of the one into which scripts go that name none.
-    accounts: user and host of those that the stack declares. They are made after the birth, and what a script
-        has brought under these names is dropped before.
+    files: file name to path on this machine. They run in the order of their names.
+    database: name, character set and collation of the default database, for scripts that select none.
+    accounts: user and host of the accounts that the stack declares. These are created after the bootstrap;
+    accounts of the same names that a script created are dropped first.
     """
 
     files: Mapping[str, str] = field(default_factory=dict)
@@ -75,11 +75,11 @@ class InitScripts:
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterBirthArgs:
-    """Who is born, and where nothing may lie yet.
+    """The member that bootstraps, and the volumes that must still be empty.
 
-    ssh_of_members: all members of the first deployment; members added later change nothing.
-    first: name of the member that bootstraps.
-    timeout_seconds: how long the first member may take without a sign of progress.
+    ssh_of_members: all members of the first deployment. Adding members later has no effect.
+    first: the name of the member that bootstraps.
+    timeout_seconds: how long the first member may take without making progress.
     """
 
     ssh_of_members: Sequence[MemberVolume]
@@ -90,28 +90,28 @@ class ClusterBirthArgs:
 
 
 class ClusterBirthProvider(StatelessProvider):
-    """A fact of the past once it is made: nothing in its diff, so it never runs again."""
+    """Compares no inputs, so the bootstrap never runs a second time."""
 
     INPUTS: ClassVar = (*inputs_of(ClusterBirthArgs), "init_database", "declared_accounts")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Refuse if any member has data; else permit the first to bootstrap, and wait until it is Primary.
+        """Refuse if any member has data. Otherwise let the first bootstrap, and wait until it is Primary.
 
-        The permit's id follows from the inputs, so an interrupted birth is recognised and brought to its end.
-        Raises GaleraError with the evidence: what lies where, what the member waits for, or why it has given
-        up. It does not try by itself what failed once; the next run offers it the scripts as they are then.
+        The permit's ID is derived from the inputs, so an interrupted bootstrap is recognised and resumed.
+        GaleraError reports which volume holds data, what the member waits for, or why it gave up. A failed
+        bootstrap is not retried in the same run; the next run uploads the scripts as they are by then.
         """
         members = {str(one["member"]): one for one in props["ssh_of_members"]}
         first = members[str(props["first"])]
         permit = permit_id(str(props["cluster_name"]), str(first["member"]), str(first["volume"]))
-        states = _look_everywhere(list(members.values()))
+        states = _inspect_volumes(list(members.values()))
         _refuse_data(str(props["first"]), states, permit)
-        uuid = _Birth(first, permit, props).until_primary()
+        uuid = _Bootstrap(first, permit, props).until_primary()
         return CreateResult(permit, outs={**without_provider(props), "cluster_uuid": uuid})
 
 
 class ClusterBirth(Resource, module="galera", name="ClusterBirth"):
-    """The fact that the cluster was born, and its history UUID. Never runs again."""
+    """The cluster's initial bootstrap and the resulting cluster UUID. Runs only once."""
 
     cluster_uuid: pulumi.Output[str]
 
@@ -127,24 +127,24 @@ class ClusterBirth(Resource, module="galera", name="ClusterBirth"):
 
 
 def permit_id(cluster_name: str, first: str, volume: str) -> str:
-    """The same for the same cluster, member and volume, however often the birth is tried."""
+    """A permit ID that is the same in every attempt with this cluster, member and volume."""
     text = json.dumps([cluster_name, first, volume])
     return f"birth-{hashlib.sha256(text.encode()).hexdigest()[:24]}"
 
 
-def _look_everywhere(members: Sequence[Mapping[str, Any]]) -> dict[str, VolumeState]:
-    """All volumes at once. A server that does not answer stops the birth: silence is not emptiness."""
+def _inspect_volumes(members: Sequence[Mapping[str, Any]]) -> dict[str, VolumeState]:
+    """Inspect all volumes in parallel. An unreachable server is an error, because it may hold data."""
 
-    def one(member: Mapping[str, Any]) -> tuple[str, VolumeState]:
+    def inspect(member: Mapping[str, Any]) -> tuple[str, VolumeState]:
         with connect(Target.from_inputs(member["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
             return str(member["member"]), look(server, member)
 
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
-        return dict(pool.map(one, members))
+        return dict(pool.map(inspect, members))
 
 
 def _refuse_data(first: str, states: Mapping[str, VolumeState], permit: str) -> None:
-    """Data is only taken for ours if the first member's was made by this very permit."""
+    """Raise GaleraError if a volume holds data that does not stem from this permit."""
     mine = states[first]
     is_ours = permit in (mine.born, mine.made_by, mine.permit)
     foreign = {
@@ -155,19 +155,19 @@ def _refuse_data(first: str, states: Mapping[str, VolumeState], permit: str) -> 
     if not foreign:
         return
     listed = "; ".join(f"{member}: {state.shown()}" for member, state in sorted(foreign.items()))
-    said = (
+    message = (
         "the initial bootstrap is refused because a volume already holds data: if it is this cluster's,"
         f" restore the stack's state; if nobody needs it, remove the volume on that server; found {listed}"
     )
-    raise GaleraError(said)
+    raise GaleraError(message)
 
 
 def _belongs(member: str, state: VolumeState, first: str, mine: VolumeState) -> bool:
     return member == first or (bool(state.history) and state.history == mine.history)
 
 
-class _Birth:
-    """One wait for one first member, which goes on when a session breaks off: another one is opened."""
+class _Bootstrap:
+    """Waits for the first member to bootstrap, and reconnects if the SSH session breaks."""
 
     def __init__(self, first: Mapping[str, Any], permit: str, props: Mapping[str, Any]) -> None:
         self._first = first
@@ -185,32 +185,32 @@ class _Birth:
         self._most = 0
 
     def until_primary(self) -> str:
-        """The history UUID, once the permit has been used up."""
+        """The cluster UUID, once the member has used the permit."""
         with self._stack:
             return self._patience.until(
-                self._look,
+                self._poll,
                 who=self._member,
                 gives_up=self._fail,
                 passing=(ConnectionLostError, CommandTimedOutError, UnreachableError),
                 let_go=self._disconnect,
-                told=self._told,
+                told=self._progress_text,
             )
 
     def _disconnect(self) -> None:
         self._server = None
         self._stack.close()
 
-    def _look(self) -> str | NotYet:
+    def _poll(self) -> str | NotYet:
         if self._server is None:
             target = Target.from_inputs(self._first["ssh"])
             self._server = self._stack.enter_context(connect(target, deadline_seconds=PATIENCE_SECONDS))
         if not self._mountpoint:
-            self._mountpoint = self._permit(self._server)
-        uuid = self._history(self._server) if self._mountpoint else ""
+            self._mountpoint = self._place_permit(self._server)
+        uuid = self._cluster_uuid(self._server) if self._mountpoint else ""
         return uuid or NotYet("")
 
-    def _permit(self, server: Session) -> str:
-        """Where the volume lies, with the permit in it or used up; empty while the member has not made it."""
+    def _place_permit(self, server: Session) -> str:
+        """Place the permit unless it is there or used. Returns the mountpoint, "" without a volume yet."""
         state, offer = look(server, self._first), self._offer
         is_used = offer.permit in (state.made_by, state.born)
         is_there = (state.permit, state.offer) == (offer.permit, offer.digest)
@@ -221,19 +221,19 @@ class _Birth:
     def _sent(self, name: str, size: int) -> None:
         self._patience.saw("sent", (name, size))
         if self._patience.is_time_to_report():
-            said = f"{size_text(size // 1024)} of the init script {name} uploaded"
-            self._patience.report(self._member, said)
+            message = f"{size_text(size // 1024)} of the init script {name} uploaded"
+            self._patience.report(self._member, message)
 
-    def _history(self, server: Session) -> str:
-        """The history UUID once the member has noted the end of this birth; empty before.
+    def _cluster_uuid(self, server: Session) -> str:
+        """The cluster UUID once the member has recorded the end of this bootstrap, and "" before that.
 
-        Raises GaleraError if the member has refused this very offer.
+        Raises GaleraError if the member has refused this offer; the refusal of an earlier one is ignored.
         """
-        said = server.must(
-            _END.format(at=shlex.quote(self._mountpoint)),
+        output = server.must(
+            _BOOTSTRAP_RESULT.format(at=shlex.quote(self._mountpoint)),
             doing=("checking whether the initial bootstrap has finished"),
         )
-        facts, _, reason = said.partition("\nrefused\n")
+        facts, _, reason = output.partition("\nrefused\n")
         seen = dict(line.split("=", 1) for line in facts.splitlines() if "=" in line)
         uuid = seen.get("uuid", "").strip()
         if seen.get("born") == self._offer.permit and uuid and uuid != NULL_UUID:
@@ -243,36 +243,36 @@ class _Birth:
         return ""
 
     def _refusal(self, reason: str) -> str:
-        first, *further = reason.strip().splitlines()
-        shown = "".join(f"\n  {line}" for line in further)
+        first, *rest = reason.strip().splitlines()
+        shown = "".join(f"\n  {line}" for line in rest)
         return (
             f"{self._member} cannot bootstrap the cluster: {first}; fix that and run `galera-swarm up`"
             f" again, which resumes here{shown}"
         )
 
-    def _told(self, reason: str) -> str:
-        """What the member says; the reason is why its server could not be asked."""
+    def _progress_text(self, reason: str) -> str:
+        """The member's last log line, or `reason` if its server is unreachable."""
         if self._server is None:
             return reason
-        words = last_words(self._server, self._service)
+        lines = last_words(self._server, self._service)
         try:
-            self._see(look(self._server, self._first))
+            self._track_volume(look(self._server, self._first))
         except SshError as exc:
             return str(exc)
-        return words[0] if words else "has not logged anything yet"
+        return lines[0] if lines else "has not logged anything yet"
 
-    def _see(self, state: VolumeState) -> None:
-        """More data than ever is progress; less, and as much again, is another try of a birth that failed."""
+    def _track_volume(self, state: VolumeState) -> None:
+        """Only a new maximum size is progress: data that shrinks and grows again is a failed attempt."""
         self._most = max(self._most, state.kilobytes // _STEP_KILOBYTES)
         self._patience.saw("volume", replace(state, kilobytes=self._most))
 
     def _fail(self, reason: str) -> NoReturn:
-        said = (
+        message = (
             f"{self._member} was permitted to bootstrap but is not Primary, and there was no progress for"
             f" {self._patience.seconds:.0f} s: read its log, then run `galera-swarm up` again"
         )
         if self._server is None:
-            said += f" (last seen: {reason})"
+            message += f" (last seen: {reason})"
         else:
-            said += evidence(self._server, self._service)
-        raise GaleraError(said)
+            message += evidence(self._server, self._service)
+        raise GaleraError(message)

@@ -1,4 +1,4 @@
-"""What happens to a `Database`: created, altered, read; dropped only where that was allowed."""
+"""The `Database` resource. Deleting it drops the database only if `allow_drop` is set."""
 
 import re
 from collections.abc import Sequence
@@ -10,7 +10,7 @@ from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, 
 
 from providers.arguments import inputs_of, props_of
 from providers.galera.errors import GaleraError
-from providers.galera.sql import any_member, identifier, rows, say
+from providers.galera.sql import any_member, execute, identifier, rows
 from providers.ssh import SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
 
@@ -28,12 +28,12 @@ _SELECT = (
 
 @dataclass(frozen=True, kw_only=True)
 class DatabaseArgs:
-    """What the database is called and how it is reached.
+    """A database, and how to reach the cluster.
 
-    members: servers of the members, tried in this order.
-    port: where SQL answers on each of them.
+    members: the members' servers, tried in this order.
+    port: the SQL port on each of them.
     root_password: a secret.
-    allow_drop: whether deleting the resource drops the database with its data; otherwise the database stays.
+    allow_drop: whether deleting the resource drops the database with its data. Otherwise the database stays.
     """
 
     members: Sequence[SshInputs]
@@ -46,14 +46,14 @@ class DatabaseArgs:
 
 
 class DatabaseProvider(StatelessProvider):
-    """The name is the identity; character set and collation change in place, for tables made later."""
+    """The name is the identity. Character set and collation change in place, and apply to new tables."""
 
     INPUTS: ClassVar = inputs_of(DatabaseArgs)
     IDENTITY: ClassVar = ("database",)
     COMPARED: ClassVar = INPUTS
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse names that are the server's own or that MariaDB does not take."""
+        """Refuse the names of system databases, and names that MariaDB rejects."""
         inputs, failures = without_provider(news), []
         name = inputs.get("database")
         if not holds_unknown(name) and not _is_name(str(name)):
@@ -65,17 +65,16 @@ class DatabaseProvider(StatelessProvider):
         return CheckResult(inputs, failures)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Create the database, or take over the one that is there."""
+        """Create the database, or adopt an existing one."""
         self._apply(props)
         return CreateResult(str(props["database"]), outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Alter its defaults."""
         self._apply(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone if a member that takes SQL does not have it; what was recorded if no member takes SQL."""
+        """Report a missing database as gone. Keep the recorded state if no member accepts SQL."""
         try:
             with any_member(props) as connection:
                 found = rows(connection, _SELECT, str(props["database"]))
@@ -87,18 +86,18 @@ class DatabaseProvider(StatelessProvider):
         return self.found(id_, {**props, "charset": str(charset), "collation": str(collation)})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Drop it with its data where `allow_drop` says so; otherwise it stays."""
+        """Drop the database with its data, but only if `allow_drop` is set."""
         if not _props.get("allow_drop"):
             return
         name = str(_props["database"])
         drop = f"DROP DATABASE IF EXISTS {identifier(name)}"
-        say(_props, f"database {name}", lambda connection: rows(connection, drop), or_its_own=True)
+        execute(_props, f"database {name}", lambda connection: rows(connection, drop), or_its_own=True)
 
     def _apply(self, props: dict[str, Any]) -> None:
         name = identifier(str(props["database"]))
         form = f"CHARACTER SET {props['charset']} COLLATE {props['collation']}"
 
-        def made(connection: "SqlConnection") -> None:
+        def apply(connection: "SqlConnection") -> None:
             # Even for an existing database, this DDL deadlocks with a session that writes under LOCK TABLES.
             if not rows(connection, _SELECT, str(props["database"])):
                 rows(connection, f"CREATE DATABASE IF NOT EXISTS {name} {form}")
@@ -106,11 +105,11 @@ class DatabaseProvider(StatelessProvider):
             if (charset, collation) != (props["charset"], props["collation"]):
                 rows(connection, f"ALTER DATABASE {name} {form}")
 
-        say(props, f"database {props['database']}", made)
+        execute(props, f"database {props['database']}", apply)
 
 
 class Database(Resource, module="galera", name="Database"):
-    """One database. One that is there already is taken over."""
+    """A database. An existing one is adopted."""
 
     database: pulumi.Output[str]
 

@@ -1,5 +1,5 @@
-"""What can go wrong with a Galera cluster. Each message names the member, the cause and the remedy."""
+"""The base error of this package. Each message names the member, the cause and the remedy."""
 
 
 class GaleraError(Exception):
-    """The cluster, or one of its members, is not as it has to be."""
+    """The cluster or one of its members is not in the required state."""

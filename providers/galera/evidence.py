@@ -1,9 +1,9 @@
-"""What a member itself says about its decisions: the lines of its log that begin with "galera-swarm: "."""
+"""Reads a member's decisions from its log: the lines that begin with "galera-swarm: "."""
 
 from providers.containers import find_container
 from providers.ssh import Session, SshError
 
-#: Lines shown when something fails: one table of who answered what, with its verdict.
+#: Log lines to show after a failure: enough for one table of the peers' answers and the decision.
 EVIDENCE_LINES = 14
 #: Seconds that reading a log may take.
 READ_SECONDS = 30.0
@@ -11,9 +11,9 @@ PREFIX = "galera-swarm: "
 
 
 def last_words(server: Session, service: str, lines: int = 1) -> list[str]:
-    """The newest decisions of a member, from its newest container on its own server; none if it has none.
+    """The last decisions in the log of the member's newest container, without the prefix.
 
-    The prefix is taken off. A server that does not answer has nothing to say.
+    Empty if there is no container. An SSH failure is returned as a line, not raised.
     """
     command = (
         f'{find_container(service, stopped=True)} && [ -n "$c" ] &&'
@@ -27,6 +27,6 @@ def last_words(server: Session, service: str, lines: int = 1) -> list[str]:
 
 
 def evidence(server: Session, service: str) -> str:
-    """The evidence as lines to end a message with; empty if the member has said nothing."""
-    words = last_words(server, service, EVIDENCE_LINES)
-    return "".join(f"\n  {PREFIX}{line}" for line in words)
+    """The member's last decisions, indented for the end of an error message. Empty if it logged none."""
+    lines = last_words(server, service, EVIDENCE_LINES)
+    return "".join(f"\n  {PREFIX}{line}" for line in lines)

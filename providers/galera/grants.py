@@ -1,4 +1,4 @@
-"""What an account may do: the declared form, the server's own form, and the way from one to the other."""
+"""Converts between declared grants and SHOW GRANTS, and plans the GRANT and REVOKE statements."""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -6,15 +6,15 @@ from typing import Any
 
 from providers.galera.sql import identifier
 
-#: What a grant reaches ("`app`.*" in MariaDB's form) to its privileges.
+#: Privileges by the object that they apply to, in MariaDB's notation ("`app`.*").
 Grants = Mapping[str, frozenset[str]]
 
 _ON = re.compile(r"(?P<database>\*|[^.`*]+)\.(?P<table>\*|[^.`*]+)")
 _PRIVILEGE = re.compile(r"[A-Z_]+( [A-Z_]+)*")
 _SHOWN = re.compile(r"GRANT (?P<privileges>.+) ON (?P<on>\S+\.\S+) TO (?P<rest>.*)")
 _ALL = "ALL PRIVILEGES"
-#: What MySQL 8 shows in the place of ALL PRIVILEGES on *.*, in a first line; what its components add is in a
-#: second one, in words such as BACKUP_ADMIN.
+#: MySQL 8 lists these instead of ALL PRIVILEGES on *.*. Its dynamic privileges, such as BACKUP_ADMIN, follow
+#: in a second line.
 # fmt: off
 _ALL_OF_MYSQL = frozenset({
     "ALTER", "ALTER ROUTINE", "CREATE", "CREATE ROLE", "CREATE ROUTINE", "CREATE TABLESPACE",
@@ -39,17 +39,17 @@ def problem(grant: Mapping[str, Any]) -> str | None:
 
 
 def declared(grants: Iterable[Mapping[str, Any]]) -> dict[str, frozenset[str]]:
-    """Declared grants in MariaDB's form; those on the same thing are added up."""
+    """Declared grants in MariaDB's notation. Grants on the same object are merged."""
     found: dict[str, frozenset[str]] = {}
     for grant in grants:
-        on = _reach(str(grant["on"]))
+        on = _grant_object(str(grant["on"]))
         wanted = frozenset(_privilege(str(one)) for one in grant["privileges"])
-        found[on] = _added(found.get(on, frozenset()) | wanted)
+        found[on] = _normalised(found.get(on, frozenset()) | wanted)
     return found
 
 
 def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
-    """The answer of SHOW GRANTS in the same form, without USAGE, which grants nothing."""
+    """Parse the output of SHOW GRANTS, leaving out USAGE, which grants nothing."""
     found: dict[str, frozenset[str]] = {}
     for line in lines:
         match = _SHOWN.fullmatch(line.strip())
@@ -60,11 +60,11 @@ def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
             privileges.add("GRANT OPTION")
         if privileges:
             found[match["on"]] = found.get(match["on"], frozenset()) | privileges
-    return {on: _whole(privileges) for on, privileges in found.items()}
+    return {on: _collapse_all(privileges) for on, privileges in found.items()}
 
 
 def statements(old: Grants, new: Grants) -> list[str]:
-    """What leads from one to the other, each to be completed with " TO <account>" or " FROM <account>"."""
+    """The statements that turn `old` into `new`. The caller appends the account to each."""
     todo: list[str] = []
     for on in sorted({*old, *new}):
         had, wanted = old.get(on, frozenset()), new.get(on, frozenset())
@@ -80,12 +80,12 @@ def statements(old: Grants, new: Grants) -> list[str]:
 
 
 def as_declared(grants: Grants) -> list[dict[str, Any]]:
-    """MariaDB's form back in the declared one."""
+    """Convert grants from MariaDB's notation back to the declared form."""
     return [{"privileges": sorted(grants[on]), "on": _plain(on)} for on in sorted(grants)]
 
 
-def _reach(on: str) -> str:
-    """A database name in a grant is a pattern: what would match several databases is escaped."""
+def _grant_object(on: str) -> str:
+    """Quote the object of a grant. A database name is a pattern there, so its wildcards are escaped."""
     match = _ON.fullmatch(on)
     if match is None:
         raise ValueError(on)
@@ -104,11 +104,11 @@ def _privilege(text: str) -> str:
     return _ALL if word == "ALL" else word
 
 
-def _whole(privileges: frozenset[str]) -> frozenset[str]:
-    return _added(privileges | {_ALL}) if privileges >= _ALL_OF_MYSQL else privileges
+def _collapse_all(privileges: frozenset[str]) -> frozenset[str]:
+    return _normalised(privileges | {_ALL}) if privileges >= _ALL_OF_MYSQL else privileges
 
 
-def _added(privileges: frozenset[str]) -> frozenset[str]:
+def _normalised(privileges: frozenset[str]) -> frozenset[str]:
     if _ALL in privileges:
         return frozenset({_ALL}) | (privileges & {"GRANT OPTION"})
     return privileges - {"USAGE"}

@@ -1,4 +1,4 @@
-"""What can be seen of a member from outside: its state over SQL, its data, and how many members there are."""
+"""Inspects a running member: its wsrep status, its data size and the expected size of its cluster."""
 
 import shlex
 from collections.abc import Mapping, Sequence
@@ -13,8 +13,8 @@ from providers.swarm.election import must_when_led
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
 
-#: Where a member has its notes, inside its container.
-_NOTES = "/dev/shm/galera-swarm"  # noqa: S108
+#: The directory of a member's runtime state, inside its container.
+_RUN_DIR = "/dev/shm/galera-swarm"  # noqa: S108
 _STATUS = (
     "wsrep_local_state_comment",
     "wsrep_cluster_status",
@@ -27,7 +27,7 @@ _STATUS = (
 
 @dataclass(frozen=True, kw_only=True)
 class SqlView:
-    """A member's own word over SQL."""
+    """A member's wsrep status, as queried over SQL."""
 
     state: str
     component: str
@@ -45,33 +45,33 @@ class SqlView:
 
 
 def seat_label(service: str) -> str:
-    """The node label that the seats of a service are marked with."""
+    """The node label that marks the seats of a service: the servers that may run one of its members."""
     return f"galera-swarm.seat.{service}"
 
 
 def seated_name(service: str, server: str) -> str:
-    """Name of a member with a seat: it goes with its server, because its data does."""
+    """The name of a member of a shared service. It is named after its server, which holds its data."""
     return f"{service}-{server}"
 
 
 def _listed(manager: Session, cluster: str, columns: str, doing: str) -> list[str]:
-    """A line for each service of the cluster's members, with these columns of Docker's."""
+    """One line for each member service of the cluster, in the Docker format `columns`."""
     label = shlex.quote(f"label={CLUSTER_LABEL}={cluster}")
-    said = must_when_led(
+    output = must_when_led(
         manager,
         f"docker service ls --filter {label} --format '{columns}'",
         doing=doing,
         timeout_seconds=READ_SECONDS,
     )
-    return [line for line in said.splitlines() if line.strip()]
+    return [line for line in output.splitlines() if line.strip()]
 
 
 def expected_size(manager: Session, cluster: str, absent: Sequence[str]) -> int:
-    """How many members the cluster has by its services, without those named as gone for good.
+    """The cluster size that its services imply, without the members listed as absent.
 
-    A pinned service counts for one: a member that somebody has stopped by hand is still a member. One with
-    seats ("max 1 per node") is as many as it has tasks, but no more than it has seats: the server that takes
-    another's place has none yet, and is given one only when the members that stay were seen.
+    A pinned service counts as at least one, since a member that was stopped by hand is still a member. A
+    service with seats ("max 1 per node") counts its tasks, but no more than its seats: a replacement server
+    gets its seat only after the remaining members have passed their readiness checks.
     """
     services = _listed(manager, cluster, "{{.Name}} {{.Replicas}}", "counting the members' services")
     pinned: dict[str, int] = {}
@@ -87,7 +87,7 @@ def expected_size(manager: Session, cluster: str, absent: Sequence[str]) -> int:
 
 
 def _seated_size(manager: Session, services: Mapping[str, int], absent: Sequence[str]) -> int:
-    """How many members sit on seats, given the number of tasks of each service."""
+    """The number of members in services with seats, given each service's number of tasks."""
     known = nodes(manager) if services else []
     size = 0
     for service, tasks in services.items():
@@ -97,11 +97,11 @@ def _seated_size(manager: Session, services: Mapping[str, int], absent: Sequence
 
 
 def resume_roll(manager: Session, service: str, cluster: str, members: int) -> bool:
-    """Have the swarm go on with a change that it has paused, unless a member does not run.
+    """Resume a rolling update that the swarm has paused, unless a member is not running.
 
-    It pauses when a task ends before it was healthy once, and goes on by another `service update`
-    only, whatever has become of that task (docs.docker.com, "Apply rolling updates to a service").
-    Healthy means Synced here.
+    The swarm pauses when a task exits before it was ever healthy, which here means Synced. Only another
+    `service update` resumes it, whatever has become of that task (docs.docker.com, "Apply rolling updates to
+    a service").
     """
     replicas = _listed(manager, cluster, "{{.Replicas}}", "counting the members that run")
     if sum(int(line.partition("/")[0]) for line in replicas if "/" in line) < members:
@@ -115,13 +115,13 @@ def resume_roll(manager: Session, service: str, cluster: str, members: int) -> b
 
 
 def own_tables(server: Session, container: str) -> str:
-    """Whether the tables of the server itself fit it (services/galera/upgrade.sh).
+    """Whether the member's system tables match its server version (services/galera/upgrade.sh).
 
-    "fit", "behind" while they are upgraded, or "failed" with the number of tries and the reason. Empty where
-    members do not tell it. Raises CommandFailedError if the container does not answer.
+    Returns "fit", "behind" during their upgrade, or "failed" with the number of attempts and the reason.
+    Empty if the member does not report it. Raises CommandFailedError if the container does not answer.
     """
     return server.must(
-        f"docker exec {shlex.quote(container)} sh -c 'cat {_NOTES}/tables 2>/dev/null || :'",
+        f"docker exec {shlex.quote(container)} sh -c 'cat {_RUN_DIR}/tables 2>/dev/null || :'",
         doing="checking the member's system tables",
         timeout_seconds=READ_SECONDS,
     ).strip()
@@ -130,15 +130,15 @@ def own_tables(server: Session, container: str) -> str:
 def awaits_upgrade(
     manager: Session, server: Session, container: str, cluster: str, service: str
 ) -> list[str]:
-    """Members that are missing because an upgrade has not reached them; none if it is for another reason.
+    """The members that are missing only because the upgrade has not reached them yet.
 
-    A member with an older image cannot join once all that are there have the newer one. Each member has a
-    service of its own here.
+    A member with an older image cannot join once all present members have the newer one. Empty if members are
+    missing for another reason. Assumes one service per member.
     """
     services = _listed(manager, cluster, "{{.Name}} {{.Image}}", "comparing the members' images")
     images = dict(line.split(maxsplit=1) for line in services if " " in line)
     view = server.run(
-        f"docker exec {shlex.quote(container)} cat {_NOTES}/view_now", timeout_seconds=READ_SECONDS
+        f"docker exec {shlex.quote(container)} cat {_RUN_DIR}/view_now", timeout_seconds=READ_SECONDS
     )
     present = {one.split("/")[1] for one in view.stdout.partition(" ")[2].split(",") if "/" in one}
     older = {name for name, image in images.items() if image != images.get(service)}
@@ -147,7 +147,7 @@ def awaits_upgrade(
 
 
 def sql_view(connection: "SqlConnection") -> SqlView:
-    """The member's state; works on members that do not take queries yet, too."""
+    """The member's wsrep status. Works even before the member accepts queries."""
     names = ", ".join(f"'{name}'" for name in _STATUS)
     status = values(connection, f"SHOW GLOBAL STATUS WHERE Variable_name IN ({names})")
     variables = values(
@@ -166,7 +166,7 @@ def sql_view(connection: "SqlConnection") -> SqlView:
 
 
 def data_kilobytes(server: Session, container: str) -> int:
-    """Size of the data volume of a container; 0 if it cannot be told."""
+    """The size of a container's data volume, or 0 if it cannot be measured."""
     mount = '{{range .Mounts}}{{if eq .Destination "/var/lib/mysql"}}{{.Source}}{{end}}{{end}}'
     done = server.run(
         f'du -sk "$(docker inspect -f {shlex.quote(mount)} {shlex.quote(container)})" | cut -f 1',

@@ -1,4 +1,4 @@
-"""The accounts of root inside the database follow the password that the stack declares."""
+"""Keeps the password of the database's root accounts equal to the one that the stack declares."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 from providers.arguments import inputs_of, props_of
 from providers.galera.accounts import is_mariadb, set_passwords
 from providers.galera.errors import GaleraError
-from providers.galera.sql import SqlDeniedError, rows, say
+from providers.galera.sql import SqlDeniedError, execute, rows
 from providers.ssh import SshInputs
 from providers.stateless import StatelessProvider, without_provider
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class RootAccountArgs:
-    """Whose password it is, and which one.
+    """The root password, and how to reach the cluster.
 
-    members: servers of the members, tried in this order when the password changes.
+    members: the members' servers, tried in this order when the password changes.
     root_password: a secret; only its hash goes to the servers.
     """
 
@@ -32,48 +32,48 @@ class RootAccountArgs:
 
 
 class RootAccountProvider(StatelessProvider):
-    """At birth the members' own scripts give root its password, so there is nothing to create; a new one is
-    set with the old one, before the members get it as their secret.
+    """Rotates the root password. The members' scripts set the first one, at the initial bootstrap.
+
+    A new password is set by logging in with the old one, before the members receive it as their secret.
     """
 
     INPUTS: ClassVar = inputs_of(RootAccountArgs)
     COMPARED: ClassVar = ("root_password",)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Keep what the birth will give, for the day on which it changes."""
+        """Only record the password, which the first rotation needs to log in."""
         return CreateResult("root", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Set the new password on every account of root. Raises GaleraError if neither password is taken."""
+        """Set the new password on every root account. Raises GaleraError if neither password is accepted."""
 
-        def changed(connection: "SqlConnection") -> None:
-            _let_members_end_sessions(connection)
+        def change(connection: "SqlConnection") -> None:
+            _grant_session_kill(connection)
             accounts = rows(connection, "SELECT User, Host FROM mysql.user WHERE User = 'root'")
             set_passwords(connection, accounts, str(_news["root_password"]))
 
         try:
-            say({**_news, "root_password": _olds["root_password"]}, "root's password", changed)
+            execute({**_news, "root_password": _olds["root_password"]}, "root's password", change)
         except SqlDeniedError:
-            self._see_new_password(_news)
+            self._verify_new_password(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
-    def _see_new_password(self, news: dict[str, Any]) -> None:
-        """A run that was killed after the change, or somebody at the server, has set it already."""
+    def _verify_new_password(self, news: dict[str, Any]) -> None:
+        """Check whether an interrupted run, or an operator, has already set the new password."""
         try:
-            say(news, "root's password", _let_members_end_sessions)
+            execute(news, "root's password", _grant_session_kill)
         except SqlDeniedError as exc:
-            said = (
+            message = (
                 "root's password cannot be changed: the cluster accepts neither the old nor the new one; log"
                 " in through a member's socket and set it to database.rootPassword"
             )
-            raise GaleraError(said) from exc
+            raise GaleraError(message) from exc
 
 
-def _let_members_end_sessions(connection: "SqlConnection") -> None:
-    """While the password rolls, a member with the one before ends sessions by the mysql account.
+def _grant_session_kill(connection: "SqlConnection") -> None:
+    """Let the account `mysql` kill sessions, which members with the old password need during a rotation.
 
-    That account is born with these rights (services/galera/flavor.sh), but not in clusters of an earlier
-    checkout.
+    The initial bootstrap grants these privileges (services/galera/flavor.sh), but older releases did not.
     """
     if is_mariadb(connection):
         rows(connection, "CREATE USER IF NOT EXISTS mysql@localhost IDENTIFIED VIA unix_socket")
@@ -82,7 +82,7 @@ def _let_members_end_sessions(connection: "SqlConnection") -> None:
 
 
 class RootAccount(Resource, module="galera", name="RootAccount"):
-    """root in the database. Whatever is given the password has to wait for this."""
+    """The database's root accounts. Every resource that receives the password must depend on this."""
 
     def __init__(self, name: str, args: RootAccountArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(RootAccountProvider(), name, props_of(args, RootAccount, "root_password"), opts)

@@ -1,4 +1,4 @@
-"""What all members run at the moment, each asked on its own server with the member's own login."""
+"""Finds out which release each member is running, through its own server and with its own login."""
 
 import shlex
 from collections.abc import Mapping, Sequence
@@ -10,11 +10,11 @@ from providers.galera.upgrade_path import MemberRun, Release
 from providers.galera.volume_state import LOOK_SECONDS, locating
 from providers.ssh import Session, SshError, Target, connect
 
-#: Seconds for a server to answer before its member counts as away.
+#: How long to wait for a server before its member counts as unreachable.
 PATIENCE_SECONDS = 15.0
 
-#: The version is that of the program: what SQL says can be another one by an option of the user's.
-_SAYS = r"""
+#: The version comes from the binary, because a user's option can change the one that SQL reports.
+_INSPECT = r"""
 ({locating}
 [ ! -d "$m/mysql" ] || printf 'data\tyes\n'
 sed -n '1s/^/ran\t/p' "$m/.galera-swarm/server" 2>/dev/null)
@@ -37,7 +37,7 @@ _FACTS = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN"
     " ('wsrep_provider_version', 'wsrep_local_state_comment', 'wsrep_cluster_status')"
 )
-#: The monitor does not see other tables than its own, so root asks. The client ends at the first error.
+#: Run as root, since the monitor account sees only its own tables. The client exits at the first error.
 _VERSIONED = (
     "SET SESSION max_statement_time = 30;"
     " SELECT 'versioned', CONCAT(table_schema, '.', table_name) FROM information_schema.tables"
@@ -47,10 +47,10 @@ _VERSIONED = (
 
 
 def member_run(server: Session, member: Mapping[str, Any]) -> MemberRun:
-    """What the member of this server runs; see `MemberVolume`. Raises SshError."""
+    """What a member (a `MemberVolume`) is running on this server. Raises SshError."""
     container = find_container(str(member.get("service") or member["member"]))
-    said = server.run(
-        _SAYS.format(
+    done = server.run(
+        _INSPECT.format(
             locating=locating(member),
             container=container,
             facts=shlex.quote(_FACTS),
@@ -58,13 +58,13 @@ def member_run(server: Session, member: Mapping[str, Any]) -> MemberRun:
         ),
         timeout_seconds=LOOK_SECONDS,
     )
-    return _understood(str(member["member"]), said.stdout)
+    return _parse_run(str(member["member"]), done.stdout)
 
 
 def member_runs(members: Sequence[Mapping[str, Any]]) -> list[MemberRun]:
-    """The same of all of them, asked at once. One whose server does not answer is away."""
+    """Query all members in parallel. One whose server does not answer is marked as unreachable."""
 
-    def one(member: Mapping[str, Any]) -> MemberRun:
+    def query(member: Mapping[str, Any]) -> MemberRun:
         try:
             with connect(Target.from_inputs(member["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
                 return member_run(server, member)
@@ -73,35 +73,35 @@ def member_runs(members: Sequence[Mapping[str, Any]]) -> list[MemberRun]:
             return MemberRun(member=str(member["member"]), lacks=lacks, versioned=None, is_out_of_reach=True)
 
     with ThreadPoolExecutor(max_workers=max(1, min(16, len(members)))) as pool:
-        return list(pool.map(one, members))
+        return list(pool.map(query, members))
 
 
-def _understood(member: str, text: str) -> MemberRun:
-    said = dict(line.split("\t", 1) for line in text.splitlines() if "\t" in line)
-    ran = said.get("ran", "")
-    server = said.get("server") or ran
-    state, component = said.get("wsrep_local_state_comment", ""), said.get("wsrep_cluster_status", "")
-    if "image" not in said:
-        lacks = "does not run" if "data" in said else ""  # else it is yet to be made
+def _parse_run(member: str, text: str) -> MemberRun:
+    fields = dict(line.split("\t", 1) for line in text.splitlines() if "\t" in line)
+    ran = fields.get("ran", "")
+    server = fields.get("server") or ran
+    state, component = fields.get("wsrep_local_state_comment", ""), fields.get("wsrep_cluster_status", "")
+    if "image" not in fields:
+        lacks = "does not run" if "data" in fields else ""  # without data, it is yet to be created
     elif not state:
         lacks = "does not accept SQL"
     else:
         lacks = "" if (state, component) == ("Synced", "Primary") else f"is {state}, {component}"
     return MemberRun(
         member=member,
-        release=Release(server=server, galera=said.get("wsrep_provider_version", "")) if server else None,
+        release=Release(server=server, galera=fields.get("wsrep_provider_version", "")) if server else None,
         served=Release(server=ran) if not server.startswith(ran) else None,
         lacks=lacks,
-        image=said.get("image", "").partition("@")[0],
-        versioned=said.get("versioned", "") if "looked" in said else None,
-        oldest=by_seniority(said.get("view", ""))[0] if not lacks else "",
+        image=fields.get("image", "").partition("@")[0],
+        versioned=fields.get("versioned", "") if "looked" in fields else None,
+        oldest=by_seniority(fields.get("view", ""))[0] if not lacks else "",
     )
 
 
 def by_seniority(view: str) -> list[str]:
     """The members of a view in the order in which they joined.
 
-    Each id (in `ID/NAME/ADDRESS,…`) is a UUID of version 1, which has the time.
+    Each ID in `ID/NAME/ADDRESS,…` is a version 1 UUID, which contains a timestamp.
     """
     joined = {}
     for one in view.split(","):

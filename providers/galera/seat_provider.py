@@ -1,7 +1,7 @@
-"""What happens at a `MemberSeat`: a label on a node and a number of tasks, changed by one at a time.
+"""Scales a service of several members one member at a time. A seat is a labelled node and one task.
 
-A scheduler that is told "two fewer" stops two members of its own choice at once. Here the seat that goes is
-chosen by its label, its member leaves in order, and the rest is seen Synced before the next seat goes.
+Scaled down by two, the swarm would stop two members of its own choice at once. Here the label selects the
+member, which leaves gracefully, and the others must be Synced before the next seat is removed.
 """
 
 import shlex
@@ -30,23 +30,23 @@ from providers.swarm.task_view import replicas
 MANAGER_SECONDS = 60.0
 #: Seconds that a changing docker command may take.
 CHANGE_SECONDS = 60.0
-#: Seconds for the server of a member to answer while another one could be asked.
+#: How long to wait for a member's server before trying the next one.
 MEMBER_SECONDS = 8.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class MemberSeatArgs:
-    """Which service gets which server.
+    """A service, and the server that is to run one of its members.
 
-    managers: servers of the swarm's managers, asked in this order.
-    service: name in the swarm. label: the node label that its placement asks for.
-    node_id: id of the seat's swarm node. hostname: its name, for messages.
+    managers: the servers of the swarm's managers, tried in this order.
+    service: its name in the swarm. label: the node label that its placement constraint requires.
+    node_id: the ID of the seat's swarm node. hostname: its name, for messages.
     rank: 1 for the first seat of the service, and so on; the service has at least that many tasks.
-    cluster_name: value of the label `galera-swarm.cluster` on the services of all members.
-    survivors: servers of the members that stay when this one goes. port: where their SQL answers.
-    password: of root; a secret.
-    absent: members named as gone for good, which the expected size does not count.
-    timeout_seconds: how long the rest of the cluster may take, without a sign of progress, when it goes.
+    cluster_name: the value of the label `galera-swarm.cluster` on all member services.
+    survivors: the servers of the members that remain when this one is removed. port: their SQL port.
+    password: the root password; a secret.
+    absent: permanently lost members, which the expected cluster size leaves out.
+    timeout_seconds: how long the other members may take without making progress during the removal.
     """
 
     managers: Sequence[SshInputs]
@@ -64,18 +64,18 @@ class MemberSeatArgs:
 
 
 class MemberSeatProvider(StatelessProvider):
-    """The seats of a service are a chain, so that one is taken or given up at a time."""
+    """Each seat of a service depends on the previous one, so they are added and removed one at a time."""
 
     INPUTS: ClassVar = inputs_of(MemberSeatArgs)
     COMPARED: ClassVar = all_but(INPUTS, "hostname", "rank", "cluster_name", "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Seat the member. Repeated, it finds everything done."""
+        """Label the node and scale the service up. Safe to repeat."""
         _seat(props, is_first=whole(props, "rank") == 1)
         return CreateResult(f"{props['service']}-on-{props['hostname']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Another node under the same name, or another way to it."""
+        """Label the node again, since it or the SSH settings may have changed."""
         _seat(_news, is_first=False)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
@@ -89,9 +89,9 @@ class MemberSeatProvider(StatelessProvider):
         return self.found(id_, props) if props["node_id"] in seated else gone()
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Unseat the member, and see the others Synced without it.
+        """Remove the member, and wait until the others are Synced without it.
 
-        Raises GaleraError, and leaves the member where it is, if the others are not Primary.
+        Raises GaleraError, and leaves the member running, if the others are not Primary.
         """
         patience = Patience.of(_props)
         survivors = bool(_props.get("survivors"))
@@ -104,7 +104,7 @@ class MemberSeatProvider(StatelessProvider):
 
 
 class MemberSeat(Resource, module="galera", name="MemberSeat"):
-    """One more member when it is made; one less, in order and seen by the others, when it is deleted."""
+    """Adds one member. Deleting it removes the member gracefully and waits for the others to notice."""
 
     def __init__(self, name: str, args: MemberSeatArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(MemberSeatProvider(), name, props_of(args, MemberSeat, "password"), opts)
@@ -117,26 +117,26 @@ def _seat(props: Mapping[str, Any], *, is_first: bool) -> None:
             if node.node_id == props["node_id"]:
                 update_node(manager, node, labels={label: "yes"})
             elif is_first and replicas(manager, service) <= 1:
-                # A service that is new begins here, whatever an earlier one of its name left behind.
+                # A new service starts on this node, so drop labels left by an earlier one of its name.
                 update_node(manager, node, drop_labels=frozenset({label}))
         if replicas(manager, service) < whole(props, "rank"):
             _scale(manager, service, whole(props, "rank"))
 
 
 def _unseat(manager: Session, props: Mapping[str, Any], patience: Patience) -> None:
-    """First the label, so that it is this member that goes; then the task that finds no seat any more."""
+    """Remove the label first, so that this member is the one to stop. Then drop the unplaceable task."""
     service, label = str(props["service"]), str(props["label"])
     for node in nodes(manager):
         if node.node_id == props["node_id"]:
             update_node(manager, node, drop_labels=frozenset({label}))
 
-    def look() -> NotYet | None:
+    def poll() -> NotYet | None:
         runs = _runs_on(manager, service, str(props["node_id"]))
         return NotYet(f"leaves {props['hostname']}") if runs else None
 
     try:
-        # One that outlasts all patience is stopped by the smaller number of tasks.
-        patience.until(look, who=service, gives_up=lambda _: None)
+        # A task that outlasts the timeout is stopped by scaling down.
+        patience.until(poll, who=service, gives_up=lambda _: None)
         seats = sum(label in node.labels for node in nodes(manager))
         if replicas(manager, service) > seats:
             _scale(manager, service, seats)
@@ -146,14 +146,14 @@ def _unseat(manager: Session, props: Mapping[str, Any], patience: Patience) -> N
 
 
 def _runs_on(manager: Session, service: str, node_id: str) -> bool:
-    """Whether a task of the service is, or is still to be, on that node."""
-    said = must_when_led(
+    """Whether a task of the service is running, or is meant to run, on that node."""
+    output = must_when_led(
         manager,
         f"docker service ps {shlex.quote(service)} --filter node={shlex.quote(node_id)}"
         " --format '{{.DesiredState}} {{.CurrentState}}'",
         doing=f"looking where {service} runs",
     )
-    return any("Running" in line.split(" ")[:2] for line in said.splitlines())
+    return any("Running" in line.split(" ")[:2] for line in output.splitlines())
 
 
 def _scale(manager: Session, service: str, number: int) -> None:
@@ -166,9 +166,12 @@ def _scale(manager: Session, service: str, number: int) -> None:
 
 
 def _await_rest(props: Mapping[str, Any], patience: Patience, *, leaving: int) -> None:
-    """Wait for a survivor that is Synced in a Primary as large as the rest, with or without who leaves."""
+    """Wait for a remaining member to be Synced in a Primary component of the expected size.
 
-    def look() -> NotYet | None:
+    leaving: how many members the services still count although they are about to be removed.
+    """
+
+    def poll() -> NotYet | None:
         view = _any_survivor(props)
         if view is None:
             return NotYet("none of them answers")
@@ -176,19 +179,19 @@ def _await_rest(props: Mapping[str, Any], patience: Patience, *, leaving: int) -
         patience.saw("rest", seen)
         with any_manager(props["managers"], patience_seconds=MANAGER_SECONDS) as (manager, _):
             expected = expected_size(manager, str(props["cluster_name"]), props.get("absent") or ())
-        is_whole = view.size >= expected - leaving and (leaving or view.size <= expected)
-        return None if view.is_synced and is_whole else NotYet(seen)
+        is_complete = view.size >= expected - leaving and (leaving or view.size <= expected)
+        return None if view.is_synced and is_complete else NotYet(seen)
 
     def fail(reason: str) -> NoReturn:
-        said = (
+        message = (
             f"the member on {props['hostname']} cannot be removed: the others are not Synced in one Primary"
             f" component without it ({reason}): bring them back first, or list permanently lost members in"
             " database.absent"
         )
-        raise GaleraError(said)
+        raise GaleraError(message)
 
     patience.until(
-        look,
+        poll,
         who=f"{props['service']} on {props['hostname']}",
         gives_up=fail,
         told=lambda reason: f"waits for the others: {reason}",

@@ -1,9 +1,8 @@
-"""What MySQL 8 keeps of a password: `caching_sha2_password`'s form, made and checked without a server.
+"""Creates and verifies MySQL 8's `caching_sha2_password` hashes without a server.
 
-It is `$A$005$`, a salt of 20 bytes, and the 43 characters of SHA-256 crypt over password and salt in 5 times
-1000 rounds, 005 being in hex (https://www.akkadia.org/drepper/SHA-crypt.txt; compared with what MySQL's own
-server makes). So the password itself never goes to the server or into its logs, and a later run can tell
-whether it is still the same.
+A hash is `$A$005$`, a salt of 20 bytes, and 43 characters of SHA-256 crypt. 005 is the number of rounds in
+thousands, in hex (https://www.akkadia.org/drepper/SHA-crypt.txt; compared with MySQL's own hashes). Hashing
+here keeps the password off the server and out of its logs, and lets a later run detect a change.
 """
 
 import hashlib
@@ -19,13 +18,13 @@ _STORED = re.compile(
 
 
 def stored_form(password: str) -> str:
-    """A new form of this password, with a salt of its own."""
+    """Hash the password with a new salt."""
     salt = "".join(secrets.choice(_ALPHABET) for _ in range(_SALT_BYTES))
     return f"$A$005${salt}{_crypt(password.encode(), salt.encode(), 5000)}"
 
 
 def is_form_of(password: str, stored: str) -> bool:
-    """Whether the server has this password."""
+    """Whether `stored` is a hash of the password."""
     match = _STORED.fullmatch(stored)
     if match is None:
         return False
@@ -34,7 +33,7 @@ def is_form_of(password: str, stored: str) -> bool:
 
 
 def _crypt(password: bytes, salt: bytes, rounds: int) -> str:
-    """SHA-256 crypt, whose salt MySQL does not cut off at 16 bytes."""
+    """SHA-256 crypt, except that MySQL does not truncate the salt to 16 bytes."""
     mixed = _sha256(password + salt + password)
     first = password + salt + _filled(mixed, len(password))
     left = len(password)
@@ -60,12 +59,12 @@ def _sha256(data: bytes) -> bytes:
 
 
 def _filled(block: bytes, length: int) -> bytes:
-    """The block again and again, up to this length."""
+    """The block repeated up to this length."""
     return (block * (length // len(block) + 1))[:length]
 
 
 def _encoded(state: bytes) -> str:
-    """Three bytes are four characters, lowest bits first; the bytes in the order of SHA-256 crypt."""
+    """SHA-256 crypt's base 64: its byte order, and four characters for three bytes, lowest bits first."""
     words = []
     a, b, c = 0, 10, 20
     for _ in range(10):

@@ -1,4 +1,4 @@
-"""SQL on a member, through an SSH channel to its own server: no port has to be open to the world."""
+"""Runs SQL on a member through an SSH channel to its server, so that no SQL port has to be public."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -19,39 +19,38 @@ if TYPE_CHECKING:
 
     SqlConnection = Connection[Any]
 
-#: Seconds for one answer. A DDL statement waits for the whole cluster.
+#: The timeout for one response. A DDL statement waits for the whole cluster.
 SQL_SECONDS = 60
 _SCRIPT_SECONDS = 24 * 3600
-#: Seconds that one member may take to answer while another one could be asked.
+#: How long to wait for a member's server before trying the next one.
 MEMBER_PATIENCE_SECONDS = 8.0
-#: Where a member has root's password, as services/galera reads it.
+#: The root password inside a member's container, where services/galera reads it.
 ROOTS_FILE = "/run/secrets/galera_root_password"
 #: On a read-only cluster, privileged accounts have this role in place of READ_ONLY ADMIN.
 WRITER_ROLE = "galera_swarm_writer"
 #: MariaDB's error for a wrong user or password.
 ACCESS_DENIED = 1045
-#: Its errors for a client without TLS, where all have to have it: that of 11.8, and that of 10.11, which says
-#: no more than to a wrong password.
+#: The errors for a client without TLS when TLS is required. 11.8 sends 3159; 10.11 sends the same error as
+#: for a wrong password.
 _WITHOUT_TLS = frozenset({3159, ACCESS_DENIED})
-#: The client's own, where a server has no TLS.
+#: The client's error for a server without TLS.
 _NO_TLS = 2026
-#: Too many connections, not ready for queries (WSREP), shutting down, and the client's own errors of the
-#: connection.
-_NOT_NOW = frozenset({1040, 1047, 1053, *range(2000, 2100)})
-#: Another statement holds a lock for too long, or was quicker, perhaps on another member.
-_IN_THE_WAY = frozenset({1205, 1213})
+#: Too many connections, not ready for queries (WSREP), shutting down, and the client's connection errors.
+_UNAVAILABLE = frozenset({1040, 1047, 1053, *range(2000, 2100)})
+#: Lock wait timeout and deadlock. Galera also reports a conflict with another member as a deadlock.
+_LOCK_CONFLICT = frozenset({1205, 1213})
 
 
 class NoSqlError(GaleraError):
-    """SQL does not answer on a member, at least not now."""
+    """A member does not accept SQL, perhaps only for the moment."""
 
 
 class SqlBusyError(GaleraError):
-    """A statement met another one, and may be said again."""
+    """A statement conflicted with another one, and may be retried."""
 
 
 class SqlDeniedError(GaleraError):
-    """SQL answers and refuses the password."""
+    """The member refuses the password."""
 
 
 @contextmanager
@@ -64,13 +63,13 @@ def sql(
     authority: str = "",
     for_scripts: bool = False,
 ) -> Iterator["SqlConnection"]:
-    """A connection to the member of this server, closed at the end of the block.
+    """A connection to the member on this server, closed at the end of the block.
 
-    authority: by which the member is verified before it hears a password; by default the server's own.
-    for_scripts: a request may hold several statements, and an answer may take hours.
-    Errors of MariaDB become ours, those of the block too: NoSqlError if nothing answers, SqlDeniedError if
-    the password is refused, SqlBusyError if a statement met another one, GaleraError if it fails. Raises
-    SshError if the SSH session is gone.
+    authority: the CA certificate that verifies the member before it receives a password; by default the one
+    stored on its server.
+    for_scripts: allow several statements in a request, and responses that take hours.
+    MariaDB's errors, including those inside the block, become NoSqlError (no answer), SqlDeniedError (wrong
+    password), SqlBusyError (lock conflict) or GaleraError. Raises SshError if the SSH session is lost.
     """
     import pymysql
 
@@ -88,10 +87,10 @@ def sql(
             connection.query(f"SET ROLE {WRITER_ROLE}")
         yield connection
     except pymysql.err.MySQLError as exc:
-        raise _ours(exc, server.name, port, user) from exc
+        raise _translated(exc, server.name, port, user) from exc
     except (UnreachableError, OSError, EOFError) as exc:
-        said = f"SQL on {server.name}:{port} does not answer: {_words(exc)}"
-        raise NoSqlError(said) from exc
+        message = f"SQL on {server.name}:{port} does not answer: {_error_text(exc)}"
+        raise NoSqlError(message) from exc
     finally:
         if connection.open:
             connection._force_close()  # type: ignore[attr-defined]
@@ -118,7 +117,7 @@ def _client(user: str, password: str, tls: "ssl.SSLContext | None", for_scripts:
 
 
 def _tls_over_channel(authority: str = "") -> "ssl.SSLContext":
-    # Lazy: a run without changes says no SQL.
+    # Imported late, since a run without changes executes no SQL.
     from providers.ssh.tls_channel import OverChannel
 
     return OverChannel(authority)
@@ -133,7 +132,10 @@ def _connect(connection: "SqlConnection", server: Session, port: int) -> None:
 def _connect_by_tls(
     connection: "SqlConnection", server: Session, port: int, refusal: "pymysql.err.OperationalError"
 ) -> None:
-    """For the server's sake alone, since the SSH channel encrypts. Raises the refusal of a server without."""
+    """Connect with TLS only because the server requires it: the SSH channel is already encrypted.
+
+    Raises the original `refusal` if the server has no TLS.
+    """
     import pymysql
 
     try:
@@ -144,12 +146,12 @@ def _connect_by_tls(
 
 @contextmanager
 def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator["SqlConnection"]:
-    """SQL on the first of the `members` of a resource that is ready for it, asked in order.
+    """A connection to the first member that is ready for queries.
 
-    props: with `members` (their `ssh`), `port` and `root_password`. or_its_own: where that password is
-    refused, the one that the member itself has is taken. Whatever is deleted needs this: the engine knows it
-    by its last state alone, and the password may have changed in the same run.
-    Raises GaleraError, with the reason for each, if none is ready.
+    props: a resource's `members` (SSH inputs), `port` and `root_password`.
+    or_its_own: if that password is refused, use the one in the member's own secret. Deletions need this,
+    because Pulumi passes them the last recorded state, and the password may have changed in the same run.
+    Raises GaleraError, with each member's reason, if none is ready.
     """
     port, password = whole(props, "port"), str(props["root_password"])
     reasons: list[str] = []
@@ -159,7 +161,9 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
         try:
             with (
                 connect(target, deadline_seconds=MEMBER_PATIENCE_SECONDS) as server,
-                sql(server, port, _taken(server, port, password) if or_its_own else password) as connection,
+                sql(
+                    server, port, _accepted_password(server, port, password) if or_its_own else password
+                ) as connection,
             ):
                 state = values(connection, "SHOW GLOBAL STATUS LIKE 'wsrep_ready'").get("wsrep_ready")
                 if state == "ON":
@@ -171,28 +175,28 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
             if found:
                 raise
             reasons.append(str(exc))
-    said = (
+    message = (
         f"no member of the cluster accepts SQL ({'; '.join(reasons) or 'none is named'}): see `galera-swarm"
         " status`"
     )
-    raise (NoSqlError if reasons else GaleraError)(said)
+    raise (NoSqlError if reasons else GaleraError)(message)
 
 
-def say(
+def execute(
     props: Mapping[str, Any],
     who: str,
     statements: Callable[["SqlConnection"], object],
     *,
     or_its_own: bool = False,
 ) -> None:
-    """Say statements that may be repeated to a member that is ready, as `any_member` does.
+    """Run idempotent statements on a ready member (see `any_member`), retrying after transient errors.
 
-    A cluster that has just come up on a busy machine may lose its quorum for a moment, and hold locks for
-    long. who: what they are for, in lines of progress. Raises SqlDeniedError at once, and GaleraError when
-    the rest does not pass.
+    A cluster that has just started on a busy machine may lose its quorum briefly, and hold locks for long.
+    `who` names the subject in progress lines. Raises SqlDeniedError at once, and GaleraError if other errors
+    persist.
     """
 
-    def said() -> bool:
+    def attempt() -> bool:
         with any_member(props, or_its_own=or_its_own) as connection:
             statements(connection)
         return True
@@ -201,11 +205,15 @@ def say(
         raise GaleraError(reason)
 
     patience = Patience(ANSWER_SECONDS)
-    patience.until(said, who=who, gives_up=give_up, passing=(NoSqlError, SqlBusyError))
+    patience.until(attempt, who=who, gives_up=give_up, passing=(NoSqlError, SqlBusyError))
 
 
-def _taken(server: Session, port: int, password: str) -> str:
-    """The password, or that of the member's own secret if it refuses the one that was given."""
+#: The former name, which users' programs may import.
+say = execute
+
+
+def _accepted_password(server: Session, port: int, password: str) -> str:
+    """`password` if the member accepts it, otherwise the password in the member's own secret."""
     try:
         with sql(server, port, password):
             return password
@@ -226,7 +234,7 @@ def rows(connection: "SqlConnection", statement: str, *args: object) -> list[tup
 
 
 def values(connection: "SqlConnection", statement: str) -> dict[str, str]:
-    """A two-column answer, such as that of SHOW STATUS, as a dictionary."""
+    """A two-column result, such as that of SHOW STATUS, as a dictionary."""
     return {str(row[0]): str(row[1]) for row in rows(connection, statement)}
 
 
@@ -235,18 +243,18 @@ def identifier(name: str) -> str:
     return "`" + name.replace("`", "``") + "`"
 
 
-def _ours(exc: Exception, server: str, port: int, user: str) -> GaleraError:
+def _translated(exc: Exception, server: str, port: int, user: str) -> GaleraError:
     code = exc.args[0] if exc.args and isinstance(exc.args[0], int) else 0
     if code == ACCESS_DENIED:
         return SqlDeniedError(
             f"the member on {server} refuses the stack's password for {user}: set it back there, or correct"
             " the stack's configuration"
         )
-    if code in _NOT_NOW or code == 0:
-        return NoSqlError(f"SQL on {server}:{port} does not answer: {_words(exc)}")
-    kind = SqlBusyError if code in _IN_THE_WAY else GaleraError
-    return kind(f"SQL on {server}:{port} failed: {_words(exc)}")
+    if code in _UNAVAILABLE or code == 0:
+        return NoSqlError(f"SQL on {server}:{port} does not answer: {_error_text(exc)}")
+    kind = SqlBusyError if code in _LOCK_CONFLICT else GaleraError
+    return kind(f"SQL on {server}:{port} failed: {_error_text(exc)}")
 
 
-def _words(exc: BaseException) -> str:
+def _error_text(exc: BaseException) -> str:
     return str(exc.args[1]) if len(exc.args) > 1 else str(exc) or type(exc).__name__

@@ -1,4 +1,4 @@
-"""A `SyncedMember`: who is waited for, and when again; the wait itself is in `synced_wait`."""
+"""`SyncedMember`, the readiness check of one member. The wait itself is in `synced_wait`."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
@@ -22,30 +22,29 @@ from providers.swarm.task_view import spec_digest
 
 #: Seconds that a refresh waits for a member that may be down.
 REFRESH_PATIENCE_SECONDS = 4.0
-#: How the trigger begins that a refresh adds when the service is not what it was.
+#: The prefix of the trigger that a refresh adds when the service was changed outside the program.
 ALTERED = "changed past the program: "
 
 
 @dataclass(frozen=True, kw_only=True)
 class SyncedMemberArgs:
-    """Which member, and when it counts as there.
+    """The member to wait for, and what makes the check run again.
 
-    ssh: the server of the member.
-    manager_ssh: a swarm manager, or several that are asked in this order.
+    ssh: the member's server.
+    manager_ssh: a swarm manager, or several that are tried in this order.
     member: the member's name. service: its service in the swarm.
-    port: where its SQL answers on its own server (127.0.0.1).
-    cluster_name: value of the label `galera-swarm.cluster` on the services of all members.
-    cluster_uuid: the history UUID given at birth; another one is another cluster, and an error. None before
-        the birth.
-    password: of root; a secret.
-    triggers: whatever makes the member start anew; a change means to wait again.
-    restarts: it starts anew in this run, though no trigger may tell.
-    absent: members named as gone for good, which the expected size does not count.
-    node_id: of the member's swarm node, where its service has other tasks elsewhere; and no update of that
-        service may be under way.
-    if_there: a member that has no task is nothing to wait for.
-    timeout_seconds: how long the member may take without a sign of progress; a state transfer that moves, or
-        a recovery that writes, is one.
+    port: its SQL port on its own server (127.0.0.1).
+    cluster_name: the value of the label `galera-swarm.cluster` on all member services.
+    cluster_uuid: the UUID from the initial bootstrap, None before it. Any other UUID is an error.
+    password: the root password; a secret.
+    triggers: everything that restarts the member. A change repeats the check.
+    restarts: the member restarts in this run, even if no trigger changed.
+    absent: permanently lost members, which the expected cluster size leaves out.
+    node_id: the member's swarm node, if its service has tasks on other nodes too. The check then also waits
+    for any update of that service to finish.
+    if_there: skip the check if the member has no task.
+    timeout_seconds: how long the member may take without making progress. An advancing state transfer or a
+    recovery that writes data is progress.
     """
 
     ssh: SshInputs
@@ -65,22 +64,22 @@ class SyncedMemberArgs:
 
 
 class SyncedMemberProvider(StatelessProvider):
-    """Makes nothing; it is the proof that the next wave of members waits for."""
+    """Creates nothing: it is the readiness check that the next batch of a rolling restart waits for."""
 
     INPUTS: ClassVar = inputs_of(SyncedMemberArgs)
     COMPARED: ClassVar = all_but(INPUTS, "restarts", "absent", "node_id", "if_there", "timeout_seconds")
     DUE: ClassVar = ("restarts",)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises GaleraError with the member's own evidence when nothing moves any more."""
+        """Wait until the member is Synced. Raises GaleraError, with its log, if progress stops."""
         return CreateResult(str(props["member"]), outs={**without_provider(props), **_await_synced(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again: something that restarts the member, or the way to it, has changed."""
+        """Wait again, because the member restarts or its connection settings have changed."""
         return UpdateResult(outs={**self.taken_over(_olds, _news), **_await_synced(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The state now. A member that is down is a state, not an error, and never a change to be made."""
+        """Record the current state. A member that is down is neither an error nor a change to apply."""
         try:
             with (
                 connect(
@@ -95,7 +94,7 @@ class SyncedMemberProvider(StatelessProvider):
 
 
 class SyncedMember(Resource, module="galera", name="SyncedMember"):
-    """One member: running by the current spec of its service, Synced, Primary, in the cluster's history."""
+    """Waits until a member runs its service's current spec and is Synced and Primary in the right cluster."""
 
     state: pulumi.Output[str]
     """wsrep_local_state_comment; "Unreachable" if a refresh found no SQL."""
@@ -106,7 +105,7 @@ class SyncedMember(Resource, module="galera", name="SyncedMember"):
     node_address: pulumi.Output[str]
     """Address on the overlay network, as last seen."""
     spec: pulumi.Output[str]
-    """Digest of its service's spec when seen; a refresh that finds another one asks for a new proof."""
+    """The digest of the service's spec at the check. A refresh that finds another one repeats the check."""
 
     def __init__(self, name: str, args: SyncedMemberArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         managers = args.manager_ssh
@@ -117,14 +116,14 @@ class SyncedMember(Resource, module="galera", name="SyncedMember"):
 
 
 def _triggers_now(props: Mapping[str, Any]) -> list[Any]:
-    """The recorded triggers, with one more while the service has another spec than when the member was seen.
+    """The recorded triggers, plus one while the service's spec differs from the one that was checked.
 
-    Whoever repairs a service that was changed past the program restarts its member: with this, the proof is
-    made again, and the members after it wait for it.
+    Repairing a service that was changed outside the program restarts its member. The extra trigger repeats
+    the readiness check, so that the following members wait for it.
     """
     recorded = [one for one in props.get("triggers") or () if not str(one).startswith(ALTERED)]
     try:
-        # A spec that several members share changes with each of them, by the program itself.
+        # The program itself changes a shared service's spec with each member, so that is no drift.
         seen = "" if props.get("node_id") else _spec_now(props)
     except (SshError, SwarmError):
         seen = ""

@@ -1,4 +1,4 @@
-"""One wait for one member, which ends when it is Synced."""
+"""Waits for one member to become Synced, and reports its progress meanwhile."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -28,16 +28,16 @@ from providers.swarm.task_view import MOST_RESTARTS, TaskView, spec_digest, task
 
 #: Seconds for a server to answer again after its session broke.
 RECONNECT_SECONDS = 30.0
-#: Seconds after which the task of a member that does not answer is looked at again: three docker commands.
+#: How often to inspect the task of a member that does not answer, which takes three docker commands.
 RECHECK_SECONDS = 3.0
-#: What is lacking while mariadb-upgrade looks at every table, and may rebuild large ones.
+#: The phase in which mariadb-upgrade checks every table, and may rebuild large ones.
 UPGRADES = "Synced, upgrading its system tables"
-#: Refusals of the password in a row; a member that is being set up may refuse it for a moment.
+#: Consecutive password refusals to tolerate: a member that is being set up may refuse it briefly.
 MOST_REFUSALS = 15
 
 
 class SyncedWait:
-    """Two servers that are asked, and what they said last. props: those of a `SyncedMember`."""
+    """Polls the member's server and a swarm manager. props: the inputs of a `SyncedMember`."""
 
     def __init__(self, props: Mapping[str, Any], stack: ExitStack) -> None:
         self._props, self._stack = props, stack
@@ -57,41 +57,41 @@ class SyncedWait:
     def is_there(self) -> bool:
         """Whether the swarm wants the member to run at all."""
 
-        def look() -> bool:
+        def poll() -> bool:
             try:
                 return bool(task_view(self._sessions()[1], self._service, self._node_id).task)
             except NoServiceError:
                 return False
 
-        return self._until(look, "no manager reports it")
+        return self._until(poll, "no manager reports it")
 
     def until_synced(self) -> SqlView:
-        return self._until(self._seen, "not Synced")
+        return self._until(self._poll, "not Synced")
 
-    def _until(self, look: Callable[[], Found | NotYet], lack: str) -> Found:
+    def _until(self, poll: Callable[[], Found | NotYet], problem: str) -> Found:
         def fail(reason: str) -> NoReturn:
             self._phase = reason
-            said = f"{lack}, and there was no progress for {self._patience.seconds:.0f} s"
-            raise GaleraError(self._failure(said))
+            message = f"{problem}, and there was no progress for {self._patience.seconds:.0f} s"
+            raise GaleraError(self._failure(message))
 
         return self._patience.until(
-            look,
+            poll,
             who=self._member,
             gives_up=fail,
             passing=(SshError, SwarmError),
             let_go=self._disconnect,
-            told=self._told,
+            told=self._progress_text,
         )
 
-    def _seen(self) -> SqlView | NotYet:
+    def _poll(self) -> SqlView | NotYet:
         try:
-            found = self._look(*self._sessions())
+            found = self._check(*self._sessions())
         except NoServiceError as exc:
             raise GaleraError(self._failure(str(exc))) from exc
         return NotYet(self._phase) if found is None else found
 
     def spec(self) -> str:
-        """Digest of the spec by which the member runs; empty where several members share it."""
+        """The digest of the member's service spec. Empty if several members share the service."""
         if self._node_id or self._manager is None:
             return ""
         try:
@@ -99,13 +99,13 @@ class SyncedWait:
         except SshError:
             return ""
 
-    def _look(self, server: Session, manager: Session) -> SqlView | None:
-        """The member over SQL if everything about it is as it has to be."""
+    def _check(self, server: Session, manager: Session) -> SqlView | None:
+        """The member's wsrep status if it is ready, otherwise None."""
         if not self._is_settled:
             task = task_view(manager, self._service, self._node_id)
-            self._note(task)
+            self._track_task(task)
             if task.roll == "paused":
-                self._let_roll(server, manager)
+                self._resume_roll(server, manager)
             if not self._is_settled:
                 return None
         try:
@@ -121,7 +121,7 @@ class SyncedWait:
                 raise GaleraError(self._failure(str(exc))) from exc
             return None
         self._refusals = 0
-        return seen if self._is_there(manager, seen) else None
+        return seen if self._is_ready(manager, seen) else None
 
     def _over_sql(self, server: Session) -> SqlView:
         with sql(server, whole(self._props, "port"), str(self._props["password"])) as connection:
@@ -130,8 +130,8 @@ class SyncedWait:
     def _expected_size(self, manager: Session) -> int:
         return expected_size(manager, str(self._props["cluster_name"]), self._props.get("absent") or ())
 
-    def _let_roll(self, server: Session, manager: Session) -> None:
-        """The swarm changes no further member since one has ended too early; with all there it may go on."""
+    def _resume_roll(self, server: Session, manager: Session) -> None:
+        """Resume an update that the swarm paused after a task exited early, once all members are back."""
         try:
             seen = self._over_sql(server)
         except (NoSqlError, SqlDeniedError):
@@ -141,7 +141,7 @@ class SyncedWait:
         if resume_roll(manager, self._service, str(self._props["cluster_name"]), seen.size):
             self._patience.report(self._member, "all members are up, and the swarm is updating the next one")
 
-    def _is_there(self, manager: Session, seen: SqlView) -> bool:
+    def _is_ready(self, manager: Session, seen: SqlView) -> bool:
         self._patience.saw("state", (seen.state, seen.component, seen.size))
         self._phase = f"{seen.state or 'starting'}, {seen.component or 'no component'}"
         if not seen.is_synced:
@@ -149,16 +149,16 @@ class SyncedWait:
             return False
         wanted = str(self._props.get("cluster_uuid") or "")
         if wanted and seen.uuid != wanted:
-            said = f"in the wrong cluster, {seen.uuid}: this stack's cluster UUID is {wanted}"
-            raise GaleraError(self._failure(said))
+            message = f"in the wrong cluster, {seen.uuid}: this stack's cluster UUID is {wanted}"
+            raise GaleraError(self._failure(message))
         size = self._expected_size(manager)
         if seen.size < size and not self._is_ahead(manager):
             self._phase = f"Synced, but the cluster has {seen.size} of {size} members"
             return False
-        return self._has_its_tables()
+        return self._has_current_system_tables()
 
     def _is_ahead(self, manager: Session) -> bool:
-        """Whether nobody is missing but those that get the image of this member after it."""
+        """Whether the only missing members are those that get this member's image after it."""
         if self._node_id or self._server is None or self._task is None:
             return False
         cluster = str(self._props["cluster_name"])
@@ -167,23 +167,23 @@ class SyncedWait:
             self._patience.report(self._member, f"continuing without {', '.join(later)}, to be upgraded next")
         return bool(later)
 
-    def _has_its_tables(self) -> bool:
+    def _has_current_system_tables(self) -> bool:
         if self._server is None or self._task is None:
             return True
-        word, _, failure = own_tables(self._server, self._task.container).partition(" ")
+        state, _, failure = own_tables(self._server, self._task.container).partition(" ")
         self._phase = UPGRADES
-        if word != "failed":
-            return word in ("", "fit")
+        if state != "failed":
+            return state in ("", "fit")
         tries, _, reason = failure.partition(" ")
         self._phase += f" retrying after: {reason}"
-        # The member tries again by itself, for as long as that takes: the reason that it tells may be gone.
+        # The member retries indefinitely, so the first failure seen may be stale. Only a new one counts.
         self._failed_tries = self._failed_tries or tries
         if tries != self._failed_tries:
-            said = f"mariadb-upgrade fails, and no further member is touched: {reason}"
-            raise GaleraError(self._failure(said))
+            message = f"mariadb-upgrade fails, and no further member is touched: {reason}"
+            raise GaleraError(self._failure(message))
         return False
 
-    def _note(self, task: TaskView) -> None:
+    def _track_task(self, task: TaskView) -> None:
         self._task, self._is_settled, self._noted = task, task.is_current, time.monotonic()
         if not task.is_current:
             self._phase = task.phase
@@ -192,38 +192,38 @@ class SyncedWait:
         if len(self._tasks) > MOST_RESTARTS:
             raise GaleraError(self._failure(f"started {len(self._tasks)} times, and exited each time"))
 
-    def _told(self, reason: str) -> str:
-        said = reason
+    def _progress_text(self, reason: str) -> str:
+        text = reason
         if self._server is not None and self._task is not None and self._task.container:
             kilobytes = data_kilobytes(self._server, self._task.container)
             if reason.startswith(UPGRADES) or not reason.startswith("Synced"):
                 self._patience.saw("kilobytes", kilobytes)
-            said += f", {size_text(kilobytes)} of data"
+            text += f", {size_text(kilobytes)} of data"
         if self._manager is not None and self._task is not None and self._task.roll:
             self._patience.saw("rolled", self._rolled.listen(self._manager, self._service))
-            return f"{said}; {self._rolled.words}" if self._rolled.words else said
+            return f"{text}; {self._rolled.words}" if self._rolled.words else text
         if self._server is not None:
-            words = last_words(self._server, self._service)
-            said += f"; {words[0]}" if words else ""
-        return said
+            lines = last_words(self._server, self._service)
+            text += f"; {lines[0]}" if lines else ""
+        return text
 
     def _failure(self, reason: str) -> str:
         seen = f"{self._phase}; {self._rolled.words}" if self._rolled.words else self._phase
-        said = f"{self._member}: {reason} (last seen: {seen})"
-        return said + (evidence(self._server, self._service) if self._server is not None else "")
+        message = f"{self._member}: {reason} (last seen: {seen})"
+        return message + (evidence(self._server, self._service) if self._server is not None else "")
 
     def _sessions(self) -> tuple[Session, Session]:
-        """To the member's server and to a manager, which may be the same."""
+        """Sessions to the member's server and to a manager, which may be the same."""
         if self._server is None:
             target = Target.from_inputs(self._props["ssh"])
             self._server = self._stack.enter_context(connect(target, deadline_seconds=RECONNECT_SECONDS))
         if self._manager is None:
-            doors = self._props["manager_ssh"]
+            managers = self._props["manager_ssh"]
             local = local_swarm(self._server)
             if local is not None and local.is_manager:
                 self._manager = self._server
             else:
-                link = any_manager(doors, patience_seconds=RECONNECT_SECONDS)
+                link = any_manager(managers, patience_seconds=RECONNECT_SECONDS)
                 self._manager = self._stack.enter_context(link)[0]
         return self._server, self._manager
 

@@ -1,6 +1,6 @@
-"""A start of the server that the members would run, on a server of the stack (services/galera/trial).
+"""Validates the members' image and configuration with a test start on a server (services/galera/trial).
 
-It happens in a container without a network, on data that goes with it, and ends with the SSH session.
+The container has no network and only throwaway data, and it stops with the SSH session.
 """
 
 import re
@@ -15,13 +15,13 @@ from providers.galera.upgrade_path import UNKNOWN, Release
 from providers.ssh import Session
 
 LABEL = "galera-swarm.trial"
-#: Seconds for all of it: a refusal takes some starts to be understood, and the image may have to come.
+#: The overall timeout. Finding a refused line takes several starts, and the image may have to be pulled.
 TRIAL_SECONDS = 900.0
-#: So much of what the server says goes into a message.
+#: The most server output to include in a message.
 MOST_CHARACTERS = 400
 
-#: Ends what a killed run has left; finds out how the data of a member that runs here was made. The monitor's
-#: login is the member's own, and may read these variables as anybody may.
+#: Removes the containers of a killed run, and queries the settings that a running member's data was created
+#: with. It uses the member's monitor login, since any account may read these variables.
 _PREPARE = r"""
 docker ps -aq --filter label={label} | xargs -r docker rm -fv >/dev/null
 {container}
@@ -33,7 +33,7 @@ _FACTS = (
     " @@innodb_undo_tablespaces, ' lower_case_table_names=', @@lower_case_table_names,"
     " ' loose_time_zones=', CONVERT_TZ('2024-01-15 12:00:00', 'UTC', 'Europe/Berlin') IS NOT NULL)"
 )
-#: Where memory is short, it is not the members that have to go.
+#: The OOM score makes the kernel kill this container, not a member, when memory is short.
 _RUN = (
     "exec docker run --rm --interactive --network none --log-driver none --label {label} --user 0"
     ' --oom-score-adj 1000 --cpu-shares 512 --env "GALERA_TRIAL_DATA=$data" {settings} --entrypoint bash'
@@ -43,14 +43,14 @@ _MAY_BE_SECRET = re.compile(r"passw|passphrase|secret|auth|token|filekey", re.IG
 
 
 class NotTriedError(GaleraError):
-    """The trial came to no verdict on that server."""
+    """The test start gave no result on that server."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
-    """line: of the user's file, if the server refuses it; 0 if it starts without the file neither.
+    """line: the refused line of the user's option file; 0 if the server does not start even without it.
 
-    words: what the server said, of a configuration that it takes, too. release: what the image has.
+    words: the server's messages, also for an accepted configuration. release: the versions in the image.
     """
 
     line: int | None
@@ -59,9 +59,9 @@ class Verdict:
 
 
 def tried_on(server: Session, member: Mapping[str, Any], props: Mapping[str, Any]) -> Verdict:
-    """The verdict of this server's engine. Raises NotTriedError if there is none, SshError if SSH fails.
+    """Run the test start on a server. Raises NotTriedError if it gives no result, SshError if SSH fails.
 
-    member: the one that is to run there. props: those of a `TriedConfiguration`.
+    member: the member that is to run there. props: the inputs of a `TriedConfiguration`.
     """
     text = str(props["my_cnf"])
     settings = " ".join(f"--env {shlex.quote(f'{k}={v}')}" for k, v in sorted(props["settings"].items()))
@@ -75,11 +75,11 @@ def tried_on(server: Session, member: Mapping[str, Any], props: Mapping[str, Any
         timeout_seconds=TRIAL_SECONDS,
         close_stdin=False,
     )
-    first, _, said = done.stdout.partition("\n")
+    first, _, output = done.stdout.partition("\n")
     verdict, _, versions = first.partition(" by ")
     server_version, _, library = versions.partition(" ")
     release = Release(server=server_version, galera=library.strip("-"))
-    words = _hidden("; ".join(said.split("\n")).strip("; "), text)
+    words = _masked("; ".join(output.split("\n")).strip("; "), text)
     match verdict.split():
         case ["good"]:
             return Verdict(line=None, words=words, release=release)
@@ -89,11 +89,11 @@ def tried_on(server: Session, member: Mapping[str, Any], props: Mapping[str, Any
     raise NotTriedError(why)
 
 
-def _hidden(words: str, text: str) -> str:
-    """The server's words without the values of options that may be secrets, and not too many of them."""
-    for line in text.splitlines():
+def _masked(output: str, my_cnf: str) -> str:
+    """The server's output, truncated, and with the values of options that may be secrets masked."""
+    for line in my_cnf.splitlines():
         name, _, value = line.partition("=")
         bare = value.strip().strip("'\"")
         if bare and _MAY_BE_SECRET.search(name):
-            words = words.replace(bare, "***")
-    return words if len(words) <= MOST_CHARACTERS else f"{words[:MOST_CHARACTERS]}…"
+            output = output.replace(bare, "***")
+    return output if len(output) <= MOST_CHARACTERS else f"{output[:MOST_CHARACTERS]}…"

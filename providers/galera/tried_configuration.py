@@ -1,4 +1,4 @@
-"""The members' image and configuration, found to fit them before any member is given either."""
+"""Validates the members' image and configuration before any member receives them."""
 
 import sys
 from collections.abc import Mapping, Sequence
@@ -18,23 +18,23 @@ from providers.galera.upgrade_path import UNTOUCHED, MemberRun, refusal
 from providers.ssh import SshError, Target, connect
 from providers.stateless import StatelessProvider, without_provider
 
-#: Seconds for a server to answer; another one is asked then.
+#: How long to wait for a server before trying the next one.
 PATIENCE_SECONDS = 30.0
 
-#: What members without TLS speak. Before there was any, nothing of it was recorded.
+#: The TLS modes of members without TLS. States from before TLS support record none.
 WITHOUT_TLS: Final = {"clients": "none", "members": "none"}
 
 
 @dataclass(frozen=True, kw_only=True)
 class TriedConfigurationArgs:
-    """What the members are about to run with.
+    """The image and configuration that the members are about to receive.
 
-    members: the first one whose server can try it does.
-    image: the pinned one. scripts: the bundle that begins the trial.
-    my_cnf: the user's option file. settings: of the members' environment, what goes into their configuration.
-    past: long-term releases that an upgrade may go past. absent: members that are gone for good.
-    backed_up: whether agents beside them take backups.
-    tls: what they speak, by the keys of `database.tls`; a change of it restarts them.
+    members: the validation runs on the first of their servers that can run it.
+    image: the pinned image. scripts: the script bundle that runs the test start.
+    my_cnf: the user's option file. settings: the environment variables that affect the configuration.
+    past: long-term releases that an upgrade may skip. absent: permanently lost members.
+    backed_up: whether the members have backup agents.
+    tls: the TLS modes, by the keys of `database.tls`. Changing them restarts the members.
     """
 
     members: Sequence[MemberVolume]
@@ -49,32 +49,32 @@ class TriedConfigurationArgs:
 
 
 class TriedConfigurationProvider(StatelessProvider):
-    """Tries again when anything that goes into the configuration has changed, and else does nothing."""
+    """Repeats the validation whenever something that affects the configuration has changed."""
 
     INPUTS: ClassVar = inputs_of(TriedConfigurationArgs)
     COMPARED: ClassVar = all_but(INPUTS, "members", "past", "absent", "backed_up")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises GaleraError if the members or the server refuse it, and also if nobody could try it."""
-        writer = _ensure_taken(props, may_be_new=True)
+        """Raises GaleraError if the change is refused, and also if no server could validate it."""
+        writer = _validate(props, may_be_new=True)
         return CreateResult("tried", outs={**without_provider(props), "writer": writer})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """As ever, also for a stack from before there was TLS."""
+        """Treat a state from before TLS support as one without TLS."""
         return super().diff(_id, {"tls": WITHOUT_TLS, **_olds}, _news)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same for what it is now. Agents that were to run before have to, if they are still wanted."""
+        """Validate again. Backup agents are required if the stack had them and still declares them."""
         has_agents = bool(_olds.get("backed_up") and _news.get("backed_up"))
-        writer = _ensure_taken(_news, has_agents=has_agents, tls=_olds.get("tls", WITHOUT_TLS))
+        writer = _validate(_news, has_agents=has_agents, tls=_olds.get("tls", WITHOUT_TLS))
         return UpdateResult(outs={**without_provider(_news), "writer": writer})
 
 
 class TriedConfiguration(Resource, module="galera", name="TriedConfiguration"):
-    """Whatever starts or restarts a member has to wait for this."""
+    """Every resource that starts or restarts a member must depend on this validation."""
 
     writer: pulumi.Output[str | None]
-    """The member that took the writes then; None before there is any."""
+    """The member that was the writer during the validation; None if there was none yet."""
 
     def __init__(
         self, name: str, args: TriedConfigurationArgs, opts: pulumi.ResourceOptions | None = None
@@ -84,7 +84,7 @@ class TriedConfiguration(Resource, module="galera", name="TriedConfiguration"):
         )
 
 
-def _ensure_taken(
+def _validate(
     props: Mapping[str, Any],
     *,
     may_be_new: bool = False,
@@ -93,21 +93,21 @@ def _ensure_taken(
 ) -> str | None:
     image = str(props["image"]).partition("@")[0]
     verdict, run = _verdict(props)
-    members = _others_too(run, props) if run.is_there or not may_be_new else []
+    members = _all_runs(run, props) if run.is_there or not may_be_new else []
     refused = refusal(
         members, image, verdict.release, past=props.get("past") or (), absent=props.get("absent") or ()
-    ) or _out_of_reach(members, props, tls)
+    ) or _tls_change_refusal(members, props, tls)
     if refused:
         raise GaleraError(refused)
     if verdict.line is not None:
-        raise GaleraError(_refused(verdict, image, str(props["my_cnf"]), members))
+        raise GaleraError(_refusal_message(verdict, image, str(props["my_cnf"]), members))
     if verdict.words:
         print(f"warning: the server of {image} starts, but logs: {verdict.words}", file=sys.stderr)
     ensure_backup(props["members"], members, image, verdict.release, has_agents=has_agents)
     return next((one.oldest for one in members if one.oldest), None)
 
 
-def _refused(verdict: Verdict, image: str, my_cnf: str, members: Sequence[MemberRun]) -> str:
+def _refusal_message(verdict: Verdict, image: str, my_cnf: str, members: Sequence[MemberRun]) -> str:
     if not verdict.line:
         return (
             f"the server of {image} does not start as a member, whatever database.myCnf says:"
@@ -116,34 +116,34 @@ def _refused(verdict: Verdict, image: str, my_cnf: str, members: Sequence[Member
     option = my_cnf.split("\n")[verdict.line - 1].partition("=")[0].strip()
     return (
         f"the server of {image} refuses line {verdict.line} of database.myCnf, {option}:"
-        f" {verdict.words};{_gone(verdict, members)} no member was touched: fix the line and run"
+        f" {verdict.words};{_removal_hint(verdict, members)} no member was touched: fix the line and run"
         " `galera-swarm up` again"
     )
 
 
-def _out_of_reach(
+def _tls_change_refusal(
     members: Sequence[MemberRun], props: Mapping[str, Any], tls: Mapping[str, str] | None
 ) -> str:
-    """Why the members cannot change over from what they speak; empty if they can, or need not.
+    """Why the members cannot change their TLS modes now. Empty if they can, or if nothing changes.
 
-    The first one would restart, and then wait for one that is down until patience is over. Whose server
-    answers is no reason: it may be this very change that brings its member back.
+    The first member would restart and then wait for an unreachable one until the timeout. A member that is
+    down on a reachable server is no obstacle, since this change may be what brings it back.
     """
     wanted = props.get("tls") or {}
-    moved = [key for key in sorted(wanted) if tls and tls.get(key) != wanted[key]]
-    away = [one for one in members if one.is_out_of_reach and one.member not in (props.get("absent") or ())]
-    if not tls or not moved or not away:
+    changed = [key for key in sorted(wanted) if tls and tls.get(key) != wanted[key]]
+    down = [one for one in members if one.is_out_of_reach and one.member not in (props.get("absent") or ())]
+    if not tls or not changed or not down:
         return ""
-    changes = " and ".join(f"database.tls.{key} {wanted[key]} instead of {tls.get(key)}" for key in moved)
+    changes = " and ".join(f"database.tls.{key} {wanted[key]} instead of {tls.get(key)}" for key in changed)
     return (
-        f"{changes} needs a rolling restart, and {', '.join(f'{one.member} {one.lacks}' for one in away)};"
+        f"{changes} needs a rolling restart, and {', '.join(f'{one.member} {one.lacks}' for one in down)};"
         f" {UNTOUCHED}: bring its server back first (or list permanently lost members in database.absent),"
         " and run `galera-swarm up` again"
     )
 
 
-def _gone(verdict: Verdict, members: Sequence[MemberRun]) -> str:
-    """The members run with the file as it was: an option that nobody knows may be one that they have."""
+def _removal_hint(verdict: Verdict, members: Sequence[MemberRun]) -> str:
+    """A hint for an unknown option during an upgrade: the new release series may have removed it."""
     lines = {one.release.line for one in members if one.release}
     if "unknown" not in verdict.words or not lines or min(lines) >= verdict.release.line:
         return ""
@@ -151,14 +151,14 @@ def _gone(verdict: Verdict, members: Sequence[MemberRun]) -> str:
     return f" if the members accepted this option until now, {line} has removed it;"
 
 
-def _others_too(run: MemberRun, props: Mapping[str, Any]) -> list[MemberRun]:
-    """All members, one of which has been asked."""
+def _all_runs(run: MemberRun, props: Mapping[str, Any]) -> list[MemberRun]:
+    """What all members run, given the one that has already been queried."""
     others = [one for one in props["members"] if one["member"] != run.member]
     return [run, *member_runs(others)]
 
 
 def _verdict(props: Mapping[str, Any]) -> tuple[Verdict, MemberRun]:
-    """That of the first server which comes to one, and what the member there runs."""
+    """The result from the first server that gives one, and what the member on that server runs."""
     reasons: list[str] = []
     for member in props["members"]:
         try:
@@ -166,8 +166,8 @@ def _verdict(props: Mapping[str, Any]) -> tuple[Verdict, MemberRun]:
                 return tried_on(server, member, props), member_run(server, member)
         except (SshError, NotTriedError) as exc:
             reasons.append(str(exc))
-    said = (
+    message = (
         f"the members' configuration could not be validated, so no member was touched: {'; '.join(reasons)};"
         " fix that and run `galera-swarm up` again"
     )
-    raise GaleraError(said)
+    raise GaleraError(message)

@@ -1,10 +1,10 @@
-"""Which server may follow which on the members' data, and how far a cluster may go while it runs.
+"""The rules for which release may follow which, and for how far one rolling upgrade may go.
 
-MariaDB's makers support members of two releases in one cluster only if no long-term release lies between
-(mariadb.com/docs: "General Upgrade Information", "Upgrading Galera Cluster"). No server opens what a newer
-one has written. Galera's library counts by itself: some of its releases raise the group's protocol, also
-within one release of the server, and then the group takes no older one any more (its release notes for
-26.4.18, 19, 21, 24 and 25).
+Upstream supports two MariaDB releases in one cluster only if no long-term release lies between them
+(mariadb.com/docs: "General Upgrade Information", "Upgrading Galera Cluster"). No server opens data that a
+newer one has written. The Galera library is versioned separately: some of its releases raise the group
+protocol version, even within one server release, and the group then rejects older libraries (see its release
+notes for 26.4.18, 19, 21, 24 and 25).
 """
 
 from collections.abc import Collection, Sequence
@@ -16,8 +16,8 @@ Line = tuple[int, int]
 
 #: MariaDB's long-term releases with Galera 4, the oldest first (mariadb.org/about, "Maintenance policy").
 LONG_TERM: tuple[Line, ...] = ((10, 4), (10, 5), (10, 6), (10, 11), (11, 4), (11, 8), (12, 3))
-#: From here on, rows of tables with a history end otherwise (2106 in the place of 2038). A newer member does
-#: not find a row that an older one changes, and is put out of the cluster (seen from 10.11 to 11.8).
+#: From this series on, the current rows of system-versioned tables end in 2106 instead of 2038. A newer
+#: member cannot find a row that an older one changes, and is evicted (observed from 10.11 to 11.8).
 OTHER_HISTORY: Line = (11, 5)
 PAGE = "docs/how-to/upgrade.md"
 UNTOUCHED = "no member was touched"
@@ -25,9 +25,9 @@ UNTOUCHED = "no member was touched"
 
 @dataclass(frozen=True, kw_only=True)
 class Release:
-    """A server with its Galera library, as they say their versions: `11.8.6-MariaDB`, `26.4.23(r1a2b)`.
+    """The versions of a server and its Galera library, as reported: `11.8.6-MariaDB`, `26.4.23(r1a2b)`.
 
-    galera: empty where it is not known.
+    galera: empty if unknown.
     """
 
     server: str
@@ -35,43 +35,42 @@ class Release:
 
     @property
     def line(self) -> Line:
-        """Such as 11.8, within which the form of the data stays."""
+        """The release series, such as 11.8, within which the data format stays the same."""
         major, minor, *_ = (*numbers_in(self.server), 0, 0)
         return major, minor
 
     @property
     def is_mariadb(self) -> bool:
-        """Whether it is MariaDB's, whose data no other server opens.
+        """Whether the server is MariaDB, whose data no other flavor opens.
 
-        The note in a member's volume has numbers alone; MySQL's are all below 10.
+        The version recorded in a member's volume has only numbers, and MySQL's are all below 10.
         """
         return "mariadb" in self.server.lower() or self.line >= (10, 0)
 
     def is_older_than(self, other: "Release") -> bool:
-        """Whether one of the two is older; what is not known is not."""
+        """Whether the server or the library is older. An unknown library version is not compared."""
         mine, theirs = numbers_in(self.galera)[-2:], numbers_in(other.galera)[-2:]
         return numbers_in(self.server) < numbers_in(other.server) or bool(mine and theirs and mine < theirs)
 
     def __str__(self) -> str:
-        """For people."""
         name = "MariaDB " if self.is_mariadb else ""
         library = f" with Galera {self.galera.partition('(')[0]}" if self.galera else ""
         return f"{name}{'.'.join(map(str, numbers_in(self.server)))}{library}"
 
 
-#: What nobody could tell.
+#: A release that could not be determined.
 UNKNOWN = Release(server="")
 
 
 @dataclass(frozen=True, kw_only=True)
 class MemberRun:
-    """What a member runs, or what its data was last served by.
+    """What a member is running, or what last ran on its data.
 
-    release: None where nobody can tell. served: what its data was last served by, if that is another one.
-    lacks: why it is not Synced; empty if it is. image: that it runs.
-    versioned: a table WITH SYSTEM VERSIONING, if there is any; None if it could not be asked.
-    oldest: who has been in its view for longest, and so takes the writes (services/galera/writer.sh).
-    is_out_of_reach: its server does not answer.
+    release: None if unknown. served: the release that last ran on its data, if that is a different one.
+    lacks: why it is not Synced; empty if it is. image: the image that it runs.
+    versioned: a table WITH SYSTEM VERSIONING, if there is any; None if the query failed.
+    oldest: the longest-standing member of its view, which is the writer (services/galera/writer.sh).
+    is_out_of_reach: its server is unreachable.
     """
 
     member: str
@@ -85,7 +84,7 @@ class MemberRun:
 
     @property
     def is_there(self) -> bool:
-        """Whether there is a member at all: one that runs, or that has run."""
+        """Whether the member exists: it is running or has run before."""
         return bool(self.image or self.release or self.lacks)
 
 
@@ -97,9 +96,9 @@ def refusal(
     past: Collection[str] = (),
     absent: Collection[str] = (),
 ) -> str:
-    """Why these members cannot be given this image, as a sentence with its remedy; empty if they can.
+    """Why the members cannot move to this image, as a message with a remedy. Empty if they can.
 
-    past: long-term releases that the user wants to go past. absent: members that are gone for good.
+    past: long-term releases that the user allows skipping. absent: permanently lost members.
     """
     if not numbers_in(to.server):
         return ""
@@ -111,35 +110,35 @@ def refusal(
                 f" data; {UNTOUCHED}: revert database.flavor and database.image"
             )
         if to.is_older_than(one.served or release):
-            return _no_way_back(one, one.served or release, image, to)
+            return _downgrade_refusal(one, one.served or release, image, to)
     older = [release for _, release in known if release.is_older_than(to)]
     if not older:
         return ""
     oldest = min(older, key=lambda release: numbers_in(release.server))
     between = [_text(line) for line in skipped(oldest.line, to.line)] if to.is_mariadb else []
     if not_allowed := [line for line in between if line not in past]:
-        return _too_far(oldest, image, to, not_allowed[0], between)
-    told = [one.versioned for one in members if one.versioned is not None]
-    if oldest.line < OTHER_HISTORY <= to.line and (any(told) or not told):
-        return _loses_history(next(filter(None, told), ""), image)
-    return "" if _has_begun(known, to) else _not_whole(members, image, absent)
+        return _skip_refusal(oldest, image, to, not_allowed[0], between)
+    versioned = [one.versioned for one in members if one.versioned is not None]
+    if oldest.line < OTHER_HISTORY <= to.line and (any(versioned) or not versioned):
+        return _versioning_refusal(next(filter(None, versioned), ""), image)
+    return "" if _has_begun(known, to) else _unhealthy_refusal(members, image, absent)
 
 
 def skipped(begin: Line, end: Line) -> list[Line]:
-    """The long-term releases that lie between two lines."""
+    """The long-term releases strictly between two release series."""
     return [line for line in LONG_TERM if begin < line < end]
 
 
 def _has_begun(known: Sequence[tuple[MemberRun, Release]], to: Release) -> bool:
-    """An upgrade that was interrupted has to go on, whoever is down: the new image may be the remedy.
+    """Whether this upgrade was interrupted. It must then go on with members down: it may be their fix.
 
-    One to a line that no member has yet is another upgrade.
+    Moving to a release series that no member runs yet is a new upgrade.
     """
     releases = [release for _, release in known]
     return len({numbers_in(one.server) for one in releases}) > 1 and to.line in {one.line for one in releases}
 
 
-def _no_way_back(one: MemberRun, release: Release, image: str, to: Release) -> str:
+def _downgrade_refusal(one: MemberRun, release: Release, image: str, to: Release) -> str:
     has = f"{image} is {to}, older than what {one.member} has run, {release}"
     if numbers_in(to.server) >= numbers_in(release.server):
         remedy = f"use an image whose Galera is {release.galera.partition('(')[0]} or newer"
@@ -149,7 +148,7 @@ def _no_way_back(one: MemberRun, release: Release, image: str, to: Release) -> s
     return f"{has}, and a downgrade is not possible; {UNTOUCHED}: {remedy} ({PAGE})"
 
 
-def _too_far(oldest: Release, image: str, to: Release, first: str, between: Sequence[str]) -> str:
+def _skip_refusal(oldest: Release, image: str, to: Release, first: str, between: Sequence[str]) -> str:
     repository, _, _ = image.rpartition(":") if ":" in image.rpartition("/")[2] else (image, "", "")
     return (
         f"{image} is MariaDB {_text(to.line)} and the members run {_text(oldest.line)}, which upstream does"
@@ -158,7 +157,7 @@ def _too_far(oldest: Release, image: str, to: Release, first: str, between: Sequ
     )
 
 
-def _loses_history(table: str, image: str) -> str:
+def _versioning_refusal(table: str, image: str) -> str:
     if not table:
         return (
             f"with {image}, tables WITH SYSTEM VERSIONING would evict members from the cluster, and no"
@@ -173,7 +172,7 @@ def _loses_history(table: str, image: str) -> str:
     )
 
 
-def _not_whole(members: Sequence[MemberRun], image: str, absent: Collection[str]) -> str:
+def _unhealthy_refusal(members: Sequence[MemberRun], image: str, absent: Collection[str]) -> str:
     lacking = [f"{one.member} {one.lacks}" for one in members if one.lacks and one.member not in absent]
     if not lacking:
         return ""

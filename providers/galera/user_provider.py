@@ -1,4 +1,4 @@
-"""What happens to a `DatabaseUser`: made with exactly the declared grants, read from the server, dropped."""
+"""The `DatabaseUser` resource: an account with exactly the declared password and grants."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -18,7 +18,7 @@ from providers.galera.accounts import (
 )
 from providers.galera.errors import GaleraError
 from providers.galera.grants import as_declared, declared, problem, shown, statements
-from providers.galera.sql import WRITER_ROLE, any_member, rows, say
+from providers.galera.sql import WRITER_ROLE, any_member, execute, rows
 from providers.ssh import SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, holds_unknown, whole, without_provider
 
@@ -45,11 +45,11 @@ class Grant(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class DatabaseUserArgs:
-    """Who the user is and what it may do.
+    """An account and its privileges.
 
-    members: servers of the members, tried in this order.
-    host: from where it may connect, in MariaDB's form ("%" for anywhere).
-    password, previous_password: secrets; only their hashes go to the servers. Both log in.
+    members: the members' servers, tried in this order.
+    host: from where it may connect, in MariaDB's notation ("%" for anywhere).
+    password, previous_password: secrets; only their hashes go to the servers. Both are accepted.
     require_tls, max_connections: None lifts what was declared before, and leaves alone what was set by SQL.
     """
 
@@ -73,10 +73,10 @@ class DatabaseUserProvider(StatelessProvider):
     COMPARED: ClassVar = INPUTS
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse accounts that are the server's own, and grants that cannot be written."""
+        """Refuse system accounts and invalid grants."""
         inputs, failures = without_provider(news), []
         user = inputs.get("user")
-        if not holds_unknown(user) and (_is_taken(str(user)) or len(str(user)) > 80):
+        if not holds_unknown(user) and (_is_reserved(str(user)) or len(str(user)) > 80):
             failures.append(CheckFailure("user", f"{user!r} is not a valid name for a user"))
         if not holds_unknown(inputs.get("grants")):
             reasons = [problem(grant) for grant in inputs.get("grants") or ()]
@@ -84,17 +84,16 @@ class DatabaseUserProvider(StatelessProvider):
         return CheckResult(inputs, failures)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Make the account, or bring the one that is there to the declared password and grants."""
+        """Create the account, or give an existing one the declared password and grants."""
         self._apply({}, props)
         return CreateResult(f"{props['user']}@{props['host']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Bring the account to what is declared."""
         self._apply(_olds, _news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone if a member that takes SQL does not have it; any other difference is a change."""
+        """Report a missing account as gone, and any other difference as drift."""
         try:
             with any_member(props) as connection:
                 drift = _drift(connection, props)
@@ -103,15 +102,16 @@ class DatabaseUserProvider(StatelessProvider):
         return gone() if drift is None else self.found(id_, {**props, **drift})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Drop the account."""
         user, host = str(_props["user"]), str(_props["host"])
         drop = "DROP USER IF EXISTS %s@%s"
-        say(_props, f"user {user}", lambda connection: rows(connection, drop, user, host), or_its_own=True)
+        execute(
+            _props, f"user {user}", lambda connection: rows(connection, drop, user, host), or_its_own=True
+        )
 
     def _apply(self, olds: Mapping[str, Any], props: Mapping[str, Any]) -> None:
         user, host = str(props["user"]), str(props["host"])
 
-        def made(connection: "SqlConnection") -> None:
+        def apply(connection: "SqlConnection") -> None:
             set_password(connection, user, host, str(props["password"]), _previous(props))
             if clauses := _restricting(olds, props):
                 rows(connection, f"ALTER USER %s@%s {clauses}", user, host)
@@ -119,7 +119,7 @@ class DatabaseUserProvider(StatelessProvider):
             for statement in statements(_grants(connection, user, host), wanted):
                 rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)
 
-        say(props, f"user {user}", made)
+        execute(props, f"user {user}", apply)
 
 
 class DatabaseUser(Resource, module="galera", name="DatabaseUser"):
@@ -145,7 +145,7 @@ def _restricting(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
 
 
 def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, Any] | None:
-    """The properties that the server has otherwise; None if it lacks the account."""
+    """The properties that differ on the server, or None if the account is missing."""
     user, host, previous = str(props["user"]), str(props["host"]), _previous(props)
     stored = stored_password(connection, user, host)
     if stored is None:
@@ -160,7 +160,7 @@ def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, A
     return drift | {key: value for key, value in actual if props.get(key) not in (None, value)}
 
 
-def _is_taken(user: str) -> bool:
+def _is_reserved(user: str) -> bool:
     return user.lower() in SYSTEM_USERS or user.lower().startswith(SYSTEM_USER_PREFIX)
 
 

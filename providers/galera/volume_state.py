@@ -1,4 +1,4 @@
-"""What lies in a member's data volume, seen from its server without touching it."""
+"""Inspects a member's data volume from its server, without changing it."""
 
 import shlex
 from collections.abc import Mapping
@@ -8,10 +8,10 @@ from typing import Any
 from providers.ssh import Session
 
 NULL_UUID = "00000000-0000-0000-0000-000000000000"
-#: Seconds that looking into a volume may take.
+#: The timeout for inspecting a volume.
 LOOK_SECONDS = 60.0
 
-#: Sets $m to where the data of a member lies on its server, and ends with 0 where there is none yet.
+#: Sets $m to the member's data directory on its server. Exits with 0 if there is none yet.
 _LOCATE = r"""
 v={volume} s={service}
 if [ -n "$v" ]; then
@@ -26,7 +26,7 @@ else
 fi
 """
 
-_LOOK = r"""
+_INSPECT = r"""
 k=$m/.galera-swarm
 echo "mountpoint=$m"
 [ -e "$m/ibdata1" ] && echo "ibdata=yes"
@@ -43,11 +43,11 @@ echo "kilobytes=$(du -sk "$m" | cut -f 1)"
 
 @dataclass(frozen=True, kw_only=True)
 class VolumeState:
-    """mountpoint: where the volume lies on its server; empty if there is no such volume.
+    """The contents of a data volume. mountpoint: its path on the server; empty if it does not exist.
 
-    uuid, seqno: of grastate.dat, empty if there is none. made_by, born, permit: permit ids: the one the data
-    was made by, the one whose birth is over, the one that waits to be used. offer: the digest of what lies
-    beside the last. view: the last Primary view.
+    uuid, seqno: from grastate.dat; empty without that file. view: the last Primary view.
+    made_by, born, permit: the IDs of the bootstrap permits that created the data, whose bootstrap has
+    finished, and that is still unused. offer: the digest of the unused permit's init scripts.
     """
 
     mountpoint: str = ""
@@ -63,18 +63,18 @@ class VolumeState:
 
     @property
     def history(self) -> str:
-        """UUID of the history the data belongs to; empty if it belongs to none."""
+        """The cluster UUID that the data belongs to, or "" if there is none."""
         if self.uuid and self.uuid != NULL_UUID:
             return self.uuid
         return self.view.split()[0] if self.view else ""
 
     @property
     def is_blank(self) -> bool:
-        """Whether nothing in it could be anybody's data."""
+        """Whether the volume holds nothing that could be a cluster's data."""
         return not (self.has_tables or self.history or self.made_by or self.born or self.permit)
 
     def shown(self) -> str:
-        """What is there, for a message."""
+        """A description of the contents, for messages."""
         parts = []
         if self.has_tables:
             parts.append(f"{self.kilobytes} KiB with tables")
@@ -89,31 +89,31 @@ class VolumeState:
 
 
 def locating(member: Mapping[str, Any]) -> str:
-    """Shell that sets $m to where a member (`MemberVolume`) has its data, or ends if there is none yet."""
+    """Shell code that sets $m to a `MemberVolume`'s data directory, or exits if there is none yet."""
     service = str(member.get("service") or member["member"])
     return _LOCATE.format(volume=shlex.quote(str(member["volume"])), service=shlex.quote(service))
 
 
 def look(server: Session, member: Mapping[str, Any]) -> VolumeState:
     """The state of a member's volume. Raises CommandFailedError if Docker does not answer."""
-    said = server.must(
-        locating(member) + _LOOK,
+    output = server.must(
+        locating(member) + _INSPECT,
         doing=f"inspecting the volume of {member['member']}",
         timeout_seconds=LOOK_SECONDS,
     )
-    return _state(dict(line.split("=", 1) for line in said.splitlines() if "=" in line))
+    return _state(dict(line.split("=", 1) for line in output.splitlines() if "=" in line))
 
 
-def _state(said: Mapping[str, str]) -> VolumeState:
+def _state(fields: Mapping[str, str]) -> VolumeState:
     return VolumeState(
-        mountpoint=said.get("mountpoint", ""),
-        has_tables="ibdata" in said or "system" in said,
-        uuid=said.get("uuid", "").strip(),
-        seqno=said.get("seqno", "").strip(),
-        made_by=said.get("made_by", "").strip(),
-        born=said.get("born", "").strip(),
-        permit=said.get("permit", "").strip(),
-        offer=said.get("offer", "").strip(),
-        view=said.get("view", "").strip(),
-        kilobytes=int(said.get("kilobytes") or 0),
+        mountpoint=fields.get("mountpoint", ""),
+        has_tables="ibdata" in fields or "system" in fields,
+        uuid=fields.get("uuid", "").strip(),
+        seqno=fields.get("seqno", "").strip(),
+        made_by=fields.get("made_by", "").strip(),
+        born=fields.get("born", "").strip(),
+        permit=fields.get("permit", "").strip(),
+        offer=fields.get("offer", "").strip(),
+        view=fields.get("view", "").strip(),
+        kilobytes=int(fields.get("kilobytes") or 0),
     )

@@ -10,7 +10,7 @@ import pytest
 from pymysql._auth import scramble_native_password
 
 from providers.galera import GaleraError, sql
-from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, identifier, say
+from providers.galera.sql import NoSqlError, SqlBusyError, SqlDeniedError, any_member, execute, identifier
 from providers.ssh import Completed, ConnectionLostError, Session, Target, UnreachableError
 
 
@@ -295,7 +295,7 @@ class TestSay:
             if troubles:
                 raise troubles.pop()
 
-        say(self.PROPS, "user shop", statements)
+        execute(self.PROPS, "user shop", statements)
         assert troubles == []
 
     def test_what_does_not_pass_is_told_in_its_own_words(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -306,7 +306,7 @@ class TestSay:
             raise trouble
 
         with pytest.raises(GaleraError, match="Lock wait timeout exceeded"):
-            say(self.PROPS, "user shop", statements)
+            execute(self.PROPS, "user shop", statements)
 
     def test_what_fails_for_good_is_told_at_once(self) -> None:
         said, trouble = [], GaleraError("You have an error in your SQL syntax")
@@ -316,5 +316,5 @@ class TestSay:
             raise trouble
 
         with pytest.raises(GaleraError, match="syntax"):
-            say(self.PROPS, "user shop", statements)
+            execute(self.PROPS, "user shop", statements)
         assert said == ["once"]
