@@ -1,4 +1,4 @@
-"""A private certificate authority, and the certificates it signs: keys are secrets, renewal is a diff."""
+"""A private CA and the certificates that it signs. Keys are secrets, and a due renewal shows as a diff."""
 
 from providers.pki.authority import Authority, AuthorityArgs, AuthorityProvider
 from providers.pki.certificate import Certificate, CertificateArgs, CertificateProvider

@@ -1,7 +1,7 @@
-"""A certificate authority of the stack's own. Its key is made once; its certificate is renewed with that key.
+"""The stack's own CA. Its key is generated once, and its certificate is renewed with the same key.
 
-Whatever it has signed stays valid across a renewal, since signatures are checked with the key. Another key
-comes in steps, and only when it is asked for (succession.py).
+Certificates that it has signed stay valid across a renewal, since signatures are checked against the key. The
+key is rotated only on request, in steps (succession.py).
 """
 
 import secrets
@@ -21,9 +21,10 @@ from providers.stateless import StatelessProvider, without_provider
 
 @dataclass(frozen=True, kw_only=True)
 class AuthorityArgs:
-    """common_name: what people see as the issuer; another one is another authority.
+    """common_name: the issuer's name. Changing it creates a new CA.
 
-    valid_days, renew_days: the window is longer than the life of what it signs, so that nothing is cut short.
+    valid_days, renew_days: the renewal window exceeds the lifetime of signed certificates, so none is cut
+    short.
     """
 
     common_name: pulumi.Input[str]
@@ -32,14 +33,14 @@ class AuthorityArgs:
 
 
 class AuthorityProvider(StatelessProvider):
-    """Makes key and certificate; an update makes the certificate anew and keeps the key."""
+    """Generates a key and a certificate. An update renews the certificate and keeps the key."""
 
     INPUTS: ClassVar = inputs_of(AuthorityArgs)
     IDENTITY: ClassVar = ("common_name",)
     COMPARED: ClassVar = all_but(INPUTS, "renew_days")
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse a renewal window that is no window, and a step that is none."""
+        """Refuse an invalid renewal window, and an unknown rotation step."""
         found = failures(news)
         try:
             step_of_this_run()
@@ -48,26 +49,26 @@ class AuthorityProvider(StatelessProvider):
         return CheckResult(without_provider(news), found)
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """As declared, and a change once the renewal window has begun, or a step to another key is due."""
+        """Also report a change once the renewal window has begun, or when a rotation step is due."""
         declared = super().diff(_id, _olds, _news)
         if declared.changes is not True and (is_due(_olds, _news) or step_due(_olds)):
             return DiffResult(changes=True, replaces=[])
         return declared
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """A new key, and the certificate over it."""
+        """Generate a key and its self-signed certificate."""
         # Lazy: the package is slow to load, and a diff does without it.
         from providers.pki.x509 import new_key
 
         inputs = without_provider(props)
         signed = _signed(inputs, new_key())
-        # Said from the beginning: an output that is missing is unknown to each preview, which would announce
-        # a restart to whoever is given it.
+        # `oldest_id` is set from the start: a missing output is unknown in every preview, which would then
+        # announce a restart of everything that uses it.
         outs = {**inputs, **signed, "oldest_id": signed["authority_id"]}
         return CreateResult(secrets.token_hex(8), outs=outs)
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The next step to another key, if one is due; else the same key under a new certificate."""
+        """Take the next rotation step if one is due. Otherwise renew the certificate with the same key."""
         outs = self.taken_over(_olds, _news)
         step, validity, now = step_due(_olds), Validity.from_props(outs), datetime.now(UTC)
         if step:
@@ -83,16 +84,16 @@ class Authority(Resource, module="pki", name="Authority"):
     """One certificate authority."""
 
     certificate: pulumi.Output[str]
-    """PEM, for everybody who has to trust what it signs. While it changes to another key there are two, that
-    of the one who signs first."""
+    """PEM, for everything that must trust the CA. During a rotation it holds two certificates, that of the
+    signing key first."""
     private_key: pulumi.Output[str]
     """PEM, a secret."""
     authority_id: pulumi.Output[str]
-    """Digest of its public key: the same as long as certificates need not be signed anew."""
+    """The digest of its public key. It changes only when certificates have to be signed again."""
     oldest_id: pulumi.Output[str | None]
-    """The same of the oldest key that is trusted; none where an older release has made it."""
+    """The same digest of the oldest trusted key; None if an older release created the CA."""
     expires: pulumi.Output[str]
-    """End of the certificate, ISO 8601."""
+    """When the certificate expires, in ISO 8601."""
 
     def __init__(self, name: str, args: AuthorityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         hidden = pulumi.ResourceOptions(additional_secret_outputs=["private_key", "heir_key"])

@@ -1,4 +1,4 @@
-"""A certificate for one server or one client, signed by the stack's authority, with a key of its own."""
+"""A certificate for one server or client, with its own key, signed by the stack's CA."""
 
 import ipaddress
 import secrets
@@ -14,17 +14,17 @@ from providers.arguments import all_but, inputs_of, props_of
 from providers.pki.validity import Validity, failures, is_due
 from providers.stateless import StatelessProvider, holds_unknown, without_provider
 
-#: What a certificate may be shown for.
+#: The extended key usages that a certificate may have.
 USAGES = ("server", "client")
 
 
 @dataclass(frozen=True, kw_only=True)
 class CertificateArgs:
-    """Whom it names, and who signs it.
+    """The certificate's subject and its CA.
 
     authority_id, authority_certificate, authority_key: outputs of an `Authority`; the key is a secret.
     common_name: the subject. dns_names, addresses: the names and IP addresses it is valid for; addresses may
-        be unknown in a preview.
+    be unknown in a preview.
     usages: "server", "client", or both.
     """
 
@@ -40,29 +40,29 @@ class CertificateArgs:
 
 
 class CertificateProvider(StatelessProvider):
-    """Every change is a new key and a new certificate; a renewed authority with the same key is no change."""
+    """Every change issues a new key and certificate. A CA renewal with the same key is not a change."""
 
     INPUTS: ClassVar = inputs_of(CertificateArgs)
     COMPARED: ClassVar = all_but(INPUTS, "authority_certificate", "authority_key", "renew_days")
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        """Refuse what no certificate can carry."""
+        """Refuse an invalid lifetime, address or usage."""
         return CheckResult(without_provider(news), [*failures(news), *_misnamed(news)])
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """As declared, and a change once the renewal window has begun."""
+        """Also report a change once the renewal window has begun."""
         declared = super().diff(_id, _olds, _news)
         if declared.changes is not True and is_due(_olds, _news):
             return DiffResult(changes=True, replaces=[])
         return declared
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """A new key, and the certificate over it."""
+        """Generate a key and issue its certificate."""
         inputs = without_provider(props)
         return CreateResult(secrets.token_hex(8), outs={**inputs, **_issued(inputs)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same again: nothing of the old certificate is worth keeping."""
+        """Issue a new key and certificate; nothing of the old ones is reused."""
         outs = self.taken_over(_olds, _news)
         return UpdateResult(outs={**outs, **_issued(outs)})
 
@@ -75,7 +75,7 @@ class Certificate(Resource, module="pki", name="Certificate"):
     private_key: pulumi.Output[str]
     """PEM, a secret."""
     expires: pulumi.Output[str]
-    """End of the certificate, ISO 8601."""
+    """When the certificate expires, in ISO 8601."""
 
     def __init__(self, name: str, args: CertificateArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         hidden = pulumi.ResourceOptions(additional_secret_outputs=["private_key"])
@@ -112,15 +112,15 @@ def _misnamed(props: Mapping[str, Any]) -> list[CheckFailure]:
     addresses = props.get("addresses") or ()
     for address in addresses if isinstance(addresses, list | tuple) else ():
         if not holds_unknown(address) and not _is_address(str(address)):
-            said = (
+            message = (
                 f"the certificate {who} is for {address!r}, which is not an IP address: put names in"
                 " dns_names"
             )
-            found.append(CheckFailure("addresses", said))
+            found.append(CheckFailure("addresses", message))
     usages = props.get("usages") or ()
     if not holds_unknown(usages) and (not usages or set(usages) - set(USAGES)):
-        said = f"the certificate {who} is for {list(usages)}: name one or more of {', '.join(USAGES)}"
-        found.append(CheckFailure("usages", said))
+        message = f"the certificate {who} is for {list(usages)}: name one or more of {', '.join(USAGES)}"
+        found.append(CheckFailure("usages", message))
     return found
 
 

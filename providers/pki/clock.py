@@ -1,4 +1,4 @@
-"""Whether a certificate holds by the clock of the server that is to show it, before anybody is given it."""
+"""Checks that a certificate is valid by the clock of the server that will present it, before deployment."""
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
@@ -10,9 +10,9 @@ PATIENCE_SECONDS = 20.0
 
 
 def mistimed(server: Session, certificates: Mapping[str, str]) -> str:
-    """What is wrong, in words, with the first one that does not hold there now; empty if all do.
+    """A message about the first certificate that is not valid on the server now; empty if all are.
 
-    certificates: whose it is, for people, to its text in PEM. Raises SshError.
+    certificates: a description for the message to the certificate in PEM. Raises SshError.
     """
     # Lazy: the package is slow to load, and a diff does without it.
     from providers.pki.x509 import held
@@ -29,7 +29,7 @@ def mistimed(server: Session, certificates: Mapping[str, str]) -> str:
 
 
 def mistimed_of(member: str, certificate: str, ssh: SshInputs) -> str:
-    """The same of one member's own. A server that does not answer shows it to nobody."""
+    """`mistimed` for one member's certificate. An unreachable server passes, since it presents nothing."""
     try:
         with connect(Target.from_inputs(ssh), deadline_seconds=PATIENCE_SECONDS) as server:
             return mistimed(server, {f"the certificate of {member}": certificate})

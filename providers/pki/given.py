@@ -1,4 +1,4 @@
-"""A certificate that users bring along: what is wrong with it is found before anybody is given it."""
+"""Validates a certificate that the user supplies, before any member receives it."""
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
@@ -15,13 +15,13 @@ from providers.pki.pem import PemError, is_signed
 _CLOCK_SKEW = timedelta(days=1)
 
 Fault = tuple[str, str]
-"""Which of `certificate`, `key` and `authority` it is in, and what it is."""
+"""The faulty part (`certificate`, `key` or `authority`), and the problem."""
 
 
 def faults(certificate: str, key: str, authority: str | None, now: datetime) -> Iterator[Fault]:
-    """Why a server could not show it, or no client could verify it. All are PEM; keys are never repeated.
+    """Why a server could not use the certificate, or no client could verify it. Never quotes a key.
 
-    certificate: the server's own, and those between it and its authority, in any order.
+    All arguments are PEM. certificate: the server's and any intermediate certificates, in any order.
     """
     part = "certificate"
     try:
@@ -42,15 +42,15 @@ def faults(certificate: str, key: str, authority: str | None, now: datetime) -> 
         else:
             yield "key", f"does not belong to the certificate for {_name(chain[0].subject)}"
         return
-    yield from (("certificate", said) for said in _unusable(chain[0], now))
-    yield from (("certificate", said) for said in dict.fromkeys(map(_weak, chain)) if said)
-    yield from (("authority", said) for said in dict.fromkeys(map(_weak, roots)) if said)
+    yield from (("certificate", problem) for problem in _unusable(chain[0], now))
+    yield from (("certificate", problem) for problem in dict.fromkeys(map(_weak, chain)) if problem)
+    yield from (("authority", problem) for problem in dict.fromkeys(map(_weak, roots)) if problem)
     if broken := _broken_chain(chain, roots, now):
         yield broken
 
 
 def served(certificate: str, key: str) -> str:
-    """The file that a server loads, from texts that `faults` has nothing against."""
+    """The PEM file that a server loads, built from texts in which `faults` finds nothing."""
     return pem.written(pem.chain(certificate)) + pem.private_key(key)
 
 
@@ -60,7 +60,7 @@ def ends(certificate: str) -> datetime:
 
 
 def days_left(certificate: str, now: datetime) -> int:
-    """Until then."""
+    """The days until the server's certificate expires."""
     return (ends(certificate) - now).days
 
 
@@ -76,9 +76,9 @@ def names_in(certificate: str) -> list[str]:
 
 
 def is_for(certificate: str, name: str) -> bool:
-    """Whether the server's certificate in a text names this server; False for a text that holds none.
+    """Whether the server's certificate in a text is valid for this name; False if there is none.
 
-    As clients judge it (RFC 9525): in any letter case, and a star stands for the whole first label.
+    Matches like clients do (RFC 9525): ignoring case, and with `*` standing for the whole first label.
     """
     asked = name.lower().removesuffix(".")
     _, dot, domain = asked.partition(".")
@@ -105,14 +105,15 @@ def _unusable(certificate: x509.Certificate, now: datetime) -> Iterator[str]:
         usages = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
     except x509.ExtensionNotFound:
         return
-    # To OpenSSL not even anyExtendedKeyUsage stands for it.
+    # OpenSSL does not accept anyExtendedKeyUsage in place of serverAuth.
     if ExtendedKeyUsageOID.SERVER_AUTH not in usages:
         yield "is not for servers, and clients refuse it: have one issued with extendedKeyUsage serverAuth"
 
 
 def _weak(certificate: x509.Certificate) -> str:
-    """As OpenSSL judges at security level 2, its default: 112 bits (SSL_CTX_set_security_level). The server
-    would not load it, and no client take it. Nobody looks at the signature under a root.
+    """Why OpenSSL's default security level 2 (112 bits, SSL_CTX_set_security_level) rejects it, or "".
+
+    The server would not load it, and no client would accept it. A root's own signature is never checked.
     """
     key = certificate.public_key()
     least = 224 if isinstance(key, ec.EllipticCurvePublicKey) else 2048
@@ -170,8 +171,8 @@ def _broken_chain(
     if issuers and all(one.not_valid_after_utc <= now for one in issuers):
         issuer = issuers[0]
         day = issuer.not_valid_after_utc.date()
-        said = f"holds the issuer {_name(issuer.subject)}, which expired on {day}"
-        return "certificate" if issuer in linked else "authority", f"{said}: get its successor from the CA"
+        message = f"holds the issuer {_name(issuer.subject)}, which expired on {day}"
+        return "certificate" if issuer in linked else "authority", f"{message}: get its successor from the CA"
     return None
 
 

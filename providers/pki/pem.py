@@ -1,4 +1,4 @@
-"""Reads certificates and keys as tools and people leave them, and writes them as OpenSSL loads them.
+"""Parses certificates and keys leniently, and writes them in the form that OpenSSL loads.
 
 Text around the blocks, line ends, indentation and the order of a chain do not matter.
 """
@@ -13,13 +13,13 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.serialization import pkcs7
 
 _BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----).)*)(-----END \1-----)?", re.DOTALL)
-#: What may stand between the characters of a block: white space, also escaped as in JSON.
+#: What may appear between the characters of a block: white space, also escaped as in JSON.
 _SPACE = re.compile(r"\s|\\[rn]")
 _LINE = 64
 
 
 class PemError(ValueError):
-    """Why a text cannot be used, worded to follow the name of its key. It never quotes the text."""
+    """Why a text cannot be used, worded to follow the setting's name. It never quotes the text."""
 
 
 def certificates(text: str) -> list[x509.Certificate]:
@@ -82,12 +82,12 @@ def chain(text: str) -> list[x509.Certificate]:
 
 
 def written(some: Sequence[x509.Certificate]) -> str:
-    """As PEM."""
+    """The certificates as PEM."""
     return "".join(one.public_bytes(serialization.Encoding.PEM).decode() for one in some)
 
 
 def is_signed(certificate: x509.Certificate, by: Sequence[x509.Certificate]) -> bool:
-    """Whether one of these has issued it."""
+    """Whether one of the certificates in `by` has issued this one."""
     for one in by:
         try:
             certificate.verify_directly_issued_by(one)

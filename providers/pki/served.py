@@ -1,4 +1,4 @@
-"""The certificate that a server shows right now, whatever is recorded of it."""
+"""Reads the certificate that a server presents right now, regardless of what the state records."""
 
 import ssl
 import struct
@@ -17,22 +17,22 @@ REPLY_SECONDS = 4.0
 
 
 def served_until(server: Session, host: str, port: int) -> datetime | None:
-    """When the certificate ends that an address shows, as seen from the server; None where none is shown.
+    """When the certificate at an address expires, as seen from the server. None if none is presented.
 
-    Neither the certificate nor its issuer is judged: an expired one is told like any other.
+    The certificate is not verified, so an expired one is reported like any other.
     """
     return _until(server, host, port, lambda _: None)
 
 
 def sql_served_until(server: Session, host: str, port: int) -> datetime | None:
-    """The same of a database server, which shows its certificate when a client asks for TLS."""
+    """`served_until` for a database server, which presents its certificate only if a client requests TLS."""
     return _until(server, host, port, _ask_for_tls)
 
 
 def _until(
     server: Session, host: str, port: int, begin: Callable[["paramiko.Channel"], None]
 ) -> datetime | None:
-    # Lazy: the package is slow to load, and is needed only where something is shown.
+    # Lazy: the package is slow to load, and is needed only to parse a certificate.
     from providers.pki.x509 import end_of
 
     try:
@@ -50,14 +50,15 @@ def _until(
 
 
 def _ask_for_tls(channel: "paramiko.Channel") -> None:
-    """The server speaks first, in one packet: its length in three bytes, a number, and then so much. The
-    answer has capabilities, the largest packet and a character set, and breaks off there (SSLRequest in
-    MariaDB's and MySQL's protocol).
+    """Read the server's greeting and answer with the SSLRequest of MariaDB's and MySQL's protocol.
+
+    A packet is a length in three bytes, a sequence number and the payload. The request holds only the
+    capabilities, the maximum packet size and a character set.
     """
     greeting = _received(channel, int.from_bytes(_received(channel, 4)[:3], "little"))
     if greeting[:1] == b"\xff":
         raise EOFError
-    capabilities = 0x0200 | 0x0800 | 0x8000  # protocol 4.1, TLS, passwords of today
+    capabilities = 0x0200 | 0x0800 | 0x8000  # protocol 4.1, TLS, 4.1 authentication
     channel.sendall(struct.pack("<IIIB23x", 32 | 1 << 24, capabilities, 0, 45))
 
 

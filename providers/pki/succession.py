@@ -1,14 +1,14 @@
-"""Another key for an authority, in three steps, each rolled out as a deployment of its own.
+"""Rotates a CA's key in three steps, each rolled out as a separate deployment.
 
-| Step | Everybody trusts | Certificates are signed by |
+| Step | Trusted keys | Signing key |
 | --- | --- | --- |
-| | the old one | the old one |
-| trust | the old one and the new one | the old one |
-| use | both | the new one |
-| forget | the new one | the new one |
+| | old | old |
+| trust | old and new | old |
+| use | old and new | new |
+| forget | new | new |
 
-So whoever has taken a step already is believed by whoever has not yet, and the other way round. A deployment
-that is told of no step leaves an authority where it is.
+So members that are one step apart always trust each other. A deployment that requests no step leaves the CA
+as it is.
 """
 
 import os
@@ -16,53 +16,55 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-#: Set in the environment, it names the step that each authority takes which has taken the one before.
-#: `make rotate-authority` says it (tools/rotate_authority.py).
+#: The environment variable that requests a step, from every CA that has taken the previous one. `galera-swarm
+#: rotate-authority` sets it (tools/rotate_authority.py).
 STEP_VARIABLE = "GALERA_SWARM_AUTHORITY"
-#: Each step, and those after which it may be taken; empty for an authority that has never taken any.
+#: Each step, and the steps that it may follow; "" is a CA that has never been rotated.
 _AFTER: Mapping[str, tuple[str, ...]] = {"trust": ("", "forget"), "use": ("trust",), "forget": ("use",)}
 
 
 def step_of_this_run() -> str:
-    """What the environment asks for; empty where it asks for nothing. Raises ValueError for another word."""
+    """The step that the environment requests, or "". Raises ValueError for an unknown one."""
     step = os.environ.get(STEP_VARIABLE, "")
     if step and step not in _AFTER:
-        said = f"{STEP_VARIABLE} is {step!r} in the environment: use one of {', '.join(_AFTER)}, or unset it"
-        raise ValueError(said)
+        message = (
+            f"{STEP_VARIABLE} is {step!r} in the environment: use one of {', '.join(_AFTER)}, or unset it"
+        )
+        raise ValueError(message)
     return step
 
 
 def step_due(outs: Mapping[str, Any]) -> str:
-    """The step that an authority with these outputs takes now, or none."""
+    """The step that a CA with these outputs takes now, or ""."""
     step = step_of_this_run()
     return step if step and str(outs.get("step") or "") in _AFTER[step] else ""
 
 
 def taken(step: str, outs: Mapping[str, Any], *, begins: datetime, ends: datetime) -> dict[str, Any]:
-    """The outputs of an authority after the step. begins, ends: of a certificate that is made now."""
+    """The CA's outputs after the step. begins, ends: the validity of a certificate that is issued now."""
     # Lazy: the package is slow to load, and a diff does without it.
     from providers.pki.x509 import end_of, new_key, public_digest, self_signed
 
     after = {**{key: value for key, value in outs.items() if key != "heir_key"}, "step": step}
     signs, beside = parted(str(outs["certificate"]))
     if step == "trust":
-        heir = new_key()
-        newcomer = self_signed(heir, str(outs["common_name"]), begins=begins, ends=ends)
-        pair = {"certificate": signs + newcomer, "heir_key": heir}
+        next_key = new_key()
+        next_certificate = self_signed(next_key, str(outs["common_name"]), begins=begins, ends=ends)
+        pair = {"certificate": signs + next_certificate, "heir_key": next_key}
         return {**after, **pair, "oldest_id": outs["authority_id"]}
     if step == "use":
-        heir = str(outs["heir_key"])
+        next_key = str(outs["heir_key"])
         return {
             **after,
             "certificate": beside + signs,
-            "private_key": heir,
-            "authority_id": public_digest(heir),
+            "private_key": next_key,
+            "authority_id": public_digest(next_key),
             "expires": end_of(beside).isoformat(),
         }
     return {**after, "certificate": signs, "oldest_id": outs["authority_id"]}
 
 
 def parted(certificates: str) -> tuple[str, str]:
-    """What an authority wants to be trusted: the certificate of the key that signs, and the one beside it."""
+    """Split a CA's PEM text into the signing key's certificate and, during a rotation, the other one."""
     signs, last_line, beside = certificates.partition("-----END CERTIFICATE-----\n")
     return signs + last_line, beside

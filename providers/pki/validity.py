@@ -1,4 +1,4 @@
-"""How long a certificate holds, and from when on the next deployment renews it."""
+"""The lifetime of a certificate, and the window in which the next deployment renews it."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -9,19 +9,18 @@ from pulumi.dynamic import CheckFailure
 
 from providers.stateless import holds_unknown, whole
 
-#: A certificate begins this long before it is made: whoever checks it may have a clock that is behind, by a
-#: year for one, and so may ours have been ahead.
+#: How far a certificate is backdated. A verifier's clock may be behind by as much as a year, or ours ahead.
 BACKDATED = timedelta(days=400)
-#: From its beginning to its end. Apple's clients refuse a server that shows a longer one, whoever has signed
-#: it (support.apple.com/103769).
+#: The longest total lifetime of a server certificate that Apple's clients accept, whichever CA signed it
+#: (support.apple.com/103769).
 LONGEST_FOR_CLIENTS = timedelta(days=825)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Validity:
-    """days: from now to the end. renew_days: so many days before the end a deployment makes a new one.
+    """days: from now until expiry. renew_days: how many days before expiry a deployment renews it.
 
-    backdated: how long before now it begins.
+    backdated: how long before now its validity begins.
     """
 
     days: int
@@ -32,7 +31,7 @@ class Validity:
     def from_props(cls, props: Mapping[str, Any]) -> "Validity":
         """From the inputs `valid_days` and `renew_days`, which every resource here has.
 
-        What is shown to clients alone begins later, so that all of them take it.
+        A server-only certificate is backdated less, to stay within `LONGEST_FOR_CLIENTS`.
         """
         days, backdated = whole(props, "valid_days"), BACKDATED
         if props.get("usages") == ["server"]:
@@ -40,18 +39,18 @@ class Validity:
         return cls(days=days, renew_days=whole(props, "renew_days"), backdated=backdated)
 
     def begins(self, now: datetime) -> datetime:
-        """Backdated, in whole seconds, as certificates count."""
+        """The backdated start of validity, in whole seconds as certificates store it."""
         return now.replace(microsecond=0) - self.backdated
 
     def ends(self, now: datetime, *, latest: datetime | None = None) -> datetime:
-        """The end, never after `latest`: nothing outlives who signed it."""
+        """The expiry, capped at `latest` so that a certificate does not outlive its CA."""
         end = now.replace(microsecond=0) + timedelta(days=self.days)
         return min(end, latest) if latest else end
 
     def is_due(self, expires: str, now: datetime) -> bool:
-        """Whether a certificate that ends at `expires` (ISO 8601) is within its renewal window.
+        """Whether a certificate that expires at `expires` (ISO 8601) is within its renewal window.
 
-        Or has not begun, since it was made by a clock that was too far ahead.
+        Also true if it is not valid yet, because the clock that issued it was too far ahead.
         """
         end = datetime.fromisoformat(expires)
         begins = end - timedelta(days=self.days) - self.backdated
@@ -65,15 +64,15 @@ def failures(props: Mapping[str, Any]) -> list[CheckFailure]:
     validity = Validity.from_props(props)
     if 0 < validity.renew_days < validity.days:
         return []
-    said = (
+    message = (
         f"a certificate of {validity.days} days cannot be renewed {validity.renew_days} days before it"
         " expires: choose a renewal time within its lifetime"
     )
-    return [CheckFailure("renew_days", said)]
+    return [CheckFailure("renew_days", message)]
 
 
 def is_due(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
-    """Whether what a resource recorded in `expires` has come into the window that is asked for now."""
+    """Whether the recorded `expires` is within the currently configured renewal window."""
     expires = olds.get("expires")
     if not isinstance(expires, str) or holds_unknown(
         [expires, news.get("valid_days"), news.get("renew_days")]

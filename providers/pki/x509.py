@@ -1,4 +1,4 @@
-"""Keys and certificates themselves: P-256, PEM in and out. Loaded only where one is made."""
+"""Generates P-256 keys and X.509 certificates, all as PEM. Slow to import, so callers load it late."""
 
 import hashlib
 import ipaddress
@@ -15,7 +15,7 @@ _USAGES = {"server": ExtendedKeyUsageOID.SERVER_AUTH, "client": ExtendedKeyUsage
 
 @dataclass(frozen=True, kw_only=True)
 class Names:
-    """Whom a certificate is for, and in which part: "server", "client"."""
+    """A certificate's subject, its alternative names, and its usages: "server", "client"."""
 
     common_name: str
     dns_names: tuple[str, ...]
@@ -45,21 +45,21 @@ def public_digest(private_key: str) -> str:
 
 
 def end_of(certificate: str) -> datetime:
-    """When a certificate ends."""
+    """When a certificate expires."""
     return x509.load_pem_x509_certificate(certificate.encode()).not_valid_after_utc
 
 
 def held(text: str) -> tuple[datetime, datetime]:
-    """From when to when the first certificate of a text holds, behind which others and a key may stand.
+    """The validity period of the first certificate in a text, which others and a key may follow.
 
-    Of the others, clients need those alone that lead to an authority of theirs: one may have ended long ago.
+    The others are ignored: clients need only those that lead to their own CA, so one may be long expired.
     """
     found = x509.load_pem_x509_certificate(text.encode())
     return found.not_valid_before_utc, found.not_valid_after_utc
 
 
 def self_signed(private_key: str, common_name: str, *, begins: datetime, ends: datetime) -> str:
-    """The certificate of an authority that signs end certificates and no further authority."""
+    """The certificate of a CA that may sign only end-entity certificates."""
     key, name = _key(private_key), _name(common_name)
     builder = (
         _builder(name, name, key.public_key(), begins, ends)
@@ -78,7 +78,7 @@ def signed(
     begins: datetime,
     ends: datetime,
 ) -> str:
-    """A certificate for the public part of `private_key`, signed by the authority."""
+    """A certificate for the public part of `private_key`, signed by the CA."""
     issuer = x509.load_pem_x509_certificate(authority_certificate.encode())
     signer = _key(authority_key)
     builder = (
@@ -133,8 +133,8 @@ def _name(common_name: str) -> x509.Name:
 def _key(pem: str) -> ec.EllipticCurvePrivateKey:
     key = serialization.load_pem_private_key(pem.encode(), password=None)
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        said = "the recorded key is not an EC key, so galera-swarm did not create it"
-        raise TypeError(said)
+        message = "the recorded key is not an EC key, so galera-swarm did not create it"
+        raise TypeError(message)
     return key
 
 
