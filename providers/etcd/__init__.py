@@ -1,4 +1,4 @@
-"""The members of an etcd cluster: how they come into it, and the proof that they work."""
+"""Resources of an etcd cluster: adding members, and checks before and after they restart."""
 
 from providers.etcd.added_member import AddedMember, AddedMemberArgs, AddedMemberProvider
 from providers.etcd.errors import EtcdError

@@ -1,4 +1,4 @@
-"""Before a member's first start: it is decided how it comes into the cluster, and its file is written."""
+"""Before an etcd member's first start, decides how it enters the cluster and writes its configuration."""
 
 import json
 import secrets
@@ -26,12 +26,12 @@ REFRESH_SECONDS = 8.0
 
 @dataclass(frozen=True, kw_only=True)
 class AddedMemberArgs:
-    """Who is added, and where.
+    """The member to add, and its cluster.
 
-    server_id: another server is another member. peer_url: where the other members reach this one.
-    peers: all members of the cluster, this one among them, the first one first; only the first may begin it.
-    volume: its data. token: tells this cluster from others.
-    settings: the rest of etcd's configuration, JSON.
+    server_id: a new server means a new member. peer_url: where the other members reach this one.
+    peers: all members in order, including this one. Only the first may bootstrap the cluster.
+    volume: its data volume. token: distinguishes this cluster from others.
+    settings: the rest of etcd's configuration, as JSON.
     """
 
     server_id: pulumi.Input[str]
@@ -45,7 +45,7 @@ class AddedMemberArgs:
 
 
 class AddedMemberProvider(StatelessProvider):
-    """Added once for each server; later only its settings are written anew."""
+    """Adds the member once for each server. Updates only rewrite its settings."""
 
     INPUTS: ClassVar = inputs_of(AddedMemberArgs)
     IDENTITY: ClassVar = ("server_id", "name", "volume")
@@ -54,16 +54,16 @@ class AddedMemberProvider(StatelessProvider):
     DELETE_FIRST: ClassVar = True
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Join the cluster that is there, or begin it. Raises EtcdError when neither would be safe."""
+        """Join the existing cluster, or bootstrap one. Raises EtcdError if neither is safe."""
         inputs = without_provider(props)
         with connect(Target.from_inputs(props["ssh"]), deadline_seconds=OWN_SECONDS) as server:
             initial = _added(inputs, server)
         return CreateResult(f"{props['name']}-{secrets.token_hex(4)}", outs={**inputs, "initial": initial})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The settings anew, under the part that was decided when the member was added.
+        """Rewrite the settings, keeping the initial cluster options chosen when the member was added.
 
-        Another address is told to the cluster first; the member itself follows when its container restarts.
+        A new peer URL is registered with the cluster first. The member uses it once its container restarts.
         """
         outs = self.taken_over(_olds, _news)
         if _olds.get("peer_url") != _news["peer_url"]:
@@ -73,11 +73,11 @@ class AddedMemberProvider(StatelessProvider):
         return UpdateResult(outs=outs)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Its entry goes too: the proof that would take it away may never have come."""
+        """Leave the member list: the `EtcdMember` that normally does this may never have been created."""
         leave(_props)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Added again: one whose volume is gone, and one that the other members have removed."""
+        """Report the member as gone if its volume is missing or the cluster has removed it."""
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
                 has_config = look(server, str(props["volume"])).has_config
@@ -87,10 +87,10 @@ class AddedMemberProvider(StatelessProvider):
 
 
 class AddedMember(Resource, module="etcd", name="EtcdSeat"):
-    """The program decides how a member starts, so nobody chooses an `initial-cluster-state`."""
+    """Adds an etcd member. The program, not the user, chooses its `initial-cluster-state`."""
 
     initial: pulumi.Output[dict[str, Any]]
-    """What was decided: `initial-cluster` and `initial-cluster-state`."""
+    """The chosen `initial-cluster` and `initial-cluster-state`."""
 
     def __init__(self, name: str, args: AddedMemberArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(AddedMemberProvider(), name, props_of(args, AddedMember), opts)
@@ -100,19 +100,19 @@ def _added(inputs: Mapping[str, Any], server: Session) -> dict[str, str]:
     name, peer_url = str(inputs["name"]), str(inputs["peer_url"])
     others = others_of(inputs)
     own = look(server, str(inputs["volume"]))
-    with through_any(others) as way:
+    with through_any(others) as link:
         decision = decide(
             name=name,
             peer_url=peer_url,
             is_first=bool(inputs["peers"]) and inputs["peers"][0]["name"] == name,
             own=own,
-            view=way[2] if way else None,
-            others={} if way else volumes(others, str(inputs["volume"])),
+            view=link[2] if link else None,
+            others={} if link else volumes(others, str(inputs["volume"])),
         )
         if decision.refusal:
             raise EtcdError(decision.refusal)
-        if way and decision.way == "join":
-            initial = _joined(way[0], way[1], name, peer_url, decision)
+        if link and decision.way == "join":
+            initial = _joined(link[0], link[1], name, peer_url, decision)
         else:
             state = "new" if decision.way == "birth" else "existing"
             initial = {"initial-cluster": f"{name}={peer_url}", "initial-cluster-state": state}
@@ -121,16 +121,16 @@ def _added(inputs: Mapping[str, Any], server: Session) -> dict[str, str]:
 
 
 def _joined(session: Session, through: str, name: str, peer_url: str, decision: Decision) -> dict[str, str]:
-    """Added as a learner: it counts for no majority before it has everything."""
+    """Add the member as a learner, which does not count for the quorum until it has caught up."""
     for member_id in decision.remove:
         must(session, through, "member", "remove", member_id, doing=f"removing the old entry of {name}")
-    said = must(
+    output = must(
         session,
         through,
         *("member", "add", name, f"--peer-urls={peer_url}", "--learner", "--write-out=json"),
         doing=f"adding {name}",
     )
-    members = json.loads(said)["members"]
+    members = json.loads(output)["members"]
     known = [
         f"{one.get('name') or name}={url}"
         for one in members
@@ -142,17 +142,17 @@ def _joined(session: Session, through: str, name: str, peer_url: str, decision: 
 
 def _move(news: Mapping[str, Any]) -> None:
     name, peer_url = str(news["name"]), str(news["peer_url"])
-    with through_any(others_of(news)) as way:
-        if way is None:
-            said = (
+    with through_any(others_of(news)) as link:
+        if link is None:
+            message = (
                 f"{name} cannot move to {peer_url}: no other member is reachable to record that; bring the"
                 " other members back first (`galera-swarm status`)"
             )
-            raise EtcdError(said)
-        session, through, view = way
+            raise EtcdError(message)
+        session, through, view = link
         for listed in view.of(name, peer_url):
-            words = ("member", "update", listed.member_id, f"--peer-urls={peer_url}")
-            must(session, through, *words, doing=f"recording the new address of {name}")
+            args = ("member", "update", listed.member_id, f"--peer-urls={peer_url}")
+            must(session, through, *args, doing=f"recording the new address of {name}")
 
 
 def _write(

@@ -1,4 +1,4 @@
-"""etcd asked on its own server: `etcdctl` inside a member's container, and what it answers."""
+"""Runs `etcdctl` inside a member's container and parses its output."""
 
 import json
 import shlex
@@ -11,10 +11,10 @@ from providers.etcd.errors import EtcdError
 from providers.patience import Patience
 from providers.ssh import Completed, Session
 
-#: Seconds that etcdctl gives the cluster, and that Docker may take for a command besides.
+#: etcdctl's timeout, and the additional time that Docker may take to run it.
 COMMAND_SECONDS = 6
 EXEC_SECONDS = 30.0
-#: Seconds within which a cluster that has just changed takes the next change.
+#: How long a cluster may refuse a membership change after the previous one.
 SETTLING_SECONDS = 60.0
 _NOT_YET = "unhealthy cluster"
 
@@ -23,7 +23,7 @@ _EXEC = """
 [ -n "$c" ] || {{ echo 'no container of it runs' >&2; exit 69; }}
 exec docker exec "$c" {words}
 """
-_LAST_WORDS = """
+_LOG_TAIL = """
 {container}
 [ -z "$c" ] || docker logs --tail 40 "$c" 2>&1
 """
@@ -31,7 +31,7 @@ _LAST_WORDS = """
 
 @dataclass(frozen=True, kw_only=True)
 class Listed:
-    """A member as the cluster lists it; one that never started has no name yet."""
+    """An entry of the member list. A member that has never started has no name yet."""
 
     member_id: str
     name: str
@@ -42,22 +42,22 @@ class Listed:
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterView:
-    """The members that the cluster itself has agreed on."""
+    """The member list that a majority of the cluster agrees on."""
 
     cluster_id: str
     members: tuple[Listed, ...]
 
     def of(self, name: str, peer_url: str) -> tuple[Listed, ...]:
-        """The entries that can only be this member's."""
+        """The entries with this member's name or peer URL."""
         return tuple(one for one in self.members if one.name == name or peer_url in one.peer_urls)
 
 
 @dataclass(frozen=True, kw_only=True)
 class MemberStatus:
-    """What a member says of itself. errors: its alarms and complaints, such as NOSPACE or no leader.
+    """A member's own status. errors: its alarms and errors, such as NOSPACE or no leader.
 
-    applied: the last entry of the log that its database holds. storage: the line that its database is of, as
-    3.6.0; etcd tells it from 3.6 on.
+    applied: the last Raft log entry in its database. storage: the database's storage version, such as 3.6.0,
+    which etcd reports since 3.6.
     """
 
     cluster_id: str
@@ -84,22 +84,22 @@ def in_container(session: Session, service: str, *words: str, seconds: float = E
 
 
 def member_list(session: Session, service: str) -> ClusterView | None:
-    """The cluster's members as a majority agrees on them; None where this member does not reach one."""
+    """The cluster's member list, or None if this member does not reach a majority."""
     done = etcdctl(session, service, "member", "list", "--write-out=json")
     return parse_members(done.stdout) if done.ok else None
 
 
 def member_status(session: Session, service: str) -> MemberStatus | None:
-    """The member's own state, also without a majority; None where it does not answer."""
+    """The member's own status, which needs no majority. None if it does not answer."""
     done = etcdctl(session, service, "endpoint", "status", "--write-out=json")
     return parse_status(done.stdout) if done.ok else None
 
 
 def must(session: Session, service: str, *words: str, doing: str) -> str:
-    """The output of an etcdctl command that has to succeed. Raises EtcdError.
+    """The output of an etcdctl command that must succeed. Raises EtcdError.
 
-    A cluster takes a change of its members only after all have been connected for five seconds; that is
-    waited for.
+    Retries while the cluster is "unhealthy": etcd accepts a membership change only after all members have
+    been connected for five seconds.
     """
     for _ in Patience(SETTLING_SECONDS).pauses():
         done = etcdctl(session, service, *words)
@@ -107,21 +107,21 @@ def must(session: Session, service: str, *words: str, doing: str) -> str:
             return done.stdout
         if _NOT_YET not in done.stderr:
             break
-    said = f"{doing} through {service} on {session.name} failed: {done.reason()}"
-    raise EtcdError(said)
+    message = f"{doing} through {service} on {session.name} failed: {done.reason()}"
+    raise EtcdError(message)
 
 
 def last_words(session: Session, service: str) -> str:
-    """The last thing that the member's log calls an error, or says at all."""
+    """The last error in the member's log, or else its last message."""
     done = session.run(
-        _LAST_WORDS.format(container=find_container(service, stopped=True)), timeout_seconds=EXEC_SECONDS
+        _LOG_TAIL.format(container=find_container(service, stopped=True)), timeout_seconds=EXEC_SECONDS
     )
     return worst_line(done.stdout)
 
 
 def worst_line(log: str) -> str:
     """The message of the last error, or of the last line, of a log in etcd's JSON form."""
-    said, worst = "", ""
+    message, worst = "", ""
     for line in log.splitlines():
         try:
             entry = json.loads(line)
@@ -129,10 +129,10 @@ def worst_line(log: str) -> str:
             entry = {"msg": line}
         if not isinstance(entry, dict):
             continue
-        said = " ".join(str(entry[key]) for key in ("msg", "error") if entry.get(key)) or said
+        message = " ".join(str(entry[key]) for key in ("msg", "error") if entry.get(key)) or message
         if entry.get("level") in ("error", "fatal", "panic"):
-            worst = said
-    return (worst or said)[:300]
+            worst = message
+    return (worst or message)[:300]
 
 
 def parse_members(text: str) -> ClusterView:
@@ -157,8 +157,8 @@ def parse_status(text: str) -> MemberStatus:
     """What `endpoint status --write-out=json` prints of one endpoint. Raises EtcdError for anything else."""
     entries = _json(text)
     if not isinstance(entries, list) or len(entries) != 1 or not isinstance(entries[0], dict):
-        said = f"etcdctl did not return one endpoint's status: {text[:200]!r}"
-        raise EtcdError(said)
+        message = f"etcdctl did not return one endpoint's status: {text[:200]!r}"
+        raise EtcdError(message)
     status: Mapping[str, Any] = entries[0].get("Status") or {}
     header = status.get("header") or {}
     return MemberStatus(
@@ -177,8 +177,8 @@ def parse_status(text: str) -> MemberStatus:
 def _object(text: str) -> dict[str, Any]:
     answer = _json(text)
     if not isinstance(answer, dict):
-        said = f"etcdctl did not return a list of members: {text[:200]!r}"
-        raise EtcdError(said)
+        message = f"etcdctl did not return a list of members: {text[:200]!r}"
+        raise EtcdError(message)
     return answer
 
 
@@ -186,10 +186,10 @@ def _json(text: str) -> Any:
     try:
         return json.loads(text)
     except ValueError as exc:
-        said = f"etcdctl did not return JSON: {text[:200]!r}"
-        raise EtcdError(said) from exc
+        message = f"etcdctl did not return JSON: {text[:200]!r}"
+        raise EtcdError(message) from exc
 
 
 def _hex(number: Any) -> str:
-    """Ids as etcd writes them everywhere else."""
+    """An ID in hexadecimal, as etcd writes it everywhere but in JSON."""
     return f"{int(number):x}" if number else ""

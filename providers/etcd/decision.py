@@ -1,12 +1,12 @@
-"""How a member comes into its cluster: a pure function of what is there.
+"""Decides how an etcd member enters its cluster, as a pure function of the observed state.
 
-| A majority answers | The member is listed | Own data | then |
+| A majority answers | The member is listed | It has data | Decision |
 | --- | --- | --- | --- |
-| yes | as one that has started | yes | keep: it starts again as who it was |
-| yes | otherwise | any | join: old entries removed, added anew, old data put aside |
-| no | - | yes | keep: it is needed for the majority |
-| no | - | no, and it is the first, and nobody has data | birth |
-| no | - | no, otherwise | refuse: an empty member beside data is not a cluster |
+| yes | as started | yes | keep: restart with the same identity |
+| yes | otherwise | any | join: remove old entries, add it again, move old data aside |
+| no | - | yes | keep: the majority needs it |
+| no | - | no, it is the first, and no member has data | `birth`: bootstrap a new cluster |
+| no | - | no, otherwise | refuse: it would start an empty cluster beside existing data |
 """
 
 from collections.abc import Mapping
@@ -21,7 +21,7 @@ Way = Literal["birth", "keep", "join"]
 
 @dataclass(frozen=True, kw_only=True)
 class Decision:
-    """way: how it comes in. remove: ids of entries that go first. refusal: why it cannot, or empty."""
+    """way: how the member enters. remove: IDs of entries to remove first. refusal: why it cannot, or ""."""
 
     way: Way = "keep"
     remove: tuple[str, ...] = ()
@@ -37,7 +37,7 @@ def decide(
     view: ClusterView | None,
     others: Mapping[str, VolumeState | None],
 ) -> Decision:
-    """The table above. others: their volumes by name, None for a server that does not answer."""
+    """Apply the table above. others: the other members' volumes, None for an unreachable server."""
     if view is not None:
         listed = view.of(name, peer_url)
         if own.has_data and any(one.name == name and peer_url in one.peer_urls for one in listed):

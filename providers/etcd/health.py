@@ -1,4 +1,4 @@
-"""Whether members answer with a majority behind them, and the one alarm under which they still do."""
+"""Checks the health of etcd members. The NOSPACE alarm is reported separately, since the quorum holds."""
 
 import json
 from collections.abc import Mapping
@@ -20,10 +20,10 @@ _NOSPACE = "NOSPACE"
 
 @dataclass(frozen=True, kw_only=True)
 class Health:
-    """sick: who does not answer as it should, and why; the alarm NOSPACE does not count there.
+    """sick: the unhealthy members, with the reason. The NOSPACE alarm does not count here.
 
-    is_full: that alarm stands. Members under it keep their quorum and answer reads, so that they can be
-    restarted and defragmented one by one, but they take no writes.
+    is_full: that alarm is active. Members then keep their quorum and serve reads, so they can be restarted
+    and defragmented one by one, but they reject writes.
     """
 
     sick: Mapping[str, str] = field(default_factory=dict)
@@ -31,16 +31,16 @@ class Health:
 
 
 def health(session: Session, service: str) -> Health:
-    """The health of one member; EtcdError if etcdctl says something that is no health."""
-    return _asked(session, service)
+    """The health of one member. Raises EtcdError if etcdctl's output cannot be parsed."""
+    return _query(session, service)
 
 
 def health_of_voters(session: Session, service: str) -> Health:
-    """The health of every voting member, asked on one of them; EtcdError as for `health`.
+    """The health of all voters, queried through one member. Raises EtcdError like `health`.
 
-    A learner refuses every question about health, and counts for no majority.
+    Learners are left out: they refuse health requests, and do not count for the quorum.
     """
-    now = _asked(session, service, "--cluster")
+    now = _query(session, service, "--cluster")
     view = member_list(session, service) if now.sick else None
     if view is None:
         return now
@@ -50,8 +50,8 @@ def health_of_voters(session: Session, service: str) -> Health:
     )
 
 
-def _asked(session: Session, service: str, *words: str) -> Health:
-    """etcdctl ends with status 1 while any alarm stands, so that what it printed decides."""
+def _query(session: Session, service: str, *words: str) -> Health:
+    """etcdctl exits with 1 while any alarm is active, so its output decides, not its exit status."""
     done = etcdctl(session, service, "endpoint", "health", *words, "--write-out=json")
     if not done.stdout.strip():
         return Health(sick={service: done.reason()})
@@ -68,8 +68,8 @@ def parse_health(text: str) -> Health:
     except ValueError:
         entries = None
     if not isinstance(entries, list) or not all(isinstance(one, dict) for one in entries) or not entries:
-        said = f"etcdctl did not return the health of endpoints: {text[:200]!r}"
-        raise EtcdError(said)
+        message = f"etcdctl did not return the health of endpoints: {text[:200]!r}"
+        raise EtcdError(message)
     sick, is_full = {}, False
     for one in entries:
         error = str(one.get("error") or ("" if one.get("health") else "not healthy"))
@@ -81,7 +81,7 @@ def parse_health(text: str) -> Health:
 
 
 def _is_full(error: str) -> bool:
-    """Whether alarms are all that is wrong, and all of them are NOSPACE."""
+    """Whether the error consists only of NOSPACE alarms."""
     if not error.startswith(_ALARMS):
         return False
     return set(error.removeprefix(_ALARMS).split()) == {_NOSPACE}

@@ -1,4 +1,4 @@
-"""A member leaves its cluster's list, which the others keep."""
+"""Removes a member from etcd's member list, through the other members."""
 
 import sys
 from collections.abc import Mapping
@@ -11,54 +11,54 @@ from providers.patience import NotYet, Patience
 from providers.ssh import SshError
 from providers.swarm import SILENT_ARE_GONE, SILENT_VARIABLE, silent_are_gone
 
-#: Seconds for a cluster that has just changed, or lost its leader, to take the removal.
+#: How long a cluster that has just changed, or lost its leader, may take to accept the removal.
 LEAVE_SECONDS = 60.0
 
 
 def leave(props: Mapping[str, Any]) -> None:
-    """Until a majority does not list the member; one that is not listed has left. Raises EtcdError.
+    """Remove the member, retrying until a majority no longer lists it. Raises EtcdError.
 
-    A voter that stays listed when its server is gone counts against every majority from then on. The last
-    member leaves nothing behind that could remember it. Where too few answer to have a leader again, or the
-    whole stack goes, the list stays as it is, and the next member of that name repairs it.
+    A voter that stays listed after its server is gone counts against every later majority. The last member
+    needs no removal. If too few members answer to elect a leader, or the whole stack is being destroyed, the
+    list stays as it is, and the next member of that name repairs it.
     """
     name = str(props["name"])
 
-    def look() -> NotYet | None:
-        lacking = _lacking(props)
-        return NotYet(lacking) if lacking else None
+    def poll() -> NotYet | None:
+        reason = _try_removal(props)
+        return NotYet(reason) if reason else None
 
     Patience(LEAVE_SECONDS).until(
-        look,
+        poll,
         who=name,
-        gives_up=lambda lacking: _still_listed(name, lacking),
+        gives_up=lambda reason: _still_listed(name, reason),
         passing=(SshError,),
-        told=lambda lacking: f"leaving, {lacking}",
+        told=lambda reason: f"leaving, {reason}",
     )
 
 
-def _still_listed(name: str, lacking: str) -> None:
-    """Raise EtcdError, unless the silent ones are said to be gone for good."""
-    said = f"{name} is still in the member list of its etcd cluster after {LEAVE_SECONDS:.0f} s: {lacking}"
+def _still_listed(name: str, reason: str) -> None:
+    """Raise EtcdError, or only warn if unreachable servers were declared permanently lost."""
+    message = f"{name} is still in the member list of its etcd cluster after {LEAVE_SECONDS:.0f} s: {reason}"
     if silent_are_gone():
-        print(f"warning: {said}", file=sys.stderr)
+        print(f"warning: {message}", file=sys.stderr)
         return
-    said += (
+    message += (
         "; run this again once `galera-swarm status` shows a leader and every other member healthy, or, to"
         f" abandon the whole cluster, with {SILENT_VARIABLE}={SILENT_ARE_GONE} in the environment"
     )
-    raise EtcdError(said)
+    raise EtcdError(message)
 
 
-def _lacking(props: Mapping[str, Any]) -> str:
-    """Why it may still be listed; empty if it is not, or if nobody is there who could take it off the list.
+def _try_removal(props: Mapping[str, Any]) -> str:
+    """Try the removal once. Returns why the member may still be listed; "" if done or impossible.
 
-    A removal that failed may have come about: whoever lists the members next knows.
+    A removal that reported a failure may still have taken effect, which the next attempt finds out.
     """
     name, peer_url = str(props["name"]), str(props["peer_url"])
-    with through_any(others_of(props)) as way:
-        if way is not None:
-            session, through, view = way
+    with through_any(others_of(props)) as link:
+        if link is not None:
+            session, through, view = link
             for listed in view.of(name, peer_url):
                 done = etcdctl(session, through, "member", "remove", listed.member_id)
                 if not done.ok:
@@ -66,13 +66,13 @@ def _lacking(props: Mapping[str, Any]) -> str:
             return ""
     if not silent_are_gone() and could_agree(props["peers"]):
         return "a majority answers, and has no leader"
-    # The first member leaves last, when there is nobody who could remember it.
+    # The first member leaves last, when no member list remains.
     if name != props["peers"][0]["name"]:
         print(f"{name}: no other member answers, so it stays in their list", file=sys.stderr)
     return ""
 
 
 def is_removed(props: Mapping[str, Any]) -> bool:
-    """Whether a majority of the others answers and does not list the member; silence says nothing."""
-    with through_any(others_of(props)) as way:
-        return way is not None and not way[2].of(str(props["name"]), str(props["peer_url"]))
+    """Whether a majority answers and does not list the member. Without an answer, it is not removed."""
+    with through_any(others_of(props)) as link:
+        return link is not None and not link[2].of(str(props["name"]), str(props["peer_url"]))

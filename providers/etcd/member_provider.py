@@ -1,4 +1,4 @@
-"""What happens at an `EtcdMember`: a wait that ends when the member votes and every voter is healthy."""
+"""`EtcdMember`, the readiness check of one etcd member: it votes, and every voter is healthy."""
 
 import sys
 from collections.abc import Mapping, Sequence
@@ -23,18 +23,18 @@ from providers.stateless import StatelessProvider, without_provider
 #: Seconds for a server to answer again after its session broke.
 RECONNECT_SECONDS = 20.0
 REFRESH_SECONDS = 5.0
-#: Seconds between two entries for a member that does not answer, and those that a lease lives.
+#: The interval between the writes that unblock a member (`_ask_the_others`), and their lease's lifetime.
 STIR_SECONDS, LEASE_SECONDS = 10.0, 10
 
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdMemberArgs:
-    """Whom to wait for.
+    """The member to wait for.
 
-    name: of the member and of its service. peers: all members of the cluster, this one among them.
-    triggers: ids of everything that restarts the member; order alone re-runs nothing.
-    restarts: it starts anew in this run, though no trigger may tell.
-    timeout_seconds: how long nothing may move.
+    name: the member's and its service's name. peers: all members, including this one.
+    triggers: the IDs of everything that restarts the member. A dependency alone does not repeat the check.
+    restarts: the member restarts in this run, even if no trigger changed.
+    timeout_seconds: how long the member may take without making progress.
     """
 
     server_id: pulumi.Input[str]
@@ -48,7 +48,7 @@ class EtcdMemberArgs:
 
 
 class EtcdMemberProvider(StatelessProvider):
-    """The proof that the next member waits for; taken away, the member leaves its cluster in order."""
+    """The readiness check that the next member waits for. Deleting it removes the member gracefully."""
 
     INPUTS: ClassVar = inputs_of(EtcdMemberArgs)
     IDENTITY: ClassVar = ("server_id", "name")
@@ -58,20 +58,20 @@ class EtcdMemberProvider(StatelessProvider):
     DELETE_FIRST: ClassVar = True
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises EtcdError with the member's own words when nothing moves any more."""
+        """Wait until the member is healthy. Raises EtcdError, with its last log line, if progress stops."""
         found = _Wait(props, is_new=True).until_healthy()
         return CreateResult(str(props["name"]), outs={**without_provider(props), **found})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again: something that restarts the member, or the way to it, has changed.
+        """Wait again, because the member restarts or its connection settings have changed.
 
-        While certificates of others have expired, what was found out before stands (`pki.expired`).
+        While other members' certificates are expired, the previous outputs are kept (`pki.expired`).
         """
         found = _Wait(_news, is_new=False).until_healthy()
         return UpdateResult(outs={**self.taken_over(_olds, _news), **found})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The state now. A member that is down is a state, not an error, and never a change to be made."""
+        """Record the current state. A member that is down is neither an error nor a change to apply."""
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
                 status = member_status(server, str(props["name"]))
@@ -80,7 +80,7 @@ class EtcdMemberProvider(StatelessProvider):
         return self.found(id_, {**props, **(_outputs(status) if status else {"state": "Unreachable"})})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Leave while the others still run, so that the majority shrinks before its container goes."""
+        """Leave while the others still run, so that the quorum shrinks before the container stops."""
         leave(_props)
 
 
@@ -98,43 +98,43 @@ class EtcdMember(Resource, module="etcd", name="EtcdMember"):
 
 
 class _Wait:
-    """One wait for one member."""
+    """Polls one member until it is healthy."""
 
     def __init__(self, props: Mapping[str, Any], *, is_new: bool) -> None:
         self._props, self._is_new = props, is_new
         self._name, self._peer_url = str(props["name"]), str(props["peer_url"])
         self._others = others_of(props)
         self._patience = Patience.of(props)
-        self._words = ""
+        self._detail = ""
         self._next_stir = STIR_SECONDS
-        self._looks = ExpiryLooks(self._patience, self._name, "member")
+        self._expiry = ExpiryLooks(self._patience, self._name, "member")
 
     def until_healthy(self) -> dict[str, Any]:
-        """What was found out: all outputs, or none where only certificates of others are in the way."""
+        """The resource's outputs; empty if the only obstacle is other members' expired certificates."""
         return self._patience.until(
-            self._look,
+            self._poll,
             who=self._name,
             gives_up=self._fail,
             passing=(SshError,),
-            told=lambda reason: f"{reason}; {self._words}" if self._words else reason,
+            told=lambda reason: f"{reason}; {self._detail}" if self._detail else reason,
         )
 
     def _fail(self, reason: str) -> NoReturn:
-        said = f"{self._name}: {reason}, and there was no progress for {self._patience.seconds:.0f} s"
-        said += f"; expired certificates: {self._looks.expired}" if self._looks.expired else ""
-        raise EtcdError(said + (f"; its log ends with: {self._words}" if self._words else ""))
+        message = f"{self._name}: {reason}, and there was no progress for {self._patience.seconds:.0f} s"
+        message += f"; expired certificates: {self._expiry.expired}" if self._expiry.expired else ""
+        raise EtcdError(message + (f"; its log ends with: {self._detail}" if self._detail else ""))
 
-    def _look(self) -> dict[str, Any] | NotYet:
+    def _poll(self) -> dict[str, Any] | NotYet:
         target = Target.from_inputs(self._props["ssh"])
         with connect(target, deadline_seconds=RECONNECT_SECONDS) as server:
             status = member_status(server, self._name)
             if status is None:
-                self._words = last_words(server, self._name)
+                self._detail = last_words(server, self._name)
                 if self._waits_for_renewal_only(server, None):
                     return {}
                 self._ask_the_others(stir=True)
                 return NotYet("it does not answer")
-            # A voter's data grows as long as clients write: that is no sign of progress, a learner's is.
+            # Only a learner's growth is progress: a voter's data grows whenever clients write.
             grown = status.db_bytes if status.is_learner else 0
             self._patience.saw("status", (status.is_learner, status.leader, grown))
             if status.is_learner:
@@ -142,13 +142,13 @@ class _Wait:
             return _outputs(status) if self._is_healthy(server) else NotYet("not every member is healthy")
 
     def _is_healthy(self, server: Session) -> bool:
-        """Whether every voter that can answers; a full database is no reason to wait: no wait clears it.
+        """Whether every voter is healthy. A full database only causes a warning.
 
-        It must not stop a rollout either: another quota comes with one.
+        Waiting would not clear it, and it must not block the rolling restart that applies a larger quota.
         """
         now = health_of_voters(server, self._name)
         if now.sick:
-            self._words = "; ".join(f"{who}: {why}" for who, why in now.sick.items())
+            self._detail = "; ".join(f"{who}: {why}" for who, why in now.sick.items())
             if self._waits_for_renewal_only(server, now.sick):
                 return True
             self._ask_the_others(stir=False)
@@ -158,51 +158,52 @@ class _Wait:
         return True
 
     def _waits_for_renewal_only(self, server: Session, sick: Mapping[str, str] | None) -> bool:
-        """Whether nothing but certificates of other members that have ended is in the way (`pki.expired`).
+        """Whether the only obstacle is that other members' certificates have expired (`pki.expired`).
 
-        sick: by their client URLs; None, or the member's own name among them, where no majority answers. One
-        without a majority answers no client, but shows its certificate to its peers.
+        sick: unhealthy members by client URL. None, or this member's own name in it, means that no majority
+        answers. A member without a majority serves no client, but still presents its certificate to its
+        peers.
         """
         if self._is_new:
             return False
         urls = {str(peer["name"]): urlsplit(str(peer["peer_url"])) for peer in self._props["peers"]}
-        doors = {name: (url.hostname or "", url.port or 0) for name, url in urls.items()}
+        endpoints = {name: (url.hostname or "", url.port or 0) for name, url in urls.items()}
         names = {url.hostname: name for name, url in urls.items()}
         missing = None
         if sick is not None and self._name not in sick:
             missing = [names.get(urlsplit(url).hostname, url) for url in sick]
-        return self._looks.only_renewal_lacks(server, self._name, doors, missing)
+        return self._expiry.only_renewal_lacks(server, self._name, endpoints, missing)
 
     def _ask_the_others(self, *, stir: bool) -> None:
-        """Whether they still list it (EtcdError if not: no wait brings it back); and an entry for their log.
+        """Raise EtcdError if the cluster has removed the member. With `stir`, also write a log entry.
 
-        A member that has taken a snapshot over counts it only with the next entry after it; where the log is
-        5000 entries ahead until then, it refuses its own first word and answers nobody (seen with 3.6.6).
-        A lease that ends by itself leaves nothing behind.
+        A member that has received a snapshot counts it as applied only with the next log entry. If the log is
+        5000 entries ahead until then, it rejects its own first request and serves no client (seen with
+        3.6.6). The entry is a lease, which expires without leaving anything behind.
         """
         if self._patience.elapsed < self._next_stir:
             return
         self._next_stir = self._patience.elapsed + STIR_SECONDS
-        with through_any(self._others) as way:
-            if way is None:
+        with through_any(self._others) as link:
+            if link is None:
                 return
-            if not way[2].of(self._name, self._peer_url):
-                said = (
+            if not link[2].of(self._name, self._peer_url):
+                message = (
                     f"{self._name}: the cluster has removed it, but the state still lists it: run"
                     " `galera-swarm refresh`, then `galera-swarm up` to add it again"
                 )
-                raise EtcdError(said)
+                raise EtcdError(message)
             if stir:
-                etcdctl(way[0], way[1], "lease", "grant", str(LEASE_SECONDS))
+                etcdctl(link[0], link[1], "lease", "grant", str(LEASE_SECONDS))
 
     def _promote(self, member_id: str) -> NotYet:
-        """Refused by the leader until the learner has caught up; then it votes."""
-        self._words = ""
-        with through_any(self._others) as way:
-            if way is None:
+        """Try to promote the learner to a voter. The leader refuses until it has caught up."""
+        self._detail = ""
+        with through_any(self._others) as link:
+            if link is None:
                 return NotYet("a learner, and no member is reachable to promote it")
-            done = etcdctl(way[0], way[1], "member", "promote", member_id)
-            self._words = "" if done.ok else done.reason()
+            done = etcdctl(link[0], link[1], "member", "promote", member_id)
+            self._detail = "" if done.ok else done.reason()
         return NotYet("a learner that is catching up")
 
 

@@ -1,4 +1,4 @@
-"""The members of a cluster as the program knows them, and the way to one that works."""
+"""The declared members of an etcd cluster, and how to find one that works."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -12,12 +12,12 @@ from providers.etcd.errors import EtcdError
 from providers.etcd.volume import VolumeState, look
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 
-#: Seconds for another member's server to answer; one that is away must not hold up the rest.
+#: How long to wait for another member's server, so that an unreachable one does not hold up the rest.
 PEER_SECONDS = 8.0
 
 
 class EtcdPeer(TypedDict):
-    """A member: its name, which is its service's too, its server, and where its peers reach it."""
+    """A member: its name, which is also its service's, its server, and where its peers reach it."""
 
     name: str
     ssh: SshInputs
@@ -25,13 +25,13 @@ class EtcdPeer(TypedDict):
 
 
 def others_of(props: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """The peers of the member whose properties these are, itself not among them."""
+    """The peers in a member's properties, without the member itself."""
     return [peer for peer in props["peers"] if peer["name"] != props["name"]]
 
 
 @contextmanager
 def through_any(peers: Sequence[Mapping[str, Any]]) -> Iterator[tuple[Session, str, ClusterView] | None]:
-    """A session to the first member that reaches a majority, its service, and the list; or None."""
+    """The session, service name and member list of the first member that reaches a majority, or None."""
     with ExitStack() as open_session:
         yield _first(peers, open_session)
 
@@ -41,8 +41,8 @@ def _first(
 ) -> tuple[Session, str, ClusterView] | None:
     for peer in peers:
         try:
-            door = connect(Target.from_inputs(peer["ssh"]), deadline_seconds=PEER_SECONDS)
-            session = open_session.enter_context(door)
+            link = connect(Target.from_inputs(peer["ssh"]), deadline_seconds=PEER_SECONDS)
+            session = open_session.enter_context(link)
             view = member_list(session, str(peer["name"]))
         except SshError:
             continue
@@ -52,7 +52,7 @@ def _first(
 
 
 def could_agree(peers: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a majority of all members answers for itself as a voter: it can have a leader in a moment."""
+    """Whether a majority of all members answer as voters, so that a leader can soon be elected."""
     with ThreadPoolExecutor(max_workers=max(1, len(peers))) as pool:
         return sum(pool.map(_is_voter, peers)) * 2 > len(peers)
 
@@ -67,7 +67,7 @@ def _is_voter(peer: Mapping[str, Any]) -> bool:
 
 
 def volumes(peers: Sequence[Mapping[str, Any]], volume: str) -> dict[str, VolumeState | None]:
-    """What lies on each member's server; None where the server does not answer."""
+    """The state of each member's volume; None if its server is unreachable."""
     with ThreadPoolExecutor(max_workers=max(1, len(peers))) as pool:
         states = pool.map(lambda peer: _volume(peer, volume), peers)
     return {str(peer["name"]): state for peer, state in zip(peers, states, strict=True)}

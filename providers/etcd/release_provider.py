@@ -1,11 +1,11 @@
-"""What happens at an `EtcdRelease`: an image that the members are not ready for is refused.
+"""`EtcdRelease` refuses an image that the running members or their data are not ready for.
 
-Members of two lines meet while an image rolls through them. etcd's makers want all at 3.6.11 or later before
-the first one becomes 3.7 (etcd.io/docs/v3.7/upgrades/upgrade_3_7, "Update 3.6"). The image that the program
-last asked for does not tell: that step may have been broken off, or etcd was off since.
+During a rolling upgrade, two release series run together. Upstream requires all members to be at 3.6.11 or
+later before the first moves to 3.7 (etcd.io/docs/v3.7/upgrades/upgrade_3_7, "Update 3.6"). The previously
+configured image is no evidence of that: its rollout may have been interrupted, or etcd disabled since.
 
-No server reads a database of a later line. Members that run turn theirs back when they are told to
-(etcd.io/docs/v3.7/downgrades/downgrade_3_7), and then the older image may follow.
+No etcd reads a database of a later series. Running members convert theirs back on request
+(etcd.io/docs/v3.7/downgrades/downgrade_3_7), after which the older image is accepted.
 """
 
 import json
@@ -31,22 +31,22 @@ from providers.stateless import StatelessProvider, without_provider
 
 Release = tuple[int, ...]
 
-#: The first line that wants something of the one before, and the first release of that one which has it.
+#: The first series that requires a minimum release of the previous one, and that minimum.
 NEWER: Release = (3, 7)
 READY: Release = (3, 6, 11)
-#: The release to go through: the last one of its line.
+#: The recommended intermediate release: the last of its series.
 THROUGH = "3.6.17"
-#: Seconds for a container of the image, which may have to come first, and which reads a whole database.
+#: The timeout for a container that may have to pull its image, and that reads a whole database.
 RUN_SECONDS = 900.0
 
 _RUN = "docker run --rm --network none --log-driver none --entrypoint /usr/local/bin/"
-#: A server that runs has locked its data, and whoever else opens them would wait for it.
+#: A running etcd locks its data, so etcdutl would block.
 _UNLESS_LOCKED = '[ -z "$({containers})" ] || exit 0\n'
 
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdReleaseArgs:
-    """image: that all members are to run. peers: all of them. volume: where each has its data."""
+    """image: what all members are to run. peers: all members. volume: their data volume."""
 
     image: pulumi.Input[str]
     peers: Sequence[EtcdPeer]
@@ -55,7 +55,7 @@ class EtcdReleaseArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class Found:
-    """What a member runs, or else the line that its data is of, such as 3.6.0. data: always that line."""
+    """release: what a member runs, or its data's storage version if stopped. data: that storage version."""
 
     member: str
     release: Release
@@ -68,44 +68,43 @@ class Found:
 
 
 class EtcdReleaseProvider(StatelessProvider):
-    """Looks when etcd is turned on, and when its image changes."""
+    """Checks when etcd is enabled, and whenever its image changes."""
 
     INPUTS: ClassVar = inputs_of(EtcdReleaseArgs)
     COMPARED: ClassVar = ("image",)
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises EtcdError for an image that cannot take over from what is there."""
-        _judge(props)
+        """Raises EtcdError if the image cannot follow what the members run."""
+        _check_image(props)
         return CreateResult("etcd-release", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same for another image."""
-        _judge(_news)
+        _check_image(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
 
 class EtcdRelease(Resource, module="etcd", name="EtcdRelease"):
-    """The proof that members may be given this image."""
+    """The check that the members may receive this image."""
 
     def __init__(self, name: str, args: EtcdReleaseArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(EtcdReleaseProvider(), name, props_of(args, EtcdRelease), opts)
 
 
 def not_ready(found: Sequence[Found]) -> list[Found]:
-    """Members that none of the newer line may join.
+    """The members that are too old to share a cluster with the newer series.
 
-    Where one of that line runs already, a member that is down is what the step has to bring back.
+    Once a member runs that series, stopped members do not count: the upgrade has to bring them back.
     """
     has_begun = any(one.runs and one.release >= NEWER for one in found)
     return [one for one in found if one.release < READY and (one.runs or not has_begun)]
 
 
 def unreadable(found: Sequence[Found], wanted: Release) -> list[Found]:
-    """Members whose data are of a later line than that release."""
+    """The members whose data belongs to a later series than `wanted`."""
     return [one for one in found if one.data[:2] > wanted[:2]]
 
 
-def _judge(props: Mapping[str, Any]) -> None:
+def _check_image(props: Mapping[str, Any]) -> None:
     image, volume = str(props["image"]), str(props["volume"])
     with ThreadPoolExecutor(max_workers=max(1, len(props["peers"]))) as pool:
         seen = pool.map(lambda peer: _found(peer, volume, image), props["peers"])
@@ -118,25 +117,25 @@ def _judge(props: Mapping[str, Any]) -> None:
     name = image.partition("@")[0]
     if later := unreadable(found, wanted):
         line = _text(wanted[:2])
-        said = (
+        message = (
             f"{name} is etcd {_text(wanted)}, which cannot read the data of {', '.join(map(str, later))}; no"
             " member was touched: revert etcd.image, or downgrade the cluster first with `etcdctl downgrade"
             f" enable {line}` (docs/how-to/etcd.md)"
         )
-        raise EtcdError(said)
+        raise EtcdError(message)
     old = not_ready(found)
     if old and wanted >= NEWER:
         repository = name.rpartition(":")[0] if ":" in name.rpartition("/")[2] else name
-        said = (
+        message = (
             f"{name} is etcd {_text(wanted)}, which can only upgrade from {_text(READY)} or later, and there"
             f" is {', '.join(map(str, old))}; no member was touched: set etcd.image to"
             f" {repository}:v{THROUGH}, run `galera-swarm up`, and then set this image (docs/how-to/etcd.md)"
         )
-        raise EtcdError(said)
+        raise EtcdError(message)
 
 
 def _found(peer: Mapping[str, Any], volume: str, image: str) -> Found | None:
-    """None where there is no data, or where nobody can tell."""
+    """The member's versions, or None if it has no data or they cannot be determined."""
     name = str(peer["name"])
     try:
         with connect(Target.from_inputs(peer["ssh"]), deadline_seconds=PEER_SECONDS) as server:
@@ -146,8 +145,8 @@ def _found(peer: Mapping[str, Any], volume: str, image: str) -> Found | None:
             data = numbers_in(status.storage if status else _data_version(server, name, volume, image))
             release = numbers_in(status.version) if status else data
             if not release:
-                said = "it does not answer, and its data shows no version"
-                raise EtcdError(said)
+                message = "it does not answer, and its data shows no version"
+                raise EtcdError(message)
     except (SshError, EtcdError, ValueError) as exc:
         print(
             (f"warning: cannot determine which etcd version {name} has run: {exc}"),
@@ -159,7 +158,7 @@ def _found(peer: Mapping[str, Any], volume: str, image: str) -> Found | None:
 
 
 def _data_version(server: Session, peer: str, volume: str, image: str) -> str:
-    """The line that the data is of; empty if nobody can tell. etcd 3.6 and later write it down."""
+    """The data's storage version, which etcd records since 3.6. Empty if unknown."""
     file = f"{INSIDE}/{DATA}/member/snap/db"
     words = [
         "etcdutl",
@@ -170,23 +169,23 @@ def _data_version(server: Session, peer: str, volume: str, image: str) -> str:
         file,
         "--write-out=json",
     ]
-    said = server.must(
+    output = server.must(
         _UNLESS_LOCKED.format(containers=list_containers(peer)) + _RUN + shlex.join(words),
         doing=f"reading the version of the data in {volume}",
         timeout_seconds=RUN_SECONDS,
     )
-    return str(json.loads(said).get("version") or "") if said.strip() else ""
+    return str(json.loads(output).get("version") or "") if output.strip() else ""
 
 
 def _release_of(image: str, ssh: Mapping[str, Any]) -> Release:
-    """What the image has, whatever it is called."""
+    """The etcd version in the image, regardless of its tag."""
     with connect(Target.from_inputs(ssh), deadline_seconds=PEER_SECONDS) as server:
-        said = server.must(
+        output = server.must(
             _RUN + shlex.join(["etcd", image, "--version"]),
             doing=f"reading the version of {image}",
             timeout_seconds=RUN_SECONDS,
         )
-    return numbers_in(said)
+    return numbers_in(output)
 
 
 def _text(release: Release) -> str:

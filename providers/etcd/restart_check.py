@@ -1,4 +1,4 @@
-"""A member of etcd is changed only while the others are a majority without it."""
+"""Lets an etcd member restart only if the other members form a majority without it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from providers.ssh import SshError, SshInputs, Target, connect
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdRestartCheckArgs:
-    """ssh: the member's server. member: its name. certificate: its own, in PEM.
+    """ssh: the member's server. member: its name. certificate: its certificate, in PEM.
 
     triggers: what restarts it.
     """
@@ -30,17 +30,17 @@ class EtcdRestartCheckArgs:
 
 
 class EtcdRestartCheckProvider(RestartCheckProvider):
-    """Asks the member itself, whose container has the way to all others."""
+    """Queries all voters from the container of the member that is about to restart."""
 
     INPUTS: ClassVar = inputs_of(EtcdRestartCheckArgs)
     ERROR: ClassVar = EtcdError
 
     def unfit(self, props: Mapping[str, Any]) -> str:
-        """The others look at its certificate by their clocks, and it at theirs by its own."""
+        """Check that the member's certificate is valid by its server's clock, or its TLS would fail."""
         return mistimed_of(str(props["member"]), str(props["certificate"]), props["ssh"])
 
     def voters(self, props: Mapping[str, Any]) -> Voters | None:
-        """None where the member does not answer, or reaches no majority: then it has no quorum to cost."""
+        """None if the member does not answer or reaches no majority: its restart then costs no quorum."""
         member = str(props["member"])
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=SERVER_SECONDS) as server:
@@ -51,16 +51,16 @@ class EtcdRestartCheckProvider(RestartCheckProvider):
         if view is None:
             return None
         voting = [one for one in view.members if not one.is_learner]
-        return Voters(well={one.name or one.member_id: _is_well(one, sick) for one in voting})
+        return Voters(well={one.name or one.member_id: _is_healthy(one, sick) for one in voting})
 
 
-def _is_well(one: Listed, sick: Mapping[str, str]) -> bool:
-    """One that has never started has no address, and was not asked."""
+def _is_healthy(one: Listed, sick: Mapping[str, str]) -> bool:
+    """A member that has never started has no client URL, so the health check did not cover it."""
     return bool(one.client_urls) and not {*one.client_urls, one.name} & set(sick)
 
 
 class EtcdRestartCheck(Resource, module="etcd", name="EtcdLeeway"):
-    """Stands between a change of a member and its service."""
+    """The check that a member's service waits for before it changes."""
 
     def __init__(
         self, name: str, args: EtcdRestartCheckArgs, opts: pulumi.ResourceOptions | None = None

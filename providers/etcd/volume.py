@@ -1,7 +1,7 @@
-"""A member's volume on its server: what lies there, and the file that lets the member start.
+"""Inspects an etcd member's volume, and writes its configuration file there.
 
-etcd.yaml   written by `AddedMember`; etcd does not start without it: an empty volume never becomes a cluster
-data/       etcd's own
+- etcd.yaml: written by `AddedMember`. etcd needs it to start, so an empty volume never becomes a cluster.
+- data/: etcd's data directory.
 """
 
 import shlex
@@ -13,11 +13,11 @@ from providers.ssh import Session
 INSIDE = "/var/lib/etcd"
 CONFIG = "etcd.yaml"
 DATA = "data"
-#: Where data of a member that the cluster has removed is kept, the latest only.
+#: Where the data of a removed member is moved. Only the latest is kept.
 REMOVED = "data.removed"
 LOOK_SECONDS = 30.0
 
-_LOOK = r"""
+_INSPECT = r"""
 v={volume}
 found=$(docker volume ls -q --filter "name=^$v\$") || exit 1
 [ -n "$found" ] || exit 0
@@ -42,7 +42,7 @@ _ASIDE = """rm -rf "$m/{removed}"
 
 @dataclass(frozen=True, kw_only=True)
 class VolumeState:
-    """has_config: it holds the file that lets a member start. has_data: etcd has begun to write into it."""
+    """has_config: the volume holds etcd.yaml. has_data: etcd has begun to write into it."""
 
     has_config: bool = False
     has_data: bool = False
@@ -50,15 +50,15 @@ class VolumeState:
 
 def look(session: Session, volume: str) -> VolumeState:
     """The state of the volume; one that does not exist is empty. Raises CommandFailedError without Docker."""
-    command = _LOOK.format(volume=shlex.quote(volume), config=CONFIG, data=DATA)
-    said = session.must(
+    command = _INSPECT.format(volume=shlex.quote(volume), config=CONFIG, data=DATA)
+    output = session.must(
         command, doing=f"inspecting the volume {volume}", timeout_seconds=LOOK_SECONDS
     ).split()
-    return VolumeState(has_config="config" in said, has_data="data" in said)
+    return VolumeState(has_config="config" in output, has_data="data" in output)
 
 
 def write_config(session: Session, volume: str, config: str, *, put_data_aside: bool) -> None:
-    """Make the volume if need be and put the member's file into it, whole or not at all."""
+    """Create the volume if necessary, and write the member's configuration file atomically."""
     aside = _ASIDE.format(removed=REMOVED, data=DATA) if put_data_aside else ""
     command = _WRITE.format(volume=shlex.quote(volume), config=CONFIG, aside=aside)
     session.must(
