@@ -1,4 +1,4 @@
-"""Consul as the program sees it: agents and their volumes, its ACL system, the servers' resolvers."""
+"""Resources of Consul: agents and their volumes, the ACL system, and the servers' DNS resolvers."""
 
 from providers.consul.acl_provider import AclSystem, AclSystemArgs, AclSystemProvider, AclToken
 from providers.consul.agent_provider import ROLE_LABEL, WorkingAgent, WorkingAgentArgs, WorkingAgentProvider

@@ -1,4 +1,4 @@
-"""What happens at an `AclSystem`: one setting-up in the life of Consul, then what is declared."""
+"""Bootstraps Consul's ACL system once, and keeps its tokens and policies as declared."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -14,17 +14,17 @@ from providers.patience import ANSWER_SECONDS, NotYet, Patience
 from providers.ssh import SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, whole, without_provider
 
-#: Words with which Consul refuses a second setting-up.
+#: Consul's error text for a second ACL bootstrap.
 ALREADY_SET_UP = "no longer allowed"
-#: Words with which it refuses a token that it does not have.
+#: Consul's error text for an unknown token.
 NOT_KNOWN = "ACL not found"
 
 
 class AclToken(TypedDict):
     """A token with its own policy.
 
-    name: of the policy, and what people see. rules: in Consul's own language. accessor: the token's public
-    id. secret: the token itself, a secret.
+    name: the policy's name and the token's description. rules: in Consul's rule language. accessor: the
+    token's public ID. secret: the token itself, a secret.
     """
 
     name: str
@@ -35,11 +35,11 @@ class AclToken(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class AclSystemArgs:
-    """servers: SSH to the Consul servers, asked in this order. http_port: of the API on their loopback.
+    """servers: the Consul servers, tried in this order. http_port: the API's port on their loopback.
 
-    management_token: what the system is set up with; made by the program beforehand and kept in its state, so
-    that a killed run finds its own work again. A secret.
-    triggers: a change means to look at everything again: Consul may have lost what it knew.
+    management_token: the bootstrap token, a secret. The program generates it beforehand and keeps it in its
+    state, so that an interrupted run can resume.
+    triggers: a change makes it check everything again, since Consul may have lost its data.
     """
 
     servers: Sequence[SshInputs]
@@ -51,30 +51,30 @@ class AclSystemArgs:
 
 
 class AclSystemProvider(StatelessProvider):
-    """Everything is written so that it can be repeated: by its own ids, never by what an answer told."""
+    """Every write is idempotent: it uses IDs that the program chose, never ones from an earlier response."""
 
     INPUTS: ClassVar = inputs_of(AclSystemArgs)
     COMPARED: ClassVar = all_but(INPUTS, "servers", "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises ConsulError if Consul was set up with another token, or has no leader in time."""
+        """Raises ConsulError if Consul was bootstrapped with another token, or elects no leader in time."""
         _converge(props, gone=())
         return CreateResult("acl", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Tokens that are declared no more are taken away together with their policies."""
+        """Also delete the tokens that are no longer declared, with their policies."""
         kept = {token["accessor"] for token in _news["tokens"]}
         gone = [token for token in _olds.get("tokens") or () if token["accessor"] not in kept]
         _converge(_news, gone=gone)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone, if an agent with a leader does not know the token that it was set up with."""
+        """Report the resource as gone if an agent that has a leader does not know the management token."""
         try:
             with any_agent(
                 props["servers"], whole(props, "http_port"), str(props["management_token"])
             ) as api:
-                answer = _own(api)
+                answer = _read_own_token(api)
         except (ConsulError, SshError) as exc:
             return self.unseen(id_, props, exc)
         is_lost = answer.status == 403 and NOT_KNOWN in answer.words()
@@ -82,7 +82,7 @@ class AclSystemProvider(StatelessProvider):
 
 
 class AclSystem(Resource, module="consul", name="AclSystem"):
-    """The ACL system with its management token, and one policy for each further token."""
+    """The ACL system with its management token, and one policy for each other token."""
 
     def __init__(self, name: str, args: AclSystemArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         props = props_of(args, AclSystem, "management_token")
@@ -93,16 +93,16 @@ class AclSystem(Resource, module="consul", name="AclSystem"):
 
 
 def _converge(props: Mapping[str, Any], gone: Any) -> None:
-    """Wait for a leader, then do all of it in one session."""
+    """Wait for a leader, then bootstrap and apply all tokens in one session."""
     management = str(props["management_token"])
 
-    def look() -> NotYet | None:
+    def poll() -> NotYet | None:
         with any_agent(props["servers"], whole(props, "http_port"), management) as api:
-            reason = _set_up(api, management)
+            reason = _bootstrap(api, management)
             if reason:
                 return NotYet(reason)
             for token in props["tokens"]:
-                _keep(api, token)
+                _apply_token(api, token)
             for token in gone:
                 _remove(api, token)
         return None
@@ -111,7 +111,7 @@ def _converge(props: Mapping[str, Any], gone: Any) -> None:
         raise ConsulError(reason)
 
     Patience.of(props).until(
-        look,
+        poll,
         who="Consul's ACL system",
         gives_up=fail,
         passing=(SshError, ConsulError),
@@ -119,63 +119,63 @@ def _converge(props: Mapping[str, Any], gone: Any) -> None:
     )
 
 
-def _set_up(api: Api, management: str) -> str:
-    """Set the system up with our token, or see that it was; why that has to wait, else empty."""
-    if _own(api).ok:
+def _bootstrap(api: Api, management: str) -> str:
+    """Bootstrap the ACL system with our token unless that is done. Returns the reason to wait, or ""."""
+    if _read_own_token(api).ok:
         return ""
     answer = api.put("/v1/acl/bootstrap", {"BootstrapSecret": management})
     if answer.ok:
-        _take_over(api, management, answer.content)
+        _replace_generated_token(api, management, answer.content)
         return ""
     if ALREADY_SET_UP not in answer.words():
         return answer.words()
-    again = _own(api)
+    again = _read_own_token(api)
     if not again.ok:
-        said = (
+        message = (
             "Consul's ACL system was set up with another management token than this stack's: if its data is"
             f" this stack's, reset it (https://developer.hashicorp.com/consul/docs/security/acl, on"
             f" {api.server}), else remove the volume of each agent ({answer.words()})"
         )
-        raise ConsulError(said)
+        raise ConsulError(message)
     return ""
 
 
-def _take_over(api: Api, management: str, made: Any) -> None:
-    """Consul before 1.15 reads no wished token. It makes one of its own, by which we make ours.
+def _replace_generated_token(api: Api, management: str, generated: Any) -> None:
+    """Consul before 1.15 ignores the requested bootstrap token. Use the one it generated to create ours.
 
-    Nobody else ever knows that one, and without it the system stays shut: so a leader that is just being
-    elected is waited for here.
+    The generated token is stored nowhere, and losing it would lock the ACL system. So this function waits out
+    a leader election itself.
     """
-    if made["SecretID"] == management:
+    if generated["SecretID"] == management:
         return
-    theirs = api.by(str(made["SecretID"]))
+    theirs = api.by(str(generated["SecretID"]))
     wanted = {
         "SecretID": management,
         "Description": "made by galera-swarm",
         "Policies": [{"Name": "global-management"}],
     }
 
-    def look() -> NotYet | None:
+    def poll() -> NotYet | None:
         answer = theirs.put("/v1/acl/token", wanted)
-        # One whose answer was lost has made it all the same.
-        return None if answer.ok or _own(api).ok else NotYet(answer.words())
+        # A request whose response was lost may still have created the token.
+        return None if answer.ok or _read_own_token(api).ok else NotYet(answer.words())
 
     def fail(reason: str) -> NoReturn:
-        said = f"creating the management token was refused by Consul on {api.server}: {reason}"
-        raise ConsulError(said)
+        message = f"creating the management token was refused by Consul on {api.server}: {reason}"
+        raise ConsulError(message)
 
     Patience(ANSWER_SECONDS).until(
-        look, who="Consul's management token", gives_up=fail, passing=(NoAnswerError,)
+        poll, who="Consul's management token", gives_up=fail, passing=(NoAnswerError,)
     )
-    api.delete(f"/v1/acl/token/{made['AccessorID']}")
+    api.delete(f"/v1/acl/token/{generated['AccessorID']}")
 
 
-def _own(api: Api) -> Answer:
+def _read_own_token(api: Api) -> Answer:
     return api.get("/v1/acl/token/self")
 
 
-def _keep(api: Api, token: Mapping[str, Any]) -> None:
-    """The policy by its name, the token by its accessor: made, or brought to what is declared."""
+def _apply_token(api: Api, token: Mapping[str, Any]) -> None:
+    """Create or update the policy, found by its name, and the token, found by its accessor."""
     name, accessor = str(token["name"]), str(token["accessor"])
     policy = {"Name": name, "Description": "made by galera-swarm", "Rules": str(token["rules"])}
     known = api.get(f"/v1/acl/policy/name/{name}")

@@ -1,4 +1,4 @@
-"""What happens at a `WorkingAgent`: a wait that ends when the agent works, and a farewell in order."""
+"""`WorkingAgent`, the readiness check of one Consul agent. Deleting it makes the agent leave gracefully."""
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack
@@ -32,17 +32,17 @@ REFRESH_PATIENCE_SECONDS = 4.0
 
 @dataclass(frozen=True, kw_only=True)
 class WorkingAgentArgs:
-    """Which agent, and when it counts as there.
+    """The agent to wait for, and what makes the check run again.
 
-    ssh, server_id: its server. manager_ssh: the swarm's managers, asked in this order.
+    ssh, server_id: its server. manager_ssh: the swarm's managers, tried in this order.
     node: its name in Consul. role: "server" or "client". address: its private address.
     service: its service in the swarm. volume: its data volume.
-    peers: SSH to all Consul servers, for the day on which it cannot leave by itself.
-    expected: how many servers there have to be before the first leader is elected.
+    peers: all Consul servers, which remove the agent if it cannot leave by itself.
+    expected: how many servers are needed to elect the first leader.
     token: the management token, a secret.
-    triggers: whatever makes the agent start anew; a change means to wait again.
-    restarts: it starts anew in this run, though no trigger may tell.
-    timeout_seconds: how long the agent may take without a sign of progress.
+    triggers: everything that restarts the agent. A change repeats the check.
+    restarts: the agent restarts in this run, even if no trigger changed.
+    timeout_seconds: how long the agent may take without making progress.
     """
 
     ssh: SshInputs
@@ -64,12 +64,12 @@ class WorkingAgentArgs:
 
 
 class WorkingAgentProvider(StatelessProvider):
-    """Changes nothing until it is deleted: it is the proof that the next agent waits for."""
+    """Changes nothing until it is deleted: it is the readiness check that the next agent waits for."""
 
     INPUTS: ClassVar = inputs_of(WorkingAgentArgs)
     IDENTITY: ClassVar = ("server_id", "node")
     GOES_WITH: ClassVar = ("server_id",)
-    # Without the doors of others: whoever is replaced, nobody else is asked to prove anything again.
+    # Other servers' SSH settings are left out, so that replacing one does not repeat every agent's check.
     COMPARED: ClassVar = all_but(
         INPUTS,
         "manager_ssh",
@@ -85,7 +85,7 @@ class WorkingAgentProvider(StatelessProvider):
     DELETE_FIRST: ClassVar = True
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises ConsulError with the agent's own last words when nothing moves any more."""
+        """Wait until the agent works. Raises ConsulError, with the end of its log, if progress stops."""
         return CreateResult(str(props["node"]), outs={**without_provider(props), "state": _await_work(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -93,7 +93,7 @@ class WorkingAgentProvider(StatelessProvider):
         return UpdateResult(outs={**self.taken_over(_olds, _news), "state": _await_work(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The state now. An agent that is down is a state, not an error, and never a change to be made."""
+        """Record the current state. An agent that is down is neither an error nor a change to apply."""
         try:
             with connect(
                 Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_PATIENCE_SECONDS
@@ -104,14 +104,14 @@ class WorkingAgentProvider(StatelessProvider):
         return self.found(id_, {**props, "state": state})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Out of Consul before its service is removed."""
+        """Make the agent leave Consul before its service is removed."""
         leave(_props)
 
 
 class WorkingAgent(Resource, module="consul", name="WorkingAgent"):
-    """One agent that runs by the present spec of its service and knows a leader.
+    """Waits until an agent runs its service's current spec and knows a leader.
 
-    A Consul server counts only while all who vote are well: that is what the next one may be restarted on.
+    For a Consul server, all voters must also be healthy, so that the next one can restart safely.
     """
 
     state: pulumi.Output[str]
@@ -122,7 +122,7 @@ class WorkingAgent(Resource, module="consul", name="WorkingAgent"):
 
 
 class _Wait:
-    """One wait for one agent."""
+    """Polls one agent until it works."""
 
     def __init__(self, props: Mapping[str, Any], stack: ExitStack) -> None:
         self._props, self._stack = props, stack
@@ -130,11 +130,11 @@ class _Wait:
         self._server: Session | None = None
         self._manager: Session | None = None
         self._is_current, self._tasks = False, set[str]()
-        self._looks = ExpiryLooks(self._patience, f"Consul's agent on {props['node']}", "server")
+        self._expiry = ExpiryLooks(self._patience, f"Consul's agent on {props['node']}", "server")
 
     def until_it_works(self) -> str:
         return self._patience.until(
-            self._look,
+            self._poll,
             who=str(self._props["node"]),
             gives_up=self._fail,
             passing=(SshError, SwarmError),
@@ -142,35 +142,35 @@ class _Wait:
             by_reason=True,
         )
 
-    def _look(self) -> str | NotYet:
-        """Its state, if everything about it is as it has to be."""
+    def _poll(self) -> str | NotYet:
+        """The agent's state once it is ready."""
         server, manager = self._sessions()
         if not self._is_current:
             try:
                 task = task_view(manager, str(self._props["service"]))
             except NoServiceError as exc:
-                said = f"Consul's agent on {self._props['node']} is missing: {exc}"
-                raise ConsulError(said) from exc
+                message = f"Consul's agent on {self._props['node']} is missing: {exc}"
+                raise ConsulError(message) from exc
             self._is_current = task.is_current
             if not task.is_current:
                 self._tasks.add(task.task)
                 if len(self._tasks) > MOST_RESTARTS:
-                    said = f"Consul's agent on {self._props['node']} crash-loops: {task.phase}"
-                    raise ConsulError(said + _last_words(server, str(self._props["service"])))
+                    message = f"Consul's agent on {self._props['node']} crash-loops: {task.phase}"
+                    raise ConsulError(message + _log_tail(server, str(self._props["service"])))
                 return NotYet(task.phase)
         api = Api(server, whole(self._props, "http_port"), str(self._props["token"]))
         try:
             if self._props["role"] == "server":
-                lack = self._lack_of_server(api, server, manager)
+                problem = self._server_problem(api, server, manager)
             else:
-                lack = "" if api.leader() else "knows no Consul server yet"
-            return NotYet(lack) if lack else _state(api, self._props)
+                problem = "" if api.leader() else "knows no Consul server yet"
+            return NotYet(problem) if problem else _state(api, self._props)
         except NoAnswerError as exc:
             self._is_current = False
             return NotYet(str(exc))
 
-    def _lack_of_server(self, api: Api, server: Session, manager: Session) -> str:
-        """What a Consul server lacks; empty when the next one may be touched."""
+    def _server_problem(self, api: Api, server: Session, manager: Session) -> str:
+        """Why a Consul server is not ready. Empty once the next one may restart."""
         own = f"{self._props['address']}:{whole(self._props, 'rpc_port')}"
         leader, peers = api.leader(), api.peers()
         if not leader:
@@ -182,7 +182,7 @@ class _Wait:
             return "not among the servers yet"
         seen = voters(api)
         if seen is None:
-            return ""  # Nobody has set its ACL system up yet, and until then only this can be asked.
+            return ""  # The ACL system is not bootstrapped yet, so nothing more can be queried.
         if not any(voter.address == own and voter.votes for voter in seen):
             return "not a voter yet"
         ill = {voter.address: voter.name for voter in seen if not voter.is_healthy}
@@ -193,13 +193,13 @@ class _Wait:
     def _waits_for_renewal_only(
         self, server: Session, peers: Sequence[str], missing: Collection[str] | None
     ) -> bool:
-        """Whether nothing but certificates of other servers that have ended is in the way (`pki.expired`).
+        """Whether the only obstacle is that other servers' certificates have expired (`pki.expired`).
 
-        peers: addresses of all who vote. They show their certificates there, where they ask each other.
+        peers: the voters' RPC addresses, at which they present their certificates to each other.
         """
-        doors = {host: (host, int(port)) for host, _, port in (peer.rpartition(":") for peer in peers)}
+        endpoints = {host: (host, int(port)) for host, _, port in (peer.rpartition(":") for peer in peers)}
         away = None if missing is None else [address.rpartition(":")[0] for address in missing]
-        return self._looks.only_renewal_lacks(server, str(self._props["address"]), doors, away)
+        return self._expiry.only_renewal_lacks(server, str(self._props["address"]), endpoints, away)
 
     def _sessions(self) -> tuple[Session, Session]:
         if self._server is None:
@@ -217,12 +217,12 @@ class _Wait:
         self._is_current = False
 
     def _fail(self, reason: str) -> NoReturn:
-        said = (
+        message = (
             f"Consul's agent on {self._props['node']} does not work, and {self._patience.stuck(reason)}:"
             " read its log, then run `galera-swarm up` again"
         )
-        words = _last_words(self._server, str(self._props["service"])) if self._server else ""
-        raise ConsulError(said + words)
+        log = _log_tail(self._server, str(self._props["service"])) if self._server else ""
+        raise ConsulError(message + log)
 
 
 def _await_work(props: Mapping[str, Any]) -> str:
@@ -240,15 +240,15 @@ def _state(api: Api, props: Mapping[str, Any]) -> str:
 
 
 def _servers(manager: Session) -> int:
-    """How many services of Consul servers there are."""
-    said = manager.must(
+    """The number of Consul server services."""
+    output = manager.must(
         f"docker service ls -q --filter label={ROLE_LABEL}=server", doing="counting Consul's services"
     )
-    return len(said.split())
+    return len(output.split())
 
 
-def _last_words(server: Session, service: str) -> str:
-    """The last lines of the agent's log, each on a line of its own."""
+def _log_tail(server: Session, service: str) -> str:
+    """The end of the agent's log, indented for the end of an error message."""
     done = server.run(
         f'{find_container(service, stopped=True)}; [ -z "$c" ] || docker logs --tail 8 $c 2>&1',
         timeout_seconds=30.0,

@@ -1,7 +1,6 @@
-"""An agent's data volume on its server, with the addresses of its peers in it.
+"""A Consul agent's data volume, which also holds the addresses of its peers.
 
-The addresses lie there and not in the service's spec, so that a server more, or another one in the place of a
-lost one, restarts nobody.
+The addresses are not in the service's spec, so that adding or replacing a server restarts no agent.
 """
 
 import secrets
@@ -21,24 +20,24 @@ from providers.patience import Patience
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, gone, without_provider
 
-#: Name of the file in the volume with one address of a Consul server on each line.
+#: The file in the volume that lists the Consul servers' addresses, one a line.
 PEERS_FILE = "galera-swarm-peers"
 #: Seconds for a server to answer; it was prepared just before.
 PATIENCE_SECONDS = 60.0
-#: Seconds for a server to answer whose volume is removed; it may be gone.
+#: The shorter timeout for removing a volume, whose server may be gone.
 FAREWELL_SECONDS = 15.0
 #: Seconds that a refresh waits for a server.
 REFRESH_SECONDS = 8.0
-#: Seconds for the container of a removed service to end.
+#: How long to wait for the container of a removed service to exit.
 END_SECONDS = 60.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class AgentVolumeArgs:
-    """Which agent, where.
+    """An agent and its peers.
 
     ssh, server_id: the agent's server. node: its name in Consul. role: "server" or "client".
-    address: its private address. volume: name of its data volume.
+    address: its private address. volume: the name of its data volume.
     peers: SSH to all Consul servers. peer_addresses: their private addresses.
     http_port, rpc_port: Consul's ports. token: the management token, a secret.
     """
@@ -57,22 +56,22 @@ class AgentVolumeArgs:
 
 
 class AgentVolumeProvider(StatelessProvider):
-    """Writes the peers down; a server that shall be a client leaves the quorum before its service changes."""
+    """Writes the peers file. A server that becomes a client leaves the quorum before its service changes."""
 
     INPUTS: ClassVar = inputs_of(AgentVolumeArgs)
     COMPARED: ClassVar = all_but(INPUTS, "node", "address", "http_port", "rpc_port", "token")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """A volume with the peers in it. Data that lies there already is kept.
+        """Create the volume with its peers file, and keep any existing data.
 
-        Each has an id of its own, so that who watches the agent looks again when a lost one is made anew.
+        The ID is random, so that recreating a lost volume repeats the agent's readiness check.
         """
         with connect(Target.from_inputs(props["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
             _prepare(server, props)
         return CreateResult(f"{props['node']}-{secrets.token_hex(4)}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Leave, if it shall vote no more; then the peers as they are now. Who is wanted again comes back."""
+        """Leave the quorum if the agent no longer votes, rewrite the peers, and unpark a returning agent."""
         if (_olds.get("role"), _news["role"]) == ("server", "client"):
             leave(_olds)
         with connect(Target.from_inputs(_news["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
@@ -80,14 +79,14 @@ class AgentVolumeProvider(StatelessProvider):
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone with its volume, or with the peers in it: the agent waits for them.
+        """Report the resource as gone if the volume or its peers file is missing: the agent needs both.
 
-        One that has left in the role that it is to have would stay away for good: it has no peers, as its
-        record shall say, so that the next `up` takes it back.
+        An agent that left in its declared role would stay parked permanently. Recording it without peers
+        creates a diff, so that the next `up` brings it back.
         """
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
-                has_peers, left_as = _look(server, str(props["volume"]))
+                has_peers, left_as = _inspect(server, str(props["volume"]))
         except SshError as exc:
             return self.unseen(id_, props, exc)
         if not has_peers:
@@ -95,7 +94,7 @@ class AgentVolumeProvider(StatelessProvider):
         return self.found(id_, {**props, "peer_addresses": []} if left_as == props["role"] else props)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """The volume goes; the service is gone already. A server that is gone has taken it along.
+        """Remove the volume, unless its server is gone. The service has already been removed.
 
         Raises ConsulError if a container still uses it.
         """
@@ -107,14 +106,14 @@ class AgentVolumeProvider(StatelessProvider):
 
 
 class AgentVolume(Resource, module="consul", name="AgentSeat"):
-    """The data of one agent, and whom it finds its peers by."""
+    """The data volume of one agent, with the addresses by which it finds its peers."""
 
     def __init__(self, name: str, args: AgentVolumeArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(AgentVolumeProvider(), name, props_of(args, AgentVolume, "token"), opts)
 
 
 def _prepare(server: Session, props: Mapping[str, Any]) -> None:
-    """The peers, and no mark of this role: with another one's the agent waits until its service changes."""
+    """Write the peers and clear this role's marker. Another role's stays until the service changes."""
     volume = str(props["volume"])
     _write_peers(server, volume, props["peer_addresses"])
     come_back(server, volume, role=str(props["role"]))
@@ -131,23 +130,23 @@ def _write_peers(server: Session, volume: str, addresses: Sequence[str]) -> None
     )
 
 
-def _look(server: Session, volume: str) -> tuple[bool, str]:
-    """Whether the agent would find its peers, and the role in which it has left, empty if it has not.
+def _inspect(server: Session, volume: str) -> tuple[bool, str]:
+    """Whether the peers file exists, and the role in which the agent has left ("" if it has not).
 
-    Raises CommandFailedError where Docker cannot tell.
+    Raises CommandFailedError if Docker does not answer.
     """
-    said = server.must(
+    output = server.must(
         f'v={shlex.quote(volume)}; found=$(docker volume ls -q --filter "name=^$v\\$") || exit 1;'
         ' [ -n "$found" ] || exit 0;'
         " m=$(docker volume inspect -f '{{.Mountpoint}}' \"$v\") || exit 1;"
         f' [ ! -s "$m/{PEERS_FILE}" ] || echo peers; [ ! -e "$m/{MARK}" ] || cat "$m/{MARK}"',
         doing=f"inspecting the volume {volume} of Consul's agent",
     ).split()
-    return "peers" in said, "".join(word for word in said if word != "peers")
+    return "peers" in output, "".join(word for word in output if word != "peers")
 
 
 def _remove(server: Session, volume: str) -> None:
-    """Remove the volume, once the container of the removed service has ended."""
+    """Remove the volume once the removed service's container has exited."""
     name = shlex.quote(volume)
     for _ in Patience(END_SECONDS).pauses():
         done = server.run(
@@ -156,8 +155,8 @@ def _remove(server: Session, volume: str) -> None:
         )
         if done.ok:
             return
-    said = (
+    message = (
         f"the volume {volume} on {server.name} cannot be removed ({done.reason()}): stop the containers that"
         f" `docker ps -a --filter volume={volume}` lists, and run this again"
     )
-    raise ConsulError(said)
+    raise ConsulError(message)

@@ -1,5 +1,6 @@
-"""An agent's HTTP API on its server's loopback address, reached through an SSH channel: the token is in no
-process list, and no port has to be open.
+"""A client for a Consul agent's HTTP API on its server's loopback address.
+
+Requests go through an SSH channel, so the token is in no process list and no port has to be open.
 """
 
 import http.client
@@ -15,43 +16,43 @@ from providers.ssh import ConnectionLostError, Session, SshError, Target, Unreac
 if TYPE_CHECKING:
     import socket
 
-#: Seconds for one answer. An agent without a leader holds some questions back for several seconds.
+#: The timeout for one response. An agent without a leader delays some requests for several seconds.
 REPLY_SECONDS = 15.0
-#: Seconds that one server may take to answer while another one could be asked.
+#: How long to wait for a server before trying the next one.
 PATIENCE_SECONDS = 8.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class Answer:
-    """Status and content; content that is no JSON stays text."""
+    """An HTTP response. Content that is not JSON stays text."""
 
     status: int
     content: Any
 
     @property
     def ok(self) -> bool:
-        """Whether the agent did what it was asked."""
+        """Whether the request succeeded."""
         return self.status == 200
 
     def words(self) -> str:
-        """What the agent said, on one line."""
-        said = self.content if isinstance(self.content, str) else json.dumps(self.content)
-        return f"{self.status} {' '.join(said.split())[:200]}".strip()
+        """The status and the content on one line, for messages."""
+        text = self.content if isinstance(self.content, str) else json.dumps(self.content)
+        return f"{self.status} {' '.join(text.split())[:200]}".strip()
 
 
 class Api:
-    """Questions to one agent, one after another."""
+    """Sends requests to one agent, one at a time."""
 
     def __init__(self, server: Session, port: int, token: str = "") -> None:
         self._server, self._port, self._token = server, port, token
 
     @property
     def server(self) -> str:
-        """Whom it asks."""
+        """The name of the agent's server."""
         return self._server.name
 
     def by(self, token: str) -> "Api":
-        """The same agent, asked with another token."""
+        """A client for the same agent with another token."""
         return Api(self._server, self._port, token)
 
     def get(self, path: str) -> Answer:
@@ -59,19 +60,17 @@ class Api:
         return self._ask("GET", path, None)
 
     def put(self, path: str, body: object = None) -> Answer:
-        """As `get`."""
         return self._ask("PUT", path, body)
 
     def delete(self, path: str) -> Answer:
-        """As `get`."""
         return self._ask("DELETE", path, None)
 
     def must_put(self, path: str, body: object, *, doing: str) -> Any:
-        """The content of an answer that has to be a success. Raises ConsulError."""
+        """The content of a PUT that must succeed. Raises ConsulError."""
         answer = self.put(path, body)
         if not answer.ok:
-            said = f"{doing} was refused by Consul on {self.server}: {answer.words()}"
-            raise ConsulError(said)
+            message = f"{doing} was refused by Consul on {self.server}: {answer.words()}"
+            raise ConsulError(message)
         return answer.content
 
     def leader(self) -> str:
@@ -97,8 +96,8 @@ class Api:
         except ConnectionLostError:
             raise
         except (UnreachableError, OSError, EOFError, http.client.HTTPException) as exc:
-            said = f"Consul on {self.server} does not answer at 127.0.0.1:{self._port}: {exc or type(exc)}"
-            raise NoAnswerError(said) from exc
+            message = f"Consul on {self.server} does not answer at 127.0.0.1:{self._port}: {exc or type(exc)}"
+            raise NoAnswerError(message) from exc
         finally:
             connection.close()
 
@@ -107,9 +106,9 @@ class Api:
 def any_agent(
     servers: Sequence[Mapping[str, Any]], port: int, token: str, *, with_leader: bool = True
 ) -> Iterator[Api]:
-    """The first of the servers (their `ssh` inputs) whose agent answers, and knows a leader.
+    """A client for the first server (given by its `ssh` input) whose agent answers and knows a leader.
 
-    Raises ConsulError, with the reason for each server, if none does.
+    Raises ConsulError, with each server's reason, if there is none.
     """
     reasons: list[str] = []
     for ssh in servers:
@@ -126,8 +125,8 @@ def any_agent(
             if found:
                 raise
             reasons.append(str(exc))
-    said = f"no Consul server answers with a leader ({'; '.join(reasons) or 'none is named'})"
-    raise ConsulError(said)
+    message = f"no Consul server answers with a leader ({'; '.join(reasons) or 'none is named'})"
+    raise ConsulError(message)
 
 
 def _content(raw: bytes) -> Any:

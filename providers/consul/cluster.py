@@ -1,4 +1,4 @@
-"""Consul seen to work as a whole: a leader, every server healthy, every agent alive, every member known."""
+"""The readiness check of the whole Consul cluster: a leader, healthy agents, and all members registered."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
@@ -19,10 +19,10 @@ from providers.stateless import StatelessProvider, whole, without_provider
 
 @dataclass(frozen=True, kw_only=True)
 class WorkingConsulArgs:
-    """servers: SSH to the Consul servers. server_names: their names. agents: names of all agents.
+    """servers: SSH to the Consul servers. server_names: their names. agents: the names of all agents.
 
-    service: the database's name in Consul. instances: ids of its instances, all of which have to answer.
-    triggers: a change means to look again.
+    service: the database's name in Consul. instances: the IDs of its instances, which must all be passing.
+    triggers: a change repeats the check.
     """
 
     servers: Sequence[SshInputs]
@@ -37,31 +37,30 @@ class WorkingConsulArgs:
 
 
 class WorkingConsulProvider(StatelessProvider):
-    """Makes nothing; it is the proof at the end, and the gate in front of every removal."""
+    """Creates nothing: it is the final readiness check, which must pass before anything is removed."""
 
     INPUTS: ClassVar = inputs_of(WorkingConsulArgs)
     COMPARED: ClassVar = all_but(INPUTS, "servers", "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises ConsulError that names what is missing when nothing moves any more."""
+        """Wait. Raises ConsulError, naming what is missing, if progress stops."""
         return CreateResult("consul", outs={**without_provider(props), **_await_work(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again."""
         return UpdateResult(outs={**self.taken_over(_olds, _news), **_await_work(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Who leads now, if anybody can be asked."""
+        """Record the current leader, if any server answers."""
         try:
             with any_agent(props["servers"], whole(props, "http_port"), str(props["token"])) as api:
-                facts, _ = _look(api, props)
+                facts, _ = _inspect(api, props)
         except (ConsulError, SshError) as exc:
             return self.unseen(id_, props, exc)
         return self.found(id_, {**props, **facts})
 
 
 class WorkingConsul(Resource, module="consul", name="WorkingConsul"):
-    """Consul at work."""
+    """Waits until the Consul cluster is healthy."""
 
     leader: pulumi.Output[str]
     """Name of the server that leads, as last seen."""
@@ -75,27 +74,27 @@ class WorkingConsul(Resource, module="consul", name="WorkingConsul"):
 
 
 def _await_work(props: Mapping[str, Any]) -> dict[str, Any]:
-    patience, asked = Patience.of(props), list[Api]()
+    patience, clients = Patience.of(props), list[Api]()
 
     def fail(reason: str) -> NoReturn:
-        said = f"the Consul cluster is unhealthy, and {patience.stuck(reason)}"
-        raise ConsulError(said)
+        message = f"the Consul cluster is unhealthy, and {patience.stuck(reason)}"
+        raise ConsulError(message)
 
     with ExitStack() as stack:
 
-        def look() -> dict[str, Any] | NotYet:
-            if not asked:
+        def poll() -> dict[str, Any] | NotYet:
+            if not clients:
                 agent = any_agent(props["servers"], whole(props, "http_port"), str(props["token"]))
-                asked.append(stack.enter_context(agent))
-            facts, lack = _look(asked[0], props)
-            return NotYet(lack) if lack else facts
+                clients.append(stack.enter_context(agent))
+            facts, problem = _inspect(clients[0], props)
+            return NotYet(problem) if problem else facts
 
         def disconnect() -> None:
-            asked.clear()
+            clients.clear()
             stack.close()
 
         return patience.until(
-            look,
+            poll,
             who="Consul",
             gives_up=fail,
             passing=(ConsulError, SshError),
@@ -104,14 +103,14 @@ def _await_work(props: Mapping[str, Any]) -> dict[str, Any]:
         )
 
 
-def _look(api: Api, props: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
-    """What was found out, and what is still missing."""
+def _inspect(api: Api, props: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
+    """The resource's outputs, and a description of what is still wrong."""
     seen = voters(api)
     if seen is None:
         return {}, "the management token is not known to it"
     leader = next((voter for voter in seen if voter.leads), None)
     facts = {"leader": leader.name if leader else "", "version": leader.version if leader else ""}
-    well = {voter.name for voter in seen if voter.votes and voter.is_healthy}
+    healthy = {voter.name for voter in seen if voter.votes and voter.is_healthy}
     alive = {
         str(check["Node"])
         for check in api.get("/v1/health/state/passing").content or ()
@@ -121,11 +120,11 @@ def _look(api: Api, props: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
         str(one["Service"]["ID"])
         for one in api.get(f"/v1/health/service/{props['service']}?passing=true").content or ()
     }
-    lacks = (
+    problems = (
         ("no leader", () if leader else ("",)),
-        ("not healthy voters", set(props["server_names"]) - well),
+        ("not healthy voters", set(props["server_names"]) - healthy),
         ("agents that are not alive", set(props["agents"]) - alive),
         (f"members that {props['service']} does not answer with", set(props["instances"]) - answering),
     )
-    lack = "; ".join(f"{what}: {', '.join(sorted(who))}" for what, who in lacks if who)
-    return facts, lack
+    problem = "; ".join(f"{what}: {', '.join(sorted(who))}" for what, who in problems if who)
+    return facts, problem

@@ -1,4 +1,4 @@
-"""What can go wrong with Consul. Each message names the server, the cause and the remedy."""
+"""The errors of this package. Each message names the server, the cause and the remedy."""
 
 
 class ConsulError(Exception):
@@ -6,4 +6,4 @@ class ConsulError(Exception):
 
 
 class NoAnswerError(ConsulError):
-    """An agent's API does not answer, at least not now."""
+    """An agent's API does not answer, perhaps only for the moment."""

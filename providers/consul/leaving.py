@@ -1,7 +1,7 @@
-"""An agent taken out of Consul in order: a server that votes leaves the quorum before it is stopped.
+"""Removes an agent from Consul gracefully, so that a voter leaves the quorum before it is stopped.
 
-The mark in the data volume keeps the agent parked when the swarm starts its container again, until the
-service is changed or removed, or somebody wants the agent back.
+A marker file in the data volume keeps the agent parked when the swarm restarts its container, until its
+service is changed or removed, or the agent is declared again.
 """
 
 import shlex
@@ -16,29 +16,29 @@ from providers.ssh import Session, SshError, Target, connect
 from providers.stateless import whole
 from providers.swarm.manager_link import same_server
 
-#: Name of the mark, a file in the data volume that holds the role in which the agent left.
+#: The marker file in the data volume. It holds the role in which the agent left.
 MARK = "galera-swarm-left"
 #: Seconds for the others to see that the agent has left.
 LEAVE_SECONDS = 30.0
 
 
 def leave(props: Mapping[str, Any]) -> None:
-    """Take the agent out, by itself if it answers, else by the others.
+    """Make the agent leave by itself, or have the other servers remove it if it does not answer.
 
     props: `ssh`, `node`, `role`, `address`, `volume`, `peers` (the `ssh` of the Consul servers), `http_port`,
-    `rpc_port`, `token`. What cannot be done any more (a server that is gone, a Consul without a leader) is
-    said, and stops nothing: who removes the agent goes on.
+    `rpc_port`, `token`. A step that is no longer possible, because the server is gone or Consul has no
+    leader, only causes a warning, so that the removal can go on.
     """
     reason = _leave_by_itself(props)
     if reason is None and _has_left(props):
         return
     if reason is not None:
         _warn(f"{props['node']} cannot leave Consul by itself: {reason}")
-    _put_out(props)
+    _force_leave(props)
 
 
 def _leave_by_itself(props: Mapping[str, Any]) -> str | None:
-    """Why it cannot; None if it was told to."""
+    """Ask the agent to leave. Returns why it cannot, or None."""
     try:
         with connect(Target.from_inputs(props["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
             _mark(server, str(props["volume"]), str(props["role"]))
@@ -47,14 +47,14 @@ def _leave_by_itself(props: Mapping[str, Any]) -> str | None:
             try:
                 answer = api.put("/v1/agent/leave")
             except NoAnswerError:
-                return None  # It ends while it answers.
+                return None  # The agent exited before it finished its response.
             return None if answer.ok else answer.words()
     except (SshError, NoAnswerError) as exc:
         return str(exc)
 
 
 def come_back(server: Session, volume: str, *, role: str | None = None) -> None:
-    """Take the mark away, or only that of a role: a parked agent starts again by itself."""
+    """Remove the marker (with `role`, only that role's), so that a parked agent starts again."""
     if_so = f'[ "$(cat {_MARK_PATH} 2>/dev/null)" = {shlex.quote(role)} ] || exit 0; ' if role else ""
     server.must(f"{_mountpoint(volume)}; {if_so}rm -f {_MARK_PATH}", doing="letting Consul's agent start")
 
@@ -63,7 +63,7 @@ _MARK_PATH = f'"$m/{MARK}"'
 
 
 def _mountpoint(volume: str) -> str:
-    """Shell: the volume's directory in $m; ends well where there is no such volume."""
+    """Shell code that sets $m to the volume's directory, or exits with 0 if there is no such volume."""
     name = shlex.quote(volume)
     return f"m=$(docker volume inspect -f '{{{{.Mountpoint}}}}' {name} 2>/dev/null) || exit 0"
 
@@ -79,12 +79,12 @@ def _api(server: Session, props: Mapping[str, Any]) -> Api:
 
 
 def _others(props: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
-    """The Consul servers beside the one that leaves."""
+    """The Consul servers other than the one that leaves."""
     return [ssh for ssh in props["peers"] if not same_server(ssh, props["ssh"])]
 
 
 def _has_left(props: Mapping[str, Any]) -> bool:
-    """Whether the others see it gone from their list of voters, waiting for a while; clients never vote."""
+    """Wait a while for the agent to disappear from the other servers' voters. Clients never vote."""
     others = _others(props)
     if props["role"] != "server" or not others:
         return True
@@ -93,11 +93,11 @@ def _has_left(props: Mapping[str, Any]) -> bool:
         with any_agent(others, whole(props, "http_port"), str(props["token"])) as api:
             return any(own not in api.peers() for _ in Patience(LEAVE_SECONDS).pauses())
     except (ConsulError, SshError):
-        # Nobody is left that could count votes: the whole of Consul goes away, or is down.
+        # No server is left to count votes: all of Consul is being removed, or is down.
         return True
 
 
-def _put_out(props: Mapping[str, Any]) -> None:
+def _force_leave(props: Mapping[str, Any]) -> None:
     """Remove a server that could not leave by itself from the voters, by its address."""
     own, node = f"{props['address']}:{whole(props, 'rpc_port')}", str(props["node"])
     try:
@@ -111,5 +111,5 @@ def _put_out(props: Mapping[str, Any]) -> None:
         _warn(f"{node} still counts as a Consul server: {exc}")
 
 
-def _warn(said: str) -> None:
-    print(f"warning: {said}", file=sys.stderr)
+def _warn(message: str) -> None:
+    print(f"warning: {message}", file=sys.stderr)

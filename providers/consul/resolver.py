@@ -1,4 +1,4 @@
-"""A server whose own resolver knows Consul's names, and forgets them when the resource goes."""
+"""Makes a server's DNS resolver resolve Consul's names, and restores it on deletion."""
 
 import shlex
 import sys
@@ -16,13 +16,13 @@ from providers.stateless import StatelessProvider, gone, without_provider
 
 #: Seconds for a server to answer.
 PATIENCE_SECONDS = 60.0
-#: Seconds for a server to answer on whom something is taken back or only looked at; it may be gone.
+#: The shorter timeout for a refresh or a deletion, when the server may be gone.
 SHORT_PATIENCE_SECONDS = 15.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class ServerResolverArgs:
-    """ssh, server_id, node: the server. address: where its agent answers DNS. domain: of Consul's names.
+    """ssh, server_id, node: the server. address: where its agent serves DNS. domain: Consul's DNS domain.
 
     script: the text of services/consul/resolver.
     """
@@ -36,23 +36,22 @@ class ServerResolverArgs:
 
 
 class ServerResolverProvider(StatelessProvider):
-    """Runs the script; each of its deeds can be repeated."""
+    """Runs the resolver script, whose subcommands are all idempotent."""
 
     INPUTS: ClassVar = inputs_of(ServerResolverArgs)
     COMPARED: ClassVar = all_but(INPUTS, "node")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises ConsulError if Consul's own name is not resolved afterwards; then all is as before."""
+        """Raises ConsulError, after reverting, if the server then cannot resolve Consul's own name."""
         _set(props)
         return CreateResult(str(props["node"]), outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Set it anew."""
         _set(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone, if somebody has written the server's resolver anew: then the next `up` sets it again."""
+        """Report the resource as gone if the resolver was overwritten, so that the next `up` sets it."""
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=SHORT_PATIENCE_SECONDS) as server:
                 _run(server, props, "look")
@@ -63,7 +62,7 @@ class ServerResolverProvider(StatelessProvider):
         return self.found(id_, props)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """As before Consul. A server that is gone needs no resolver."""
+        """Restore the original resolver, unless the server is gone."""
         try:
             with connect(
                 Target.from_inputs(_props["ssh"]), deadline_seconds=SHORT_PATIENCE_SECONDS
@@ -88,21 +87,21 @@ def _set(props: Mapping[str, Any]) -> None:
     name = f"consul.service.{props['domain']}"
     with connect(Target.from_inputs(props["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
         _run(server, props, "set", str(props["address"]), str(props["domain"]))
-        # The agent has joined, but may need a moment until it answers for others.
+        # The agent has joined, but may need a moment before it answers DNS queries.
         done = server.run(
             f"for i in $(seq 40); do getent hosts {shlex.quote(name)} && exit 0; sleep 0.5; done; exit 1",
             timeout_seconds=120.0,
         )
         if not done.ok:
             _run(server, props, "remove")
-            said = (
+            message = (
                 f"{props['node']} does not resolve {name} through its agent at {props['address']}, so its"
                 " resolver is unchanged: check whether another program uses port 53 there, or set"
                 " consul.resolver to false"
             )
-            raise ConsulError(said)
+            raise ConsulError(message)
 
 
-def _run(server: Session, props: Mapping[str, Any], *words: str) -> None:
-    command = " ".join(shlex.quote(word) for word in ("bash", "-s", "--", *words))
-    server.must(command, stdin=str(props["script"]), doing=f"the resolver's {words[0]}", timeout_seconds=60.0)
+def _run(server: Session, props: Mapping[str, Any], *args: str) -> None:
+    command = " ".join(shlex.quote(word) for word in ("bash", "-s", "--", *args))
+    server.must(command, stdin=str(props["script"]), doing=f"the resolver's {args[0]}", timeout_seconds=60.0)

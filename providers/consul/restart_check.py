@@ -1,4 +1,4 @@
-"""A Consul server is changed only while the others are a majority without it."""
+"""Lets a Consul server restart only if the other servers form a majority without it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -19,9 +19,9 @@ from providers.stateless import whole
 
 @dataclass(frozen=True, kw_only=True)
 class ServerRestartCheckArgs:
-    """ssh: the agent's server. member: its name in Consul. servers: the names of all who are to vote.
+    """ssh: the agent's server. member: its name in Consul. servers: the names of all declared voters.
 
-    certificate: the agent's own, in PEM. token: the management token, a secret. triggers: what restarts it.
+    certificate: the agent's, in PEM. token: the management token, a secret. triggers: what restarts it.
     """
 
     ssh: SshInputs
@@ -34,19 +34,19 @@ class ServerRestartCheckArgs:
 
 
 class ServerRestartCheckProvider(RestartCheckProvider):
-    """Asks the agent itself for what the leader's autopilot sees."""
+    """Queries the leader's autopilot through the agent that is about to restart."""
 
     INPUTS: ClassVar = inputs_of(ServerRestartCheckArgs)
     ERROR: ClassVar = ConsulError
 
     def unfit(self, props: Mapping[str, Any]) -> str:
-        """The others look at its certificate by their clocks, and it at theirs by its own."""
+        """Check that the agent's certificate is valid by its server's clock, or its TLS would fail."""
         return mistimed_of(str(props["member"]), str(props["certificate"]), props["ssh"])
 
     def voters(self, props: Mapping[str, Any]) -> Voters | None:
-        """None where the agent does not answer, knows no leader, or has no ACL system that could tell.
+        """None if the agent does not answer, knows no leader, or has no ACL system to query yet.
 
-        Autopilot takes a server that is lost from its list after a while; it is away all the same.
+        Autopilot eventually drops a lost server from its list, so unlisted servers count as missing.
         """
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=SERVER_SECONDS) as server:
@@ -61,7 +61,7 @@ class ServerRestartCheckProvider(RestartCheckProvider):
 
 
 class ServerRestartCheck(Resource, module="consul", name="ServerLeeway"):
-    """Stands between a change of a Consul server and its service."""
+    """The check that a Consul server's service waits for before it changes."""
 
     def __init__(
         self, name: str, args: ServerRestartCheckArgs, opts: pulumi.ResourceOptions | None = None

@@ -9,7 +9,7 @@ from providers.consul.errors import ConsulError
 
 @dataclass(frozen=True, kw_only=True)
 class Voter:
-    """One Consul server. address: with its port. votes: a new one does only when it has proved stable."""
+    """A Consul server. address: includes its port. votes: a new server votes only once it is stable."""
 
     name: str
     address: str
@@ -20,19 +20,19 @@ class Voter:
 
 
 def voters(api: Api) -> list[Voter] | None:
-    """All servers that the leader knows; None while the management token is not known to Consul.
+    """All servers that the leader knows, or None while Consul does not know the management token.
 
-    Raises ConsulError if the answer is none.
+    Raises ConsulError for an unexpected response.
     """
     answer = api.get("/v1/operator/autopilot/health")
     if answer.status == 403:
         return None
-    # 429 is the answer of a Consul that is not healthy as a whole.
+    # Consul answers 429 when the cluster as a whole is unhealthy.
     if answer.status not in (200, 429) or not isinstance(answer.content, dict):
         if answer.status == 500:
             return []
-        said = f"Consul on {api.server} does not list its servers: {answer.words()}"
-        raise ConsulError(said)
+        message = f"Consul on {api.server} does not list its servers: {answer.words()}"
+        raise ConsulError(message)
     return [_voter(one) for one in answer.content.get("Servers") or ()]
 
 
