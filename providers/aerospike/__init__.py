@@ -1,4 +1,4 @@
-"""Aerospike clusters on the swarm: nodes seen joined, and a cluster that nodes leave safely."""
+"""Resources of an Aerospike cluster on the swarm: readiness checks, and the safe removal of nodes."""
 
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.joined_node import JoinedNode, JoinedNodeArgs, JoinedNodeProvider

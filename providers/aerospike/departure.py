@@ -1,8 +1,8 @@
-"""A node leaves: it hands over what it has, stops, and is forgotten. Each step can be repeated.
+"""Removes a node: migrates its data, stops it, and makes the others forget it. Each step is idempotent.
 
-Enterprise Edition can `quiesce` a node: at the next cluster it is nobody's first choice, and its copies move
-while it still serves. Community Edition has no such thing: there the other copies of every record carry over,
-so a node goes only while every partition has all its copies, and only where there are at least two.
+Enterprise Edition can `quiesce` a node, which keeps serving while its replicas migrate away. Community
+Edition cannot, and relies on each record's other replicas. There a node is removed only while no migration is
+pending, and only with a replication factor of at least two.
 """
 
 import shlex
@@ -27,17 +27,16 @@ from providers.swarm.manager_link import any_manager
 
 #: Where the mesh listens inside the containers.
 MESH_PORT = 3002
-#: Seconds for a command of docker's, and for a manager to answer.
+#: Timeouts for a docker command, and for a manager to answer.
 DOCKER_SECONDS = 60.0
 MANAGER_SECONDS = 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class Departure:
-    """One node that leaves, and those that stay.
+    """The removal of one node.
 
-    nodes: all that are there before, each of them reachable by name. service: the leaving node's, of the same
-    name.
+    nodes: all nodes before the removal. leaver: the node to remove, which is also its service's name.
     """
 
     nodes: Nodes
@@ -47,7 +46,7 @@ class Departure:
     timeout_seconds: float
 
     def carry_out(self) -> None:
-        """Raises AerospikeError when a step does not come to its end; a repetition begins where it was."""
+        """Raises AerospikeError if a step does not finish. Running it again resumes at that step."""
         addresses: list[str] = []
         if self._is_there():
             addresses = self._addresses()
@@ -60,7 +59,7 @@ class Departure:
         self._clear(addresses)
 
     def _is_there(self) -> bool:
-        """Whether the node is still in the cluster of those that stay, or answers at all."""
+        """Whether the node answers, or is still part of the remaining nodes' cluster."""
         views = self.nodes.views()
         if self.leaver in views:
             return True
@@ -71,10 +70,10 @@ class Departure:
         return self.leaver not in self.nodes.unreachable
 
     def _hand_over(self) -> None:
-        everybody = [*self.stay, self.leaver]
+        names = [*self.stay, self.leaver]
         self._until(
             "migrations to finish before it leaves",
-            lambda views: disagreement(views, self.nodes.silent, everybody),
+            lambda views: disagreement(views, self.nodes.silent, names),
         )
         try:
             self.nodes.tell(self.leaver, "quiesce")
@@ -86,14 +85,14 @@ class Departure:
         except (InfoError, SshError) as exc:
             raise AerospikeError(self._failed(f"does not quiesce: {exc}")) from exc
         try:
-            self._recluster(everybody)
+            self._recluster(names)
             self._until("its records to migrate to the other nodes", self._not_empty_yet)
         except AerospikeError:
-            self._stay_after_all(everybody)
+            self._undo_quiesce(names)
             raise
 
     def _rely_on_other_copies(self) -> None:
-        """Community Edition: refuse where a record lies on this node alone."""
+        """For Community Edition: refuse if this node holds the only replica of any record."""
         try:
             factors = {
                 name: number(facts, "effective_replication_factor", 1)
@@ -103,28 +102,28 @@ class Departure:
             raise AerospikeError(self._failed(f"does not answer: {exc}")) from exc
         for namespace, factor in factors.items():
             if factor < 2:
-                said = (
+                message = (
                     f"has the only copy of records of namespace {namespace}, and Community Edition cannot"
                     " move them away; give the namespace a replicationFactor of 2, or run Enterprise Edition"
                 )
-                raise AerospikeError(self._failed(said))
+                raise AerospikeError(self._failed(message))
 
     def _namespaces(self) -> dict[str, dict[str, str]]:
         """The leaving node's namespaces with their statistics. Raises InfoError or SshError."""
         names = [name for name in self.nodes.tell(self.leaver, "namespaces").split(";") if name]
         return {name: pairs(self.nodes.tell(self.leaver, f"namespace/{name}")) for name in names}
 
-    def _recluster(self, everybody: Sequence[str]) -> None:
-        """Only the principal does it, and nobody else knows who that will be; so everybody is told."""
+    def _recluster(self, names: Sequence[str]) -> None:
+        """Send `recluster` to every node, since only the principal accepts it, and any node may be that."""
         answered = []
-        for name in everybody:
+        for name in names:
             try:
                 answered.append(self.nodes.tell(name, "recluster"))
             except (InfoError, SshError) as exc:
                 answered.append(str(exc))
         if "ok" not in answered:
-            said = f"cannot hand over: no node accepts recluster ({'; '.join(sorted(set(answered)))})"
-            raise AerospikeError(self._failed(said))
+            message = f"cannot hand over: no node accepts recluster ({'; '.join(sorted(set(answered)))})"
+            raise AerospikeError(self._failed(message))
 
     def _not_empty_yet(self, _views: Mapping[str, NodeView]) -> str | None:
         try:
@@ -133,19 +132,19 @@ class Departure:
                     return f"namespace {name} is not handed over yet"
         except (InfoError, SshError) as exc:
             return str(exc)
-        # Looked at anew: views from before that moment know nothing of the copies that have to move since.
+        # Query again: views from before the quiesce took effect do not show the migrations it started.
         return disagreement(self.nodes.views(), self.nodes.silent, [*self.stay, self.leaver])
 
-    def _stay_after_all(self, everybody: Sequence[str]) -> None:
-        """What was begun and cannot be ended is taken back, as far as the nodes answer."""
+    def _undo_quiesce(self, names: Sequence[str]) -> None:
+        """Revert a handover that cannot finish, as far as the nodes answer."""
         try:
             self.nodes.tell(self.leaver, "quiesce-undo")
-            self._recluster(everybody)
+            self._recluster(names)
         except (InfoError, SshError, AerospikeError) as exc:
             print(f"warning: {self.leaver} stays quiesced: {exc}", file=sys.stderr)
 
     def _stop(self) -> None:
-        """No task for its service any more, and no container on its server."""
+        """Scale the node's service to zero, and wait for its container to exit."""
         service = shlex.quote(self.leaver)
         with any_manager(self.managers, patience_seconds=MANAGER_SECONDS) as (manager, _):
             manager.must(
@@ -164,7 +163,7 @@ class Departure:
             return None  # Its server went away, and the container with it.
 
     def _addresses(self) -> list[str]:
-        """The node's addresses on its networks, by which others may have been told of it."""
+        """The node's IP addresses, which other nodes may have as seeds."""
         template = "{{range .NetworkSettings.Networks}}{{println .IPAddress}}{{end}}"
         try:
             server = self.nodes.session(self.leaver)
@@ -177,7 +176,7 @@ class Departure:
         return [line.strip() for line in done.stdout.splitlines() if line.strip()]
 
     def _clear(self, addresses: Sequence[str]) -> None:
-        """The others forget the seeds that led to it, and its place among their alumni."""
+        """Remove the node from the other nodes' seeds and alumni."""
         gone = {self.leaver, *addresses}
         for name, view in self.nodes.views(self.stay).items():
             mine = [f"{host}:{port}" for host, port in view.seeds if host in gone]
@@ -186,25 +185,25 @@ class Departure:
                 try:
                     self.nodes.tell(name, command)
                 except RefusedError:
-                    continue  # The agent was quicker.
+                    continue  # The discovery agent has already done it.
                 except (InfoError, SshError) as exc:
-                    said = f"{self.leaver} has left, but {name} cannot be told to forget it: {exc}"
-                    raise AerospikeError(said) from exc
+                    message = f"{self.leaver} has left, but {name} cannot be told to forget it: {exc}"
+                    raise AerospikeError(message) from exc
 
     def _until(self, what: str, why_not: Callable[[Mapping[str, NodeView]], str | None]) -> None:
-        """Wait, with progress. why_not: of what the nodes say, the reason to wait on, or None."""
+        """Wait, and report progress. why_not: given the nodes' views, the reason to wait, or None."""
         patience = Patience(self.timeout_seconds)
 
-        def look() -> NotYet | None:
+        def poll() -> NotYet | None:
             reason = why_not(self.nodes.views())
             return None if reason is None else NotYet(reason)
 
         def fail(reason: str) -> NoReturn:
-            said = self._failed(f"waited for {what}, and {patience.stuck(reason)}")
-            raise AerospikeError(said)
+            message = self._failed(f"waited for {what}, and {patience.stuck(reason)}")
+            raise AerospikeError(message)
 
         patience.until(
-            look,
+            poll,
             who=self.leaver,
             gives_up=fail,
             told=lambda reason: f"leaving, waits for {what}: {reason}",
@@ -216,7 +215,7 @@ class Departure:
 
 
 def _containers(server: Session, service: str) -> str:
-    """The service's running containers on its server, for people; empty when there is none."""
+    """A message that names the service's running containers on its server; empty if there are none."""
     done = server.run(list_containers(service), timeout_seconds=DOCKER_SECONDS)
     found = done.stdout.split()
     return f"container {' '.join(found)} still runs" if found else ""

@@ -1,4 +1,4 @@
-"""A node seen in the cluster, with every copy in its place: what the next node waits for."""
+"""`JoinedNode`, the readiness check of one Aerospike node: it has joined, and migrations are finished."""
 
 import shlex
 from collections.abc import Mapping, Sequence
@@ -22,7 +22,7 @@ from providers.swarm.task_view import MOST_RESTARTS, task_view
 
 #: The service label that names the Aerospike cluster a node belongs to.
 CLUSTER_LABEL = "galera-swarm.aerospike"
-#: Seconds for a manager to answer again after its session broke, and for a command of docker's.
+#: Timeouts for reconnecting to a manager, and for a docker command.
 MANAGER_SECONDS = 30.0
 DOCKER_SECONDS = 30.0
 _LOG_LINES = 8
@@ -30,12 +30,12 @@ _LOG_LINES = 8
 
 @dataclass(frozen=True, kw_only=True)
 class JoinedNodeArgs:
-    """Which node, and who else is there.
+    """The node to wait for, and its cluster.
 
-    node: its name, which is its service's. nodes: all of the cluster, this one among them. port: where each
-    answers on its own server. cluster_name: value of the label `galera-swarm.aerospike` on their services.
-    managers: SSH to the swarm's managers, asked in this order. triggers: whatever makes the node start anew.
-    timeout_seconds: how long the wait may take without a sign of progress.
+    node: its name, which is also its service's. nodes: all nodes, including this one. port: their port on
+    their own servers. cluster_name: the value of the label `galera-swarm.aerospike` on their services.
+    managers: the swarm's managers, tried in this order. triggers: everything that restarts the node.
+    timeout_seconds: how long the node may take without making progress.
     """
 
     node: str
@@ -48,13 +48,13 @@ class JoinedNodeArgs:
 
 
 class JoinedNodeProvider(StatelessProvider):
-    """Makes nothing; it is the proof that the next node waits for."""
+    """Creates nothing: it is the readiness check that the next node waits for."""
 
     INPUTS: ClassVar = inputs_of(JoinedNodeArgs)
     COMPARED: ClassVar = all_but(INPUTS, "nodes", "managers", "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises AerospikeError when nothing moves any more."""
+        """Wait until the node has joined. Raises AerospikeError if progress stops."""
         return CreateResult(str(props["node"]), outs={**without_provider(props), **_await(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -62,7 +62,7 @@ class JoinedNodeProvider(StatelessProvider):
         return UpdateResult(outs={**self.taken_over(_olds, _news), **_await(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The node now. One that is down is a state, not an error, and never a change to be made."""
+        """Record the current state. A node that is down is neither an error nor a change to apply."""
         name = str(props["node"])
         with Nodes(props["nodes"], whole(props, "port")) as nodes:
             view = nodes.views([name]).get(name)
@@ -70,7 +70,7 @@ class JoinedNodeProvider(StatelessProvider):
 
 
 class JoinedNode(Resource, module="aerospike", name="JoinedNode"):
-    """One node: running by the current spec of its service, in one cluster with all others that are there."""
+    """Waits until a node runs its service's current spec and forms one cluster with the other nodes."""
 
     state: pulumi.Output[str]
     """"joined"; "silent" or "apart" if a refresh found it so."""
@@ -84,7 +84,7 @@ class JoinedNode(Resource, module="aerospike", name="JoinedNode"):
 
 
 class _Wait:
-    """One wait for one node."""
+    """Polls one node until it has joined."""
 
     def __init__(self, props: Mapping[str, Any], nodes: Nodes, stack: ExitStack) -> None:
         self._props, self._nodes, self._stack = props, nodes, stack
@@ -95,7 +95,7 @@ class _Wait:
 
     def until_joined(self) -> NodeView:
         return self._patience.until(
-            self._look,
+            self._poll,
             who=self._node,
             gives_up=self._fail,
             passing=(SshError, SwarmError),
@@ -104,14 +104,14 @@ class _Wait:
         )
 
     def _fail(self, reason: str) -> NoReturn:
-        said = f"{self._node} has not joined, and {self._patience.stuck(reason)}{self._last_words()}"
-        raise AerospikeError(said)
+        message = f"{self._node} has not joined, and {self._patience.stuck(reason)}{self._log_tail()}"
+        raise AerospikeError(message)
 
     def _disconnect(self) -> None:
         self._manager = None
         self._stack.close()
 
-    def _look(self) -> NodeView | NotYet:
+    def _poll(self) -> NodeView | NotYet:
         manager = self._a_manager()
         try:
             task = task_view(manager, self._node)
@@ -119,26 +119,26 @@ class _Wait:
             raise AerospikeError(str(exc)) from exc
         self._tasks.add(task.task)
         if len(self._tasks) > MOST_RESTARTS:
-            said = f"{self._node} started {len(self._tasks)} times, and exited each time: {task.phase}"
-            raise AerospikeError(said + self._last_words())
+            message = f"{self._node} started {len(self._tasks)} times, and exited each time: {task.phase}"
+            raise AerospikeError(message + self._log_tail())
         if not task.is_current:
             return NotYet(task.phase)
         views = self._nodes.views()
-        wanted = [name for name in self._there(manager) if name not in self._nodes.unreachable]
+        wanted = [name for name in self._deployed(manager) if name not in self._nodes.unreachable]
         reason = disagreement(views, self._nodes.silent, wanted)
         if reason is None and self._node in views:
             return views[self._node]
         return NotYet(reason or f"its server does not answer: {self._nodes.silent.get(self._node)}")
 
-    def _there(self, manager: Session) -> list[str]:
-        """The nodes that have a service by now. One whose very server is lost holds nobody up."""
+    def _deployed(self, manager: Session) -> list[str]:
+        """The nodes that already have a service. The caller skips those whose server is unreachable."""
         label = shlex.quote(f"label={CLUSTER_LABEL}={self._props['cluster_name']}")
-        said = manager.must(
+        output = manager.must(
             f"docker service ls --filter {label} --format '{{{{.Name}}}} {{{{.Replicas}}}}'",
             doing="listing the nodes' services",
             timeout_seconds=DOCKER_SECONDS,
         )
-        rows = [line.split() for line in said.splitlines() if line.strip()]
+        rows = [line.split() for line in output.splitlines() if line.strip()]
         there = {row[0] for row in rows if not row[1].endswith("/0")} | {self._node}
         return [str(node["node"]) for node in self._props["nodes"] if node["node"] in there]
 
@@ -148,17 +148,17 @@ class _Wait:
             self._manager = self._stack.enter_context(link)[0]
         return self._manager
 
-    def _last_words(self) -> str:
-        """The end of the node's log, as lines to end a message with."""
+    def _log_tail(self) -> str:
+        """The end of the node's log, indented for the end of an error message."""
         command = (
             f'{find_container(self._node, stopped=True)}; [ -z "$c" ] ||'
             f' docker logs --tail {_LOG_LINES} "$c" 2>&1'
         )
         try:
-            said = self._nodes.session(self._node).run(command, timeout_seconds=DOCKER_SECONDS).stdout
+            output = self._nodes.session(self._node).run(command, timeout_seconds=DOCKER_SECONDS).stdout
         except SshError as exc:
             return f"\n  its log cannot be read: {exc}"
-        return "".join(f"\n  {line}" for line in said.splitlines())
+        return "".join(f"\n  {line}" for line in output.splitlines())
 
 
 def _await(props: Mapping[str, Any]) -> dict[str, Any]:

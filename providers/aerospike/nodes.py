@@ -1,4 +1,4 @@
-"""The nodes of a cluster, each asked over the info protocol through an SSH channel to its own server."""
+"""Queries Aerospike nodes with the info protocol, each through an SSH channel to its own server."""
 
 import re
 import time
@@ -11,16 +11,16 @@ from typing import Any, TypedDict
 from providers.aerospike.info_protocol import InfoError, ask, checked, number, pairs, seeds
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 
-#: Seconds for a server to answer SSH, and for a node to answer a question.
+#: Timeouts for the SSH connection, and for a node's reply.
 CONNECT_SECONDS = 6.0
 REPLY_SECONDS = 10.0
-#: A server that did not answer is asked again after so many seconds.
+#: How long to wait before retrying an unreachable server.
 AGAIN_SECONDS = 5.0
 NETWORK = "get-config:context=network"
 
 
 class NodeInputs(TypedDict):
-    """A node as resources are given it: its name, which is its service's too, and the server it runs on."""
+    """A node as a resource input: its name, which is also its service's, and its server."""
 
     node: str
     ssh: SshInputs
@@ -28,9 +28,9 @@ class NodeInputs(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class NodeView:
-    """What a node says of itself and its cluster.
+    """What a node reports about itself and its cluster.
 
-    is_member: it is in a cluster, and hears everybody in it. remaining: partitions it has to send or to get.
+    is_member: it is in a cluster and reaches all of its nodes. remaining: partitions still to migrate.
     """
 
     node_id: str
@@ -43,7 +43,7 @@ class NodeView:
     seeds: tuple[tuple[str, int], ...]
 
     def shown(self) -> str:
-        """For people."""
+        """A description for messages."""
         if not self.is_member:
             return "forming a cluster"
         left = f", {self.remaining} partitions to move" if self.remaining else ""
@@ -51,7 +51,7 @@ class NodeView:
 
 
 class Nodes:
-    """Asks the nodes, all at once, over sessions that are kept and made anew when they break."""
+    """Queries the nodes in parallel, over SSH sessions that are kept open and reopened when they break."""
 
     def __init__(self, nodes: Sequence[Mapping[str, Any]], port: int) -> None:
         self._port = port
@@ -59,9 +59,9 @@ class Nodes:
         self._links: dict[str, tuple[AbstractContextManager[Session], Session]] = {}
         self._not_before: dict[str, float] = {}
         self.silent: dict[str, str] = {}
-        """Nodes that did not answer the last time, with the reason."""
+        """The nodes that did not answer the last query, with the reason."""
         self.unreachable: set[str] = set()
-        """Those of them whose very server did not answer."""
+        """The subset of `silent` whose server is unreachable."""
 
     def __enter__(self) -> "Nodes":
         return self
@@ -71,18 +71,18 @@ class Nodes:
             self._drop(name)
 
     def views(self, names: Sequence[str] | None = None) -> dict[str, NodeView]:
-        """What each node says, without those that are silent."""
+        """The view of each node that answers."""
         asked = list(self._ssh if names is None else names)
         with ThreadPoolExecutor(max_workers=max(1, len(asked))) as pool:
             found = dict(zip(asked, pool.map(self._view, asked), strict=True))
         return {name: view for name, view in found.items() if view is not None}
 
     def ask(self, name: str, *commands: str) -> dict[str, str]:
-        """A node's answers, refusals among them. Raises SshError or InfoError."""
+        """A node's answers, including error replies. Raises SshError or InfoError."""
         return over(self.session(name), self._port, name, *commands)
 
     def tell(self, name: str, command: str) -> str:
-        """One command. Raises RefusedError where the node refuses it, SshError or InfoError as `ask`."""
+        """Run one command. Raises RefusedError if the node refuses it, or SshError or InfoError."""
         return checked(command, self.ask(name, command)[command])
 
     def session(self, name: str) -> Session:
@@ -125,25 +125,25 @@ class Nodes:
 
 
 def over(server: Session, port: int, name: str, *commands: str) -> dict[str, str]:
-    """A node's answers through the session to its server. Raises SshError or InfoError."""
+    """Send commands to a node through the session to its server. Raises SshError or InfoError."""
     channel = server.open_channel("127.0.0.1", port)
     try:
         channel.settimeout(REPLY_SECONDS)
         return ask(channel, *commands)
     except TimeoutError as exc:
-        said = f"{name} did not answer within {REPLY_SECONDS:.0f} s"
-        raise InfoError(said) from exc
+        message = f"{name} did not answer within {REPLY_SECONDS:.0f} s"
+        raise InfoError(message) from exc
     except (OSError, EOFError) as exc:
-        said = f"the connection to {name} was lost"
-        raise InfoError(said) from exc
+        message = f"the connection to {name} was lost"
+        raise InfoError(message) from exc
     finally:
         channel.close()
 
 
 def look(server: Session, port: int, name: str) -> NodeView:
-    """What a node says of itself. Raises SshError or InfoError."""
-    said = over(server, port, name, "node", "build", "edition", "statistics", NETWORK)
-    return _read({command: checked(command, value) for command, value in said.items()})
+    """Query a node's view. Raises SshError or InfoError."""
+    answers = over(server, port, name, "node", "build", "edition", "statistics", NETWORK)
+    return _read({command: checked(command, value) for command, value in answers.items()})
 
 
 def disagreement(
@@ -153,9 +153,9 @@ def disagreement(
     *,
     size: int | None = None,
 ) -> str | None:
-    """Why the wanted nodes are not one cluster with every copy in its place; None when they are.
+    """Why the wanted nodes do not form one cluster without pending migrations, or None if they do.
 
-    size: how many nodes the cluster has exactly; by default at least the wanted ones.
+    size: the exact cluster size to expect. By default, any size that includes the wanted nodes will do.
     """
     missing = [name for name in wanted if name not in views]
     if missing:
@@ -171,21 +171,21 @@ def disagreement(
     return f"{left} partitions to move" if left else None
 
 
-def _read(said: Mapping[str, str]) -> NodeView:
-    facts = pairs(said["statistics"])
+def _read(answers: Mapping[str, str]) -> NodeView:
+    facts = pairs(answers["statistics"])
     return NodeView(
-        node_id=said["node"],
-        build=said["build"],
-        edition=_edition(said["edition"]),
+        node_id=answers["node"],
+        build=answers["build"],
+        edition=_edition(answers["edition"]),
         size=number(facts, "cluster_size"),
         key=facts.get("cluster_key", ""),
         is_member=facts.get("cluster_is_member") == "true" and facts.get("cluster_integrity") == "true",
         remaining=number(facts, "migrate_partitions_remaining"),
-        seeds=tuple(seeds(said[NETWORK])),
+        seeds=tuple(seeds(answers[NETWORK])),
     )
 
 
-def _edition(said: str) -> str:
-    """ "Community" of "Aerospike Community Edition"."""
-    match = re.search(r"(\w+) Edition", said)
-    return match[1] if match else said
+def _edition(text: str) -> str:
+    """Extract "Community" from "Aerospike Community Edition"."""
+    match = re.search(r"(\w+) Edition", text)
+    return match[1] if match else text

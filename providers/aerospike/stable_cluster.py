@@ -1,8 +1,7 @@
-"""The cluster as a whole: seen stable, and the one who lets nodes leave it safely, one after another.
+"""`StableCluster`: waits for the whole Aerospike cluster, and removes nodes safely, one at a time.
 
-Pulumi deletes last, after every change. So a node that is to go is let go here, in the change of the list of
-nodes: its service is still there, and is deleted afterwards, when nothing runs in it any more. A destroyed
-cluster lets nobody leave: all of it goes.
+Pulumi deletes resources only after all updates. So a node is removed in this resource's update, while its
+service still exists, and the empty service is deleted afterwards. Destroying the cluster skips this step.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,11 +22,11 @@ from providers.stateless import StatelessProvider, whole, without_provider
 
 @dataclass(frozen=True, kw_only=True)
 class StableClusterArgs:
-    """Which nodes make the cluster.
+    """The nodes of the cluster.
 
-    nodes: in their order. One that is missing at a later deployment leaves, the last one first. port: where
-    each answers on its own server. managers: SSH to the swarm's managers. triggers: whatever can change the
-    cluster. timeout_seconds: how long a wait may take without a sign of progress.
+    nodes: in order. Those missing in a later deployment are removed, the last one first. port: their port on
+    their own servers. managers: the swarm's managers. triggers: everything that can change the cluster.
+    timeout_seconds: how long a wait may take without progress.
     """
 
     cluster_name: str
@@ -39,28 +38,28 @@ class StableClusterArgs:
 
 
 class StableClusterProvider(StatelessProvider):
-    """Nodes come by themselves; they leave by `update`."""
+    """New nodes join by themselves; `update` removes obsolete ones."""
 
     INPUTS: ClassVar = (*inputs_of(StableClusterArgs), "names")
     COMPARED: ClassVar = all_but(INPUTS, "cluster_name", "nodes", "managers", "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait until all nodes are one cluster. Raises AerospikeError when nothing moves any more."""
+        """Wait until all nodes form one cluster. Raises AerospikeError if progress stops."""
         return CreateResult(str(props["cluster_name"]), outs={**without_provider(props), **_await(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Let those leave who are not wanted any more, then wait for the rest. Raises AerospikeError."""
-        self._let_leave(_olds, _news)
+        """Remove the nodes that are no longer declared, then wait for the rest. Raises AerospikeError."""
+        self._remove_obsolete(_olds, _news)
         return UpdateResult(outs={**self.taken_over(_olds, _news), **_await(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Size and key now; 0 and none when no node answers."""
+        """Record the current size and cluster key: 0 and "" if no node answers."""
         with Nodes(props["nodes"], whole(props, "port")) as nodes:
             seen = _outputs(nodes.views(), _names(props))
         return self.found(id_, {**props, **seen})
 
-    def _let_leave(self, olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
-        # Who leaves is known from before, and the key that opens every server may have been exchanged since.
+    def _remove_obsolete(self, olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
+        # Nodes to remove are known only from the old state, whose SSH key may have been rotated since.
         exchanged = {olds["managers"][0]["privateKey"]: news["managers"][0]["privateKey"]}
 
         def with_current_key(ssh: Mapping[str, Any]) -> dict[str, Any]:
@@ -83,16 +82,16 @@ class StableClusterProvider(StatelessProvider):
 
 
 class StableCluster(Resource, module="aerospike", name="StableCluster"):
-    """All nodes in one cluster, nothing left to move."""
+    """Waits until all nodes form one cluster and all migrations have finished."""
 
     size: pulumi.Output[int]
     """How many nodes the cluster has, as last seen; 0 if none answered."""
     cluster_key: pulumi.Output[str]
-    """Key of the cluster as last seen: another one after each change of who is in it."""
+    """The cluster key as last seen. It changes whenever the membership does."""
     edition: pulumi.Output[str]
     """Community or Enterprise."""
     node_ids: pulumi.Output[list[str]]
-    """Id of each node, in their order; empty for one that did not answer."""
+    """Each node's ID, in order; empty for a node that did not answer."""
     builds: pulumi.Output[list[str]]
     """Version of each node's server."""
 
@@ -108,17 +107,17 @@ def _await(props: Mapping[str, Any]) -> dict[str, Any]:
     patience, names = Patience.of(props), _names(props)
 
     def fail(reason: str) -> NoReturn:
-        said = f"{props['cluster_name']}: not one stable cluster, and {patience.stuck(reason)}"
-        raise AerospikeError(said)
+        message = f"{props['cluster_name']}: not one stable cluster, and {patience.stuck(reason)}"
+        raise AerospikeError(message)
 
     with Nodes(props["nodes"], whole(props, "port")) as nodes:
 
-        def look() -> dict[str, Any] | NotYet:
+        def poll() -> dict[str, Any] | NotYet:
             views = nodes.views()
             reason = disagreement(views, nodes.silent, names)
             return _outputs(views, names) if reason is None else NotYet(reason)
 
-        return patience.until(look, who=str(props["cluster_name"]), gives_up=fail, by_reason=True)
+        return patience.until(poll, who=str(props["cluster_name"]), gives_up=fail, by_reason=True)
 
 
 def _names(props: Mapping[str, Any]) -> list[str]:
@@ -126,7 +125,7 @@ def _names(props: Mapping[str, Any]) -> list[str]:
 
 
 def _outputs(views: Mapping[str, NodeView], names: Sequence[str]) -> dict[str, Any]:
-    """Of a cluster that came apart, the part that the most nodes are in."""
+    """The resource's outputs. For a split cluster, they describe its largest part."""
     largest = max(views.values(), key=lambda view: (view.is_member, view.size), default=None)
     return {
         "size": largest.size if largest else 0,

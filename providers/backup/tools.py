@@ -1,6 +1,6 @@
-"""restic and Python in a volume of a server; and on one server the repository's directory.
+"""Installs restic and Python in a volume of a server, and creates a local repository's directory.
 
-The agents run in the database's image, which has mariadb-backup and neither of the two. So both are copied
+The agents run in the database's image, which has mariadb-backup but neither of these two. So both are copied
 out of their own images.
 """
 
@@ -21,7 +21,7 @@ from providers.swarm.pinned_image import PULL_SECONDS
 #: Seconds for a server to answer.
 PATIENCE_SECONDS = 60.0
 
-# A program that runs keeps the file it was started from.
+# Replaced by a rename, so that a running restic keeps the file that it was started from.
 _COPY = (
     'cp "$(command -v restic)" /tools/.restic && chmod 0755 /tools/.restic && mv /tools/.restic /tools/restic'
 )
@@ -29,9 +29,10 @@ _COPY = (
 
 @dataclass(frozen=True, kw_only=True)
 class BackupToolsArgs:
-    """server_id: a new server has neither yet. image: restic's. volume: for the programs.
+    """server_id: a new server has no tools yet. image: restic's image. volume: where the tools go.
 
-    directory: of the store, where this server has it; else empty. source: the same of `backup.restoreFrom`.
+    directory: the repository's directory if it is on this server, else empty. source: likewise for
+    `backup.restoreFrom`.
     """
 
     ssh: SshInputs
@@ -44,31 +45,30 @@ class BackupToolsArgs:
 
 
 class BackupToolsProvider(StatelessProvider):
-    """Another image brings another program; another server needs it anew. A directory is never removed."""
+    """Copies the tools again when an image or the server changes. Never removes a directory."""
 
     INPUTS: ClassVar = inputs_of(BackupToolsArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Bring it there. Raises SshError with the engine's words if the image cannot be had."""
-        _lay_down(props)
+        """Install the tools. Raises SshError with Docker's message if an image cannot be pulled."""
+        _install(props)
         return CreateResult(f"tools-{props['volume']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same again."""
-        _lay_down(_news)
+        _install(_news)
         return UpdateResult(outs=without_provider(_news))
 
 
 class BackupTools(Resource, module="backup", name="BackupTools"):
-    """What has to be on a server before a backup agent starts there."""
+    """The tools that a server needs before a backup agent starts there."""
 
     def __init__(self, name: str, args: BackupToolsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(BackupToolsProvider(), name, props_of(args, BackupTools), opts)
 
 
 def copy_commands(volume: str, image: str, python_image: str) -> list[list[str]]:
-    """What fills the volume."""
+    """The docker commands that fill the volume."""
     run = ["docker", "run", "--rm", "--network=none", f"--volume={volume}:/tools"]
     script = Path(__file__).with_name("portable_python.py").read_text()
     return [
@@ -77,7 +77,7 @@ def copy_commands(volume: str, image: str, python_image: str) -> list[list[str]]
     ]
 
 
-def _lay_down(props: Mapping[str, Any]) -> None:
+def _install(props: Mapping[str, Any]) -> None:
     with connect(Target.from_inputs(props["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
         for command in copy_commands(props["volume"], props["image"], props["python_image"]):
             server.must(
@@ -85,5 +85,5 @@ def _lay_down(props: Mapping[str, Any]) -> None:
             )
         for directory in filter(None, (props.get("directory"), props.get("source"))):
             path = shlex.quote(str(directory))
-            # One that is there keeps its rights: others may need it.
+            # An existing directory keeps its permissions, since others may use it.
             server.must(f"mkdir -p -m 0700 {path}", doing="making the directory for backups")

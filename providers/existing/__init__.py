@@ -1,4 +1,4 @@
-"""Servers that a stack uses without owning them: claimed first, and given back as they were."""
+"""Servers that a stack uses without owning them: it claims them first, and restores them on deletion."""
 
 from providers.existing.server_provider import (
     UNINSTALL,

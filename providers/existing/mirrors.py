@@ -1,4 +1,4 @@
-"""Registry mirrors for a Docker daemon that was there before: added to its settings, without a restart."""
+"""Adds registry mirrors to the settings of a pre-existing Docker daemon, without restarting it."""
 
 import json
 from collections.abc import Sequence
@@ -11,14 +11,14 @@ _NOT_THEIRS = 3
 
 
 def with_mirrors(settings: str, mirrors: Sequence[str]) -> str:
-    """The text of a daemon.json with these mirrors behind its own; the same text if it has them all.
+    """The text of a daemon.json with these mirrors after its own; unchanged if it has them all.
 
     Raises ValueError when it is not a JSON object.
     """
     document = json.loads(settings.removeprefix("\ufeff").strip() or "{}")
     if not isinstance(document, dict):
-        said = "it is not a JSON object"
-        raise ValueError(said)
+        message = "it is not a JSON object"
+        raise ValueError(message)
     own = document.get(_KEY) or []
     missing = [one for one in mirrors if one.rstrip("/") not in {known.rstrip("/") for known in own}]
     return json.dumps({**document, _KEY: [*own, *missing]}, indent=2) + "\n" if missing else settings
@@ -45,8 +45,8 @@ def add_mirrors(server: Session, mirrors: Sequence[str], state: str) -> None:
             raise ValueError(read.reason())
         settings = with_mirrors(read.stdout, mirrors)
     except ValueError as exc:
-        said = f"host.registryMirrors cannot be added to {DAEMON_JSON} on {server.name}: {exc}"
-        raise CommandFailedError(said) from exc
+        message = f"host.registryMirrors cannot be added to {DAEMON_JSON} on {server.name}: {exc}"
+        raise CommandFailedError(message) from exc
     server.must(
         f"set -e; new={DAEMON_JSON}.galera-swarm; mkdir -p /etc/docker; umask 022; "
         f"[ ! -e {DAEMON_JSON} ] || cp -p {DAEMON_JSON} $new; cat >$new; "

@@ -28,13 +28,13 @@ from providers.stateless import StatelessProvider, changed, without_provider
 from providers.swarm.silence import silent_are_gone
 
 UNINSTALL = "/usr/local/sbin/galera-swarm-uninstall"
-#: The volumes to delete from a server that is given back, separated by blanks. Without it all data stays.
+#: The volumes to delete from a released server, separated by spaces. Without it all data stays.
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
 #: SERVER:PATH of the backup repository to delete as well. Its volume is only a mount of that directory.
 DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
 #: Only restic's own files: the directory may be one that the user had before.
 _REPOSITORY_FILES = "data index snapshots locks keys config"
-_CONNECT_SECONDS, _FAREWELL_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 900.0
+_CONNECT_SECONDS, _DELETE_CONNECT_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 900.0
 _STATE = "/var/lib/galera-swarm"
 _FIREWALL = "/usr/local/sbin/galera-swarm-firewall"
 _APPLY_PEERS = f"[ ! -x {_FIREWALL} ] || flock -w 50 {_STATE}/host.lock {_FIREWALL}"
@@ -54,13 +54,13 @@ mkdir -p {_STATE}/peers {Path(UNINSTALL).parent}
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingServerArgs:
-    """Which server, and who else belongs to the stack.
+    """A server to claim, and the stack's other servers.
 
-    server_id: another one for another machine, and for the same machine after a reinstall.
-    peers: the private address of each server of the stack, by its id; the firewall lets them in.
-    others: SSH to the other servers, whose firewalls forget this one after it has left.
-    mirrors: registry mirrors to add to a Docker daemon that was there before.
-    record: what the next run has to know of the server without asking it.
+    server_id: differs for another machine, and for the same machine after a reinstall.
+    peers: the private address of each server of the stack, by its ID; the firewall lets them in.
+    others: SSH to the other servers, whose firewalls drop this one after it has left.
+    mirrors: registry mirrors to add to a pre-existing Docker daemon.
+    record: the facts about the server that later runs need without contacting it.
     """
 
     name: str
@@ -74,7 +74,7 @@ class ExistingServerArgs:
 
 
 class ExistingServerProvider(StatelessProvider):
-    """Claims the server for one stack, and notes what was there before."""
+    """Claims the server for one stack, and records what was installed before."""
 
     INPUTS: ClassVar = inputs_of(ExistingServerArgs)
     IDENTITY: ClassVar = ("server_id",)
@@ -93,7 +93,7 @@ class ExistingServerProvider(StatelessProvider):
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Give the server back. One that is down or was reinstalled is forgotten.
+        """Release the server. One that is down or was reinstalled is only forgotten.
 
         Raises CommandFailedError when it answers and the uninstall fails.
         """
@@ -102,7 +102,7 @@ class ExistingServerProvider(StatelessProvider):
             return
         for other in _props.get("others") or ():
             try:
-                with connect(Target.from_inputs(other), deadline_seconds=_FAREWELL_SECONDS) as server:
+                with connect(Target.from_inputs(other), deadline_seconds=_DELETE_CONNECT_SECONDS) as server:
                     forget = f"rm -f {_STATE}/peers/{shlex.quote(_id)}; {_APPLY_PEERS}"
                     server.must(forget, doing="updating the firewall")
             except SshError as exc:
@@ -139,19 +139,19 @@ def _uninstall_script() -> str:
 def _uninstall(server_id: str, props: Mapping[str, Any]) -> None:
     name = props["name"]
     try:
-        with connect(Target.from_inputs(props["ssh"]), deadline_seconds=_FAREWELL_SECONDS) as server:
-            said = _run_uninstall(server, server_id, _doomed_repository(name))
+        with connect(Target.from_inputs(props["ssh"]), deadline_seconds=_DELETE_CONNECT_SECONDS) as server:
+            report = _run_uninstall(server, server_id, _doomed_repository(name))
     except HostKeyChangedError:
-        said = "has another host key now and was left alone"
+        report = "has another host key now and was left alone"
     except (UnreachableError, AccessDeniedError) as exc:
-        said = f"was not cleaned up ({exc}); if it still exists, run `sudo {UNINSTALL}` there"
+        report = f"was not cleaned up ({exc}); if it still exists, run `sudo {UNINSTALL}` there"
         if path := _doomed_repository(name):
             message = (
                 f"{name} does not answer, so the backup repository in {path} stays, and the state keeps its"
                 " password; bring the server back, or run `galera-swarm down` without --delete-data"
             )
             raise UnreachableError(message) from exc
-    for line in said.splitlines():
+    for line in report.splitlines():
         print(f"{name}: {line}", file=sys.stderr)
 
 
@@ -164,9 +164,9 @@ def _run_uninstall(server: Session, server_id: str, repository: str) -> str:
     is_ours = f"grep -qsF {shlex.quote(json.dumps(server_id))} {_STATE}/claim"
     command = shlex.join([UNINSTALL, *os.environ.get(DELETE_VOLUMES, "").split()])
     if repository:
-        path, said = shlex.quote(repository), shlex.quote(f"deleted the backup repository in {repository}")
+        path, message = shlex.quote(repository), shlex.quote(f"deleted the backup repository in {repository}")
         deletion = (
-            f"(cd {path} && rm -rf {_REPOSITORY_FILES}) || exit 1; rmdir {path} 2>/dev/null; echo {said}"
+            f"(cd {path} && rm -rf {_REPOSITORY_FILES}) || exit 1; rmdir {path} 2>/dev/null; echo {message}"
         )
         command = f"if [ -d {path} ]; then {deletion}; fi; {command}"
     return server.must(

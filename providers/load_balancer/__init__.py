@@ -1,4 +1,4 @@
-"""The load balancer as the program sees it: each server's seen to lead to the database."""
+"""Resources of the load balancers: their readiness check, and the virtual IP."""
 
 from providers.load_balancer.errors import LoadBalancerError
 from providers.load_balancer.serving_provider import (

@@ -1,5 +1,5 @@
-"""What can go wrong with the load balancer. Each message names the server, the cause and the remedy."""
+"""The base error of this package. Each message names the server, the cause and the remedy."""
 
 
 class LoadBalancerError(Exception):
-    """The load balancer of a server does not lead to the database."""
+    """A server's load balancer does not forward connections to the database."""

@@ -1,4 +1,4 @@
-"""What happens at a `ServingBalancer`: a wait that ends when SQL answers behind both of its ports."""
+"""`ServingBalancer`, the readiness check of one load balancer: SQL answers behind both of its ports."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
@@ -24,21 +24,21 @@ from providers.swarm.task_view import MOST_RESTARTS, TaskView, task_view
 RECONNECT_SECONDS = 30.0
 #: Seconds that a refresh waits for a server that may be down.
 REFRESH_PATIENCE_SECONDS = 4.0
-#: Lines of its log that a failure shows, and seconds that reading them may take.
+#: Log lines to show after a failure, and the timeout for reading them.
 EVIDENCE_LINES, READ_SECONDS = 8, 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
 class ServingBalancerArgs:
-    """Which load balancer, and when it counts as serving.
+    """The load balancer to wait for, and what makes the check run again.
 
-    ssh: the server that carries it. manager_ssh: the swarm's managers, asked in this order.
+    ssh: its server. manager_ssh: the swarm's managers, tried in this order.
     service: its service in the swarm.
-    writer_port, reader_port: where SQL answers on its own server (127.0.0.1).
-    password: of the database's root; a secret.
-    authority: by which members are verified; a server without a member has none of its own.
-    triggers: whatever makes it start anew; a change means to wait again.
-    timeout_seconds: how long it may take without a sign of progress.
+    writer_port, reader_port: its SQL ports on its own server (127.0.0.1).
+    password: the database's root password; a secret.
+    authority: the CA certificate that verifies the members; a server without a member does not store it.
+    triggers: everything that restarts it. A change repeats the check.
+    timeout_seconds: how long it may take without making progress.
     """
 
     ssh: SshInputs
@@ -53,21 +53,21 @@ class ServingBalancerArgs:
 
 
 class ServingBalancerProvider(StatelessProvider):
-    """Makes nothing; it is the proof that the change of the next load balancer waits for."""
+    """Creates nothing: it is the readiness check that the next load balancer's update waits for."""
 
     INPUTS: ClassVar = inputs_of(ServingBalancerArgs)
     COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Wait. Raises LoadBalancerError with the last words of its log when nothing moves any more."""
+        """Wait until it serves. Raises LoadBalancerError, with the end of its log, if progress stops."""
         return CreateResult(str(props["service"]), outs={**without_provider(props), "writer": _await(props)})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again: something that restarts it, or the way to it, has changed."""
+        """Wait again, because the load balancer restarts or its connection settings have changed."""
         return UpdateResult(outs={**self.taken_over(_olds, _news), "writer": _await(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The writer now. A load balancer that is down is a state, not an error, and never a change."""
+        """Record the current writer. A load balancer that is down is neither an error nor a change."""
         try:
             with connect(
                 Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_PATIENCE_SECONDS
@@ -79,7 +79,7 @@ class ServingBalancerProvider(StatelessProvider):
 
 
 class ServingBalancer(Resource, module="load-balancer", name="ServingBalancer"):
-    """One load balancer, running by the current spec of its service, with SQL behind both ports."""
+    """Waits until a load balancer runs its service's current spec, with SQL behind both ports."""
 
     writer: pulumi.Output[str]
     """The member behind the writer port when that was last seen; empty if a refresh found none."""
@@ -91,7 +91,7 @@ class ServingBalancer(Resource, module="load-balancer", name="ServingBalancer"):
 
 
 class _Wait:
-    """One wait for one load balancer."""
+    """Polls one load balancer until it serves."""
 
     def __init__(self, props: Mapping[str, Any], stack: ExitStack) -> None:
         self._props, self._stack = props, stack
@@ -102,7 +102,7 @@ class _Wait:
     def until_it_serves(self) -> str:
         """The member behind the writer port, once both ports lead to one."""
         return self._patience.until(
-            self._look,
+            self._poll,
             who=self._service,
             gives_up=self._fail,
             passing=(SshError, SwarmError),
@@ -110,7 +110,7 @@ class _Wait:
             by_reason=True,
         )
 
-    def _look(self) -> str | NotYet:
+    def _poll(self) -> str | NotYet:
         if self._server is None:
             target = Target.from_inputs(self._props["ssh"])
             self._server = self._stack.enter_context(connect(target, deadline_seconds=RECONNECT_SECONDS))
@@ -118,15 +118,15 @@ class _Wait:
         if not task.is_current:
             self._tasks.add(task.task)
             if len(self._tasks) > MOST_RESTARTS:
-                said = f"{self._service} crash-loops: {task.phase}"
-                raise LoadBalancerError(said + _last_words(self._server, self._service))
+                message = f"{self._service} crash-loops: {task.phase}"
+                raise LoadBalancerError(message + _log_tail(self._server, self._service))
             return NotYet(task.phase)
         try:
             writer = _member_behind(self._server, self._props, "writer_port")
             _member_behind(self._server, self._props, "reader_port")
         except SqlDeniedError as exc:
-            said = f"{self._service}: {exc}"
-            raise LoadBalancerError(said) from exc
+            message = f"{self._service}: {exc}"
+            raise LoadBalancerError(message) from exc
         except GaleraError as exc:
             return NotYet(str(exc))
         return writer
@@ -136,12 +136,12 @@ class _Wait:
         self._stack.close()
 
     def _fail(self, reason: str) -> NoReturn:
-        said = (
+        message = (
             f"{self._service} does not forward connections to the database, and"
             f" {self._patience.stuck(reason)}; see"
             " `galera-swarm status` for the members"
         )
-        raise LoadBalancerError(said + (_last_words(self._server, self._service) if self._server else ""))
+        raise LoadBalancerError(message + (_log_tail(self._server, self._service) if self._server else ""))
 
 
 def _await(props: Mapping[str, Any]) -> str:
@@ -161,7 +161,7 @@ def _member_behind(server: Session, props: Mapping[str, Any], port: str) -> str:
         return values(connection, "SHOW GLOBAL VARIABLES LIKE 'wsrep_node_name'").get("wsrep_node_name", "")
 
 
-def _last_words(server: Session, service: str) -> str:
+def _log_tail(server: Session, service: str) -> str:
     done = server.run(
         f'{find_container(service, stopped=True)} && [ -n "$c" ] &&'
         f' docker logs --tail {EVIDENCE_LINES} "$c" 2>&1',

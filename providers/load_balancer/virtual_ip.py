@@ -1,4 +1,4 @@
-"""What the servers see of a virtual IP, and what is wrong with it. `up` and `doctor` both judge by this."""
+"""Inspects a virtual IP from every server and diagnoses its faults, for both `up` and `doctor`."""
 
 import shlex
 from collections.abc import Iterator, Mapping
@@ -63,15 +63,15 @@ def views(
     def ask(name: str) -> View:
         peers = [ip for other, ip in private_ips.items() if other != name]
         command = shlex.join(["bash", "-s", "--", address, str(port), private_ips[name], *peers])
-        said = sessions[name].must(command, stdin=_SCRIPT, doing="checking the virtual IP")
-        told = dict(line.partition(" ")[::2] for line in said.splitlines())
+        output = sessions[name].must(command, stdin=_SCRIPT, doing="checking the virtual IP")
+        fields = dict(line.partition(" ")[::2] for line in output.splitlines())
         return View(
-            configured=told.get("address") == address,
-            running="running" in told,
-            holds="holds" in told,
-            isolated=told.get("isolated", ""),
-            routed="routed" in told,
-            answer=told.get("answer", ""),
+            configured=fields.get("address") == address,
+            running="running" in fields,
+            holds="holds" in fields,
+            isolated=fields.get("isolated", ""),
+            routed="routed" in fields,
+            answer=fields.get("answer", ""),
         )
 
     with ThreadPoolExecutor(max_workers=max(1, len(sessions))) as pool:
@@ -79,7 +79,7 @@ def views(
 
 
 def unfit(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
-    """Why the network cannot carry the address, as far as that shows before keepalived runs."""
+    """Why the network cannot carry the address, as far as can be seen before keepalived runs."""
     fix = f"put all servers in one layer-2 network (VLAN), {_OTHERWISE}"
     for name, view in seen.items():
         if view.isolated and len(seen) > 1:
@@ -97,7 +97,7 @@ def unfit(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
 
 
 def broken(seen: Mapping[str, View], address: str) -> Iterator[Fault]:
-    """Once keepalived is set up: it runs everywhere, one server holds the address, and all reach it."""
+    """The faults once keepalived is set up: it must run everywhere, with one holder that all reach."""
     for name, view in seen.items():
         if not view.configured:
             yield Fault(name, f"its keepalived is not set up for {address}", "run `galera-swarm up`")

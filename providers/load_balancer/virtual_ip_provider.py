@@ -41,7 +41,7 @@ class VirtualIpArgs:
 
 
 class VirtualIpProvider(StatelessProvider):
-    """One resource for all servers, since the order in which they learn of each other matters."""
+    """One resource for all servers, since the order in which they are configured matters."""
 
     INPUTS: ClassVar = inputs_of(VirtualIpArgs)
     COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds")
@@ -56,7 +56,7 @@ class VirtualIpProvider(StatelessProvider):
         return CreateResult("virtual-ip", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Servers that leave give the address up first, or they would keep it beside its next holder."""
+        """Departing servers release the address first, or they would hold it together with the next."""
         staying = {(one["name"], one["server_id"]) for one in _news["servers"]}
         _remove(one for one in _olds["servers"] if (one["name"], one["server_id"]) not in staying)
         _set_up(_news)
@@ -79,8 +79,8 @@ def _set_up(props: Mapping[str, Any]) -> None:
     private_ips = {name: one["private_ip"] for name, one in servers.items()}
 
     def refuse(reason: str) -> NoReturn:
-        said = f"loadBalancer.virtualIp {address} does not work: {reason}"
-        raise LoadBalancerError(said)
+        message = f"loadBalancer.virtualIp {address} does not work: {reason}"
+        raise LoadBalancerError(message)
 
     with ExitStack() as stack:
         sessions: dict[str, Session] = {
@@ -90,18 +90,18 @@ def _set_up(props: Mapping[str, Any]) -> None:
             for name, one in servers.items()
         }
 
-        def look() -> dict[str, View]:
+        def inspect() -> dict[str, View]:
             return views(sessions, private_ips, address, whole(props, "port"))
 
         def works() -> NotYet | None:
-            return next((NotYet(str(fault)) for fault in broken(look(), address)), None)
+            return next((NotYet(str(fault)) for fault in broken(inspect(), address)), None)
 
-        seen = look()
+        seen = inspect()
         for fault in unfit(seen, address):
             if not fault.is_warning:
                 refuse(str(fault))
             print(f"warning: {fault}", file=sys.stderr)
-        # The holder first: a new server that it does not know hears nothing, and takes the address too.
+        # The holder goes first: a new server that it does not know hears no VRRP, and takes the address.
         for name in sorted(servers, key=lambda name: (not seen[name].holds, not seen[name].running)):
             print(f"{name}: setting up keepalived", file=sys.stderr, flush=True)
             script, doing = servers[name]["script"], "setting up keepalived"
@@ -110,7 +110,7 @@ def _set_up(props: Mapping[str, Any]) -> None:
 
 
 def _remove(servers: Iterable[Mapping[str, Any]]) -> None:
-    """A server that does not answer is gone, or about to be: it must not block that."""
+    """Remove keepalived. An unreachable server only causes a warning, so that it can be deleted."""
     for server in servers:
         try:
             with connect(Target.from_inputs(server["ssh"]), deadline_seconds=LEAVER_SECONDS) as session:

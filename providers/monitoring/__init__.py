@@ -1,4 +1,4 @@
-"""What monitoring is tried with before it runs."""
+"""Checks of the monitoring's ports, alert receivers and rules, before it is deployed."""
 
 from providers.monitoring.errors import MonitoringError
 from providers.monitoring.tried_ports import TriedPorts, TriedPortsArgs, TriedPortsProvider

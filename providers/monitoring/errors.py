@@ -2,4 +2,4 @@
 
 
 class MonitoringError(Exception):
-    """Monitoring cannot run as it is asked for."""
+    """Monitoring cannot run as configured."""

@@ -1,4 +1,4 @@
-"""The ports of monitoring, seen to be free on its server before it takes them."""
+"""Checks that the monitoring's ports are free on its server before it binds them."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,8 +16,8 @@ from providers.swarm.docker_view import READ_SECONDS
 
 #: Seconds for the server to answer.
 PATIENCE_SECONDS = 60.0
-#: For each port a line for whoever listens there, and one for each container that has it, with its service.
-_LOOK = """set -e
+#: For each port, prints a line for each listener and for each container that publishes it, with its service.
+_LIST_USERS = """set -e
 for port in {ports}; do
     ss -Hltnp "sport = :$port" | sed "s/^/listens $port /"
     docker ps --filter "publish=$port" \\
@@ -35,24 +35,23 @@ class TriedPortsArgs:
 
 
 class TriedPortsProvider(StatelessProvider):
-    """Looks again when ports or server have changed, and else does nothing."""
+    """Checks again only when the ports or the server change."""
 
     INPUTS: ClassVar = inputs_of(TriedPortsArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises MonitoringError with the port and who has it, SshError if nobody could look."""
+        """Raises MonitoringError naming a taken port and its owner, or SshError if the check cannot run."""
         _ensure_free(props)
         return CreateResult("tried", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same for what they are now."""
         _ensure_free(_news)
         return UpdateResult(outs=without_provider(_news))
 
 
 class TriedPorts(Resource, module="monitoring", name="TriedPorts"):
-    """Whoever touches a member before monitoring runs waits for this."""
+    """The port check. Members that change for the sake of monitoring wait for it."""
 
     def __init__(self, name: str, args: TriedPortsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(TriedPortsProvider(), name, props_of(args, TriedPorts), opts)
@@ -60,10 +59,10 @@ class TriedPorts(Resource, module="monitoring", name="TriedPorts"):
 
 def _ensure_free(props: Mapping[str, Any]) -> None:
     ports = {key: int(port) for key, port in props["ports"].items()}
-    look = _LOOK.format(ports=" ".join(map(str, ports.values())))
+    command = _LIST_USERS.format(ports=" ".join(map(str, ports.values())))
     with connect(Target.from_inputs(props["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
-        said = server.must(look, doing="checking which ports are in use", timeout_seconds=READ_SECONDS)
-    lines = [line.split() for line in said.splitlines()]
+        output = server.must(command, doing="checking which ports are in use", timeout_seconds=READ_SECONDS)
+    lines = [line.split() for line in output.splitlines()]
     taken = [
         f"{key}: {port} on {props['server']} is the port of {owner}"
         for key, port in ports.items()
@@ -71,14 +70,14 @@ def _ensure_free(props: Mapping[str, Any]) -> None:
     ]
     if taken:
         remedy = "stop that program or choose another port, and run `galera-swarm up` again"
-        said = f"{'; '.join(taken)}; no member was touched: {remedy}"
-        raise MonitoringError(said)
+        message = f"{'; '.join(taken)}; no member was touched: {remedy}"
+        raise MonitoringError(message)
 
 
 def _owners(lines: Sequence[Sequence[str]]) -> Iterator[str]:
-    """Who has a port, if it is a stranger.
+    """The foreign programs or containers that use a port.
 
-    The swarm's services are none: those of the stack may exchange their ports in one run.
+    Swarm services do not count, since the stack's own may swap their ports in one run.
     """
     containers = [words[2:] for words in lines if words[0] == "has"]
     listening = " ".join(" ".join(words) for words in lines if words[0] == "listens")

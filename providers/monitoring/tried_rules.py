@@ -1,4 +1,4 @@
-"""The user's own rules, judged by the Prometheus that is about to get them."""
+"""Validates the user's alert rules with the Prometheus image that is about to load them."""
 
 import re
 import shlex
@@ -17,7 +17,7 @@ from providers.swarm.pinned_image import PULL_SECONDS
 
 #: Seconds for the server to answer.
 PATIENCE_SECONDS = 60.0
-#: What docker itself ends with, and not the program in the container.
+#: The exit statuses of docker itself, as opposed to those of the program in the container.
 _OF_DOCKER = (125, 126, 127)
 
 
@@ -31,49 +31,48 @@ class TriedRulesArgs:
 
 
 class TriedRulesProvider(StatelessProvider):
-    """Tries again when the rules or the image have changed, and else does nothing."""
+    """Validates again only when the rules or the image change."""
 
     INPUTS: ClassVar = inputs_of(TriedRulesArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises MonitoringError with Prometheus' words if it refuses them, SshError if nobody could try."""
-        _ensure_taken(props)
+        """Raises MonitoringError with promtool's message, or SshError if the validation cannot run."""
+        _validate(props)
         return CreateResult("tried", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The same for what they are now."""
-        _ensure_taken(_news)
+        _validate(_news)
         return UpdateResult(outs=without_provider(_news))
 
 
 class TriedRules(Resource, module="monitoring", name="TriedRules"):
-    """Whoever gives Prometheus these rules has to wait for this."""
+    """The validation of the rules. Every resource that gives them to Prometheus must depend on it."""
 
     def __init__(self, name: str, args: TriedRulesArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(TriedRulesProvider(), name, props_of(args, TriedRules), opts)
 
 
-def _ensure_taken(props: Mapping[str, Any]) -> None:
-    judge = shlex.join(
+def _validate(props: Mapping[str, Any]) -> None:
+    command = shlex.join(
         [
             *("docker", "run", "--rm", "--interactive", "--network=none", "--log-driver=none"),
             *("--entrypoint=promtool", str(props["image"]), "check", "rules"),
         ]
     )
     with connect(Target.from_inputs(props["ssh"]), deadline_seconds=PATIENCE_SECONDS) as server:
-        done = server.run(judge, stdin=str(props["rules"]), timeout_seconds=PULL_SECONDS)
+        done = server.run(command, stdin=str(props["rules"]), timeout_seconds=PULL_SECONDS)
     if done.ok:
         return
     if done.exit_status in _OF_DOCKER:
-        said = (
+        message = (
             f"monitoring.rules could not be validated on {server.name}: {done.reason()}; Prometheus is"
             " unchanged: fix that and run `galera-swarm up` again"
         )
-        raise MonitoringError(said)
-    words = re.sub(r"\s+", " ", done.stderr.partition("FAILED:")[2] or done.stderr).strip()
-    said = (
-        f"Prometheus refuses monitoring.rules: {words}; it keeps its current rules: fix the rule and run"
+        raise MonitoringError(message)
+    reason = re.sub(r"\s+", " ", done.stderr.partition("FAILED:")[2] or done.stderr).strip()
+    message = (
+        f"Prometheus refuses monitoring.rules: {reason}; it keeps its current rules: fix the rule and run"
         " `galera-swarm up` again"
     )
-    raise MonitoringError(said)
+    raise MonitoringError(message)

@@ -1,4 +1,4 @@
-"""A WordPress site as the program sees it: installed once, and seen to answer on every server."""
+"""Installs a WordPress site once, and checks that it answers on every server."""
 
 from providers.wordpress.errors import WordPressError
 from providers.wordpress.site_provider import InstalledSite, InstalledSiteArgs, InstalledSiteProvider

@@ -1,4 +1,4 @@
-"""What can go wrong with a WordPress site. Each message names the service, the cause and the remedy."""
+"""The base error of this package. Each message names the service, the cause and the remedy."""
 
 
 class WordPressError(Exception):

@@ -1,4 +1,4 @@
-"""The replicas of a site, over SSH: the installation in one of them, an answer over HTTP."""
+"""Reaches a site's replicas over SSH, to run the installer in one and to request a page."""
 
 import json
 from collections.abc import Mapping
@@ -12,16 +12,16 @@ from providers.wordpress.errors import WordPressError
 if TYPE_CHECKING:
     import socket
 
-#: Seconds that a reading docker command may take, an installation, and one page.
+#: Timeouts for a docker query, for the installation, and for one page.
 READ_SECONDS, INSTALL_SECONDS, PAGE_SECONDS = 30.0, 120.0, 20.0
-#: Where the installation lies in each replica, and the user who runs it there.
+#: The installer's path in each replica, and the user that runs it.
 INSTALLER, WEB_USER = "/opt/galera-swarm/install.php", "www-data"
 
 
 def install(server: Session, services: Mapping[str, Any], order: Mapping[str, str]) -> dict[str, Any] | None:
-    """Run the installation in a replica on this server; None if none is here. What it says of itself.
+    """Run the installer in a replica on this server and return its result. None if there is no replica.
 
-    The order, with the password, goes over stdin. Raises WordPressError if the installation fails.
+    order: the site's settings, sent over stdin because of the password. Raises WordPressError on failure.
     """
     container = _container(server, services)
     if container is None:
@@ -33,8 +33,8 @@ def install(server: Session, services: Mapping[str, Any], order: Mapping[str, st
     )
     lines = done.stdout.strip().splitlines()
     if not done.ok or not lines or not lines[-1].startswith("{"):
-        said = f"the installation of WordPress on {server.name} failed: {done.reason()}"
-        raise WordPressError(said)
+        message = f"the installation of WordPress on {server.name} failed: {done.reason()}"
+        raise WordPressError(message)
     return dict(json.loads(lines[-1]))
 
 

@@ -1,4 +1,4 @@
-"""What happens at an `InstalledSite`: replicas are waited for, the site is installed, each server answers."""
+"""`InstalledSite` waits for the replicas, installs WordPress, and checks that each server answers."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -26,14 +26,14 @@ RECONNECT_SECONDS = 30.0
 
 @dataclass(frozen=True, kw_only=True)
 class InstalledSiteArgs:
-    """What is installed, and when it counts as there.
+    """The site to install, and what makes the check run again.
 
-    servers: SSH to every server; the site has to answer on each. managers: those that manage the swarm.
+    servers: SSH to every server; the site has to answer on each. managers: the swarm's managers.
     services: the services whose tasks are the replicas, and how many each has.
     port: where the site answers on each server (127.0.0.1).
     title, admin_user, admin_email, admin_password: read when the site is first installed, never again.
-    triggers: whatever starts replicas anew; a change means to look again.
-    timeout_seconds: how long it may take without a sign of progress.
+    triggers: everything that restarts replicas. A change repeats the check.
+    timeout_seconds: how long it may take without making progress.
     """
 
     servers: Sequence[SshInputs]
@@ -49,7 +49,7 @@ class InstalledSiteArgs:
 
 
 class InstalledSiteProvider(StatelessProvider):
-    """The installation is repeated at will, since it changes nothing where there is a site."""
+    """The installer is safe to repeat, since it leaves an existing site unchanged."""
 
     INPUTS: ClassVar = inputs_of(InstalledSiteArgs)
     COMPARED: ClassVar = all_but(
@@ -57,21 +57,21 @@ class InstalledSiteProvider(StatelessProvider):
     )
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises WordPressError when nothing moves any more."""
+        """Raises WordPressError if progress stops."""
         version = _installed(props)
         return CreateResult("site", outs={**without_provider(props), "version": version})
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Replicas started anew, or more servers have to answer."""
+        """Check again, because replicas have restarted or servers were added."""
         return UpdateResult(outs={**self.taken_over(_olds, _news), "version": _installed(_news)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """As recorded: a site that does not answer right now is a state, and `make status` shows it."""
+        """Keep the recorded state. A site that is down is no drift; `galera-swarm status` shows it."""
         return self.found(id_, props)
 
 
 class InstalledSite(Resource, module="wordpress", name="InstalledSite"):
-    """One site: replicas running by their current spec, installed, answering on every server."""
+    """Waits until the replicas run their current spec, and the site is installed and answers everywhere."""
 
     version: pulumi.Output[str]
     """Version of WordPress; empty if a refresh found no replica."""
@@ -86,7 +86,7 @@ def _installed(props: Mapping[str, Any]) -> str:
     """The version of WordPress, once all replicas run, the site is installed and every server answers."""
     patience, version, restarts = Patience.of(props), "", defaultdict[str, Restarts](Restarts)
 
-    def look() -> str | NotYet:
+    def poll() -> str | NotYet:
         nonlocal version
         missing = _missing(props, restarts)
         if missing:
@@ -94,18 +94,18 @@ def _installed(props: Mapping[str, Any]) -> str:
         version = version or _install(props)
         if not version:
             return NotYet("no replica runs on any server that answers")
-        silent = _silent(props)
-        return NotYet(silent) if silent else version
+        fault = _first_page_fault(props)
+        return NotYet(fault) if fault else version
 
     def fail(reason: str) -> NoReturn:
-        said = (
+        message = (
             f"the WordPress site is not available, and {patience.stuck(reason)}; see `galera-swarm status`,"
             " and `galera-swarm logs wordpress`"
         )
-        raise WordPressError(said)
+        raise WordPressError(message)
 
     return patience.until(
-        look, who="wordpress", gives_up=fail, passing=(SshError, SwarmError), by_reason=True
+        poll, who="wordpress", gives_up=fail, passing=(SshError, SwarmError), by_reason=True
     )
 
 
@@ -116,8 +116,8 @@ def _missing(props: Mapping[str, Any], restarts: Mapping[str, Restarts]) -> str:
             if view.stopped:
                 raise WordPressError(view.stopped)
             if restarts[service].seen(view) > MOST_RESTARTS:
-                said = f"{service} crash-loops: a replica keeps exiting ({view.ended[-1]})"
-                raise WordPressError(said)
+                message = f"{service} crash-loops: a replica keeps exiting ({view.ended[-1]})"
+                raise WordPressError(message)
             missing = view.missing(int(wanted))
             if missing:
                 return f"{service}: {missing}"
@@ -133,13 +133,13 @@ def _install(props: Mapping[str, Any]) -> str:
     }
     for ssh in props["servers"]:
         with connect(Target.from_inputs(ssh), deadline_seconds=RECONNECT_SECONDS) as server:
-            said = install(server, props["services"], order)
-            if said is not None:
-                return str(said["version"])
+            result = install(server, props["services"], order)
+            if result is not None:
+                return str(result["version"])
     return ""
 
 
-def _silent(props: Mapping[str, Any]) -> str:
+def _first_page_fault(props: Mapping[str, Any]) -> str:
     for ssh in props["servers"]:
         with connect(Target.from_inputs(ssh), deadline_seconds=RECONNECT_SECONDS) as server:
             fault = page_fault(server, whole(props, "port"))
