@@ -21,9 +21,9 @@ def _promote(options: Namespace) -> None:
 
 def _discard(options: Namespace) -> None:
     from client.stack import DeployedStack
-    from operations.galera.words import discard, tell
+    from operations.galera.overrides import apply_override, discard
 
-    tell(
+    apply_override(
         DeployedStack(options.stack).outputs(),
         discard,
         named=options.member,
@@ -34,11 +34,11 @@ def _discard(options: Namespace) -> None:
 
 def _consent(options: Namespace) -> None:
     from client.stack import DeployedStack
-    from operations.galera.words import consent, tell
+    from operations.galera.overrides import apply_override, bootstrap
 
-    tell(
+    apply_override(
         DeployedStack(options.stack).outputs(),
-        consent,
+        bootstrap,
         named=options.member,
         forced=options.force,
         confirm=lambda member: agrees(options, member, "bootstrap from its position"),

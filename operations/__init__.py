@@ -1,1 +1,1 @@
-"""What an operator does to a running stack by hand, one command for each; `make help` lists them."""
+"""The work behind the operator's commands on a running stack; `commands/` parses their options."""

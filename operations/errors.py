@@ -1,5 +1,5 @@
-"""What stops an operation. Each message names what it concerns, the cause and the remedy."""
+"""The base error of operations. Each message names its subject, the cause and the remedy."""
 
 
 class OperationError(Exception):
-    """The operation was not begun, or says how far it came."""
+    """An operation was refused or has failed; the message says how far it got."""

@@ -1,4 +1,4 @@
-"""Keeps planned work from paging anybody, and only while it runs.
+"""Silences the alerts that planned work causes, and only while it runs.
 
 Two things are renewed regularly, and expire by themselves if this process dies: a silence in Alertmanager,
 and a metric with which the rule `KeepsRestarting` leaves out the restarts of that time.

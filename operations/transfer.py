@@ -22,8 +22,8 @@ def download(session: Session, remote: str, local: Path) -> None:
     with part.open("wb") as target:
         for number in range(-(-size // PIECE_BYTES)):
             piece = f"dd if={path} bs={PIECE_BYTES} skip={number} count=1 2>/dev/null | base64 -w 0"
-            said = session.must(piece, doing=f"reading {remote}", timeout_seconds=PIECE_SECONDS)
-            content = base64.b64decode(said)
+            output = session.must(piece, doing=f"reading {remote}", timeout_seconds=PIECE_SECONDS)
+            content = base64.b64decode(output)
             digest.update(content)
             target.write(content)
     if digest.hexdigest() != _remote_digest(session, path):
@@ -53,5 +53,5 @@ def upload(session: Session, local: Path, remote: str) -> None:
 
 
 def _remote_digest(session: Session, path: str) -> str:
-    said = session.must(f"sha256sum {path}", doing=f"reading {path}", timeout_seconds=PIECE_SECONDS)
-    return said.split()[0]
+    output = session.must(f"sha256sum {path}", doing=f"reading {path}", timeout_seconds=PIECE_SECONDS)
+    return output.split()[0]

@@ -1,1 +1,1 @@
-"""Backups of a stack's database: taken now, listed, and restored."""
+"""Takes, lists, copies and restores the backups of a stack's database."""

@@ -1,6 +1,6 @@
-"""The backup agents of a deployed stack, and how something is wanted of them.
+"""A client for the backup agents of a deployed stack.
 
-A job goes on inside its container whatever becomes of this end, and is found again by the next command.
+A job keeps running in its container if the workstation disconnects, and the next command reattaches to it.
 """
 
 import re
@@ -19,28 +19,28 @@ from providers.patience import Patience
 from providers.ssh import Completed, Session, SshError, Target, connect
 
 _SSH_SECONDS = 20.0
-#: What a database server notes about itself when it starts on restored data.
+#: The notes and warnings that a database server logs when it starts on restored data.
 _CHATTER = re.compile(r"\d{4}-\d\d-\d\d +\d+:\d\d:\d\d \d+ \[(Note|Warning)\]")
-#: Seconds for which the server of a job may be silent.
+#: How long a job's server may be unreachable before the wait ends.
 _LOST_SECONDS = 300.0
-#: The jobs and questions that can read the repository of `backup.restoreFrom`.
+#: The jobs and queries that can read the repository of `backup.restoreFrom`.
 _OF_SOURCE = re.compile(r"backups|windows|plan|fetch|find|extract-\w+")
 OUTDATED = "it is of an earlier release; `galera-swarm up` updates it"
 
 
 def _reason(done: Completed) -> str:
-    said = done.stderr.strip()
-    return OUTDATED if said.rpartition("\n")[2].startswith("KeyError") else said or done.reason()
+    stderr = done.stderr.strip()
+    return OUTDATED if stderr.rpartition("\n")[2].startswith("KeyError") else stderr or done.reason()
 
 
 def say(text: str) -> None:
-    """One line of progress."""
+    """Print one line of progress."""
     print(printable(text), file=sys.stderr, flush=True)
 
 
 @dataclass(kw_only=True)
 class Agent:
-    """The agent beside a member. Its session is opened when it is needed, and again when it has broken."""
+    """A member's backup agent. Its SSH session is opened on first use, and reopened after it breaks."""
 
     member: str
     server: str
@@ -52,42 +52,42 @@ class Agent:
 
     @property
     def session(self) -> Session:
-        """To its server. Raises SshError."""
+        """The session to its server. Raises SshError."""
         if not self._opened:
-            way = connect(self.target, deadline_seconds=_SSH_SECONDS)
-            self._opened = [way, way.__enter__()]
+            link = connect(self.target, deadline_seconds=_SSH_SECONDS)
+            self._opened = [link, link.__enter__()]
         return self._opened[1]  # type: ignore[no-any-return]
 
     def close(self) -> None:
-        """Let the session go, if there is one."""
+        """Close the session, if there is one."""
         if self._opened:
-            way, self._opened = self._opened[0], []
-            way.__exit__(None, None, None)
+            link, self._opened = self._opened[0], []
+            link.__exit__(None, None, None)
 
-    def ask(self, question: str, *words: str) -> str:
-        """The answer. Raises OperationError with the agent's reason, SshError if its server is silent."""
-        done = self._do("ask", question, *words)
+    def ask(self, question: str, *args: str) -> str:
+        """Run a query. Raises OperationError with the agent's reason, or SshError."""
+        done = self._do("ask", question, *args)
         if not done.ok:
             message = f"the agent of {self.member} on {self.server}: {_reason(done)}"
             raise OperationError(printable(message))
         return done.stdout.strip()
 
-    def run(self, job: str, *words: str, tell: Callable[[str], object] = say) -> None:
-        """Have it do a job, and tell what it says until it is over. Raises OperationError if it fails."""
-        self.ask_started(job, *words)
-        heard, last = 1, ""
+    def run(self, job: str, *args: str, tell: Callable[[str], object] = say) -> None:
+        """Run a job, and pass its output lines to `tell` until it ends. Raises OperationError if it fails."""
+        self.ask_started(job, *args)
+        offset, last = 1, ""
         patience = Patience(_LOST_SECONDS)
         for number, _ in enumerate(patience.pauses()):
             try:
-                done = self._do("look", job, str(heard))
+                done = self._do("look", job, str(offset))
             except SshError:
                 self.close()
                 continue
             patience.saw("answers", number)
             state, _, text = done.stdout.partition("\n")
-            whole = text if state != "running" else text[: text.rfind("\n") + 1]
-            heard += len(whole.encode())
-            for line in whole.split("\n"):
+            complete = text if state != "running" else text[: text.rfind("\n") + 1]
+            offset += len(complete.encode())
+            for line in complete.split("\n"):
                 if not line.strip() or _CHATTER.match(line):
                     continue
                 last = line.removeprefix("galera-swarm: ").strip()
@@ -103,9 +103,9 @@ class Agent:
         )
         raise OperationError(message)
 
-    def ask_started(self, job: str, *words: str) -> None:
-        """Raises OperationError unless the job runs now."""
-        done = self._do("start", job, *words)
+    def ask_started(self, job: str, *args: str) -> None:
+        """Start the job. Raises OperationError unless it is then running."""
+        done = self._do("start", job, *args)
         if not done.ok:
             message = f"the agent of {self.member} on {self.server} cannot start the job: {done.reason()}"
             raise OperationError(message)
@@ -122,13 +122,13 @@ class Agent:
         except SshError:
             return False
 
-    def _do(self, verb: str, name: str, *words: str) -> Completed:
+    def _do(self, verb: str, name: str, *args: str) -> Completed:
         source = (
             ["--source"]
             if self.reads_source and verb in ("ask", "start") and _OF_SOURCE.fullmatch(name)
             else []
         )
-        return ask_agent(self.session, verb, name, *source, *words, service=self.service)
+        return ask_agent(self.session, verb, name, *source, *args, service=self.service)
 
 
 @contextmanager
@@ -137,9 +137,9 @@ def agents_of(outputs: Outputs, *, reads_source: bool = False) -> Iterator[list[
     if not outputs.get("backup", {}).get("agents"):
         message = "backups are off; set backup.enabled: true and run `galera-swarm up`"
         raise OperationError(message)
-    ways = targets(outputs)
+    ssh_targets = targets(outputs)
     agents = [
-        Agent(**one, target=ways[one["server"]], reads_source=reads_source)
+        Agent(**one, target=ssh_targets[one["server"]], reads_source=reads_source)
         for one in outputs["backup"]["agents"]
     ]
     try:
@@ -149,12 +149,12 @@ def agents_of(outputs: Outputs, *, reads_source: bool = False) -> Iterator[list[
             agent.close()
 
 
-def ask_any(agents: list[Agent], question: str, *words: str) -> str:
-    """The answer of the first agent that has one. Raises OperationError with everybody's reason."""
+def ask_any(agents: list[Agent], question: str, *args: str) -> str:
+    """The first answer of any agent. Raises OperationError with every agent's reason."""
     reasons = []
     for agent in agents:
         try:
-            return agent.ask(question, *words)
+            return agent.ask(question, *args)
         except (SshError, OperationError) as exc:
             reasons.append(str(exc))
     message = f"no agent answers: {'; '.join(reasons)}"

@@ -64,10 +64,10 @@ class Copier:
             if not name.startswith(("RESTIC_REPOSITORY", "RESTIC_FROM_"))
         }
 
-    def _run(self, repository: str, *words: str, joint: bool = False, is_shown: bool = False) -> str:
+    def _run(self, repository: str, *args: str, joint: bool = False, is_shown: bool = False) -> str:
         """joint: it also opens the source. is_shown: its progress goes to the terminal."""
         private, environment = self._private, dict(self._environment)
-        command = [self._restic, f"--repository-file={private / repository}", "--retry-lock=30m", *words]
+        command = [self._restic, f"--repository-file={private / repository}", "--retry-lock=30m", *args]
         if joint:
             command += [
                 f"--from-repository-file={private}/source",
@@ -100,7 +100,7 @@ class Copier:
                 reason = without_secrets(errors.read().decode(errors="replace"))[-400:]
                 if status == WRONG_PASSWORD and repository == "target":
                     reason = "the copy has another password; name a file with it in RESTIC_PASSWORD_FILE"
-                raise ResticError(printable(f"`restic {words[0]}` failed: {reason}"), status)
+                raise ResticError(printable(f"`restic {args[0]}` failed: {reason}"), status)
         return output
 
     def _snapshots(self, repository: str) -> list[Snapshot]:

@@ -1,7 +1,7 @@
-"""Databases and users that the stack declares, made anew in restored data.
+"""Recreates the stack's declared databases and users in restored data.
 
-The data may be older than a user, or than its password, and `make up` sees no change where the config has
-none. So they are taken as the stack's state has them, and made by the resources' own code.
+The data may predate a user or its password, and `up` would not notice, since the configuration is unchanged.
+So they are read from the stack's state and created by the resources' own providers.
 """
 
 import json
@@ -15,17 +15,17 @@ from providers.galera import DatabaseProvider, DatabaseUserProvider, GaleraError
 from providers.ssh import SshError
 from tools.errors import ToolError
 
-#: The key by which the engine marks a secret in what it exports (sdk/go/common/resource/sig).
+#: The key by which Pulumi marks a secret in an exported state (sdk/go/common/resource/sig).
 _MARK = "4dabf18193072939515e22adb298388d"
 
-_MAKERS: Mapping[str, Callable[[dict[str, Any]], object]] = {
+_CREATORS: Mapping[str, Callable[[dict[str, Any]], object]] = {
     "Database": lambda props: DatabaseProvider().create(props),
     "DatabaseUser": lambda props: DatabaseUserProvider().create(props),
 }
 
 
-def put_right(stack: str) -> None:
-    """Make every database and user that the stack has. Raises OperationError with those that cannot be."""
+def recreate_declared(stack: str) -> None:
+    """Create or correct every declared database and user. Raises OperationError naming the failures."""
     remedy = f"`galera-swarm refresh --stack {stack}` and then `galera-swarm up --stack {stack}` create them"
     try:
         resources = DeployedStack(stack).resources(show_secrets=True)
@@ -39,7 +39,7 @@ def put_right(stack: str) -> None:
     for kind, props in declared(resources):
         name = props.get("user") or props.get("database")
         try:
-            _MAKERS[kind](props)
+            _CREATORS[kind](props)
         except (GaleraError, SshError) as exc:
             failures.append(f"{name} ({exc})")
         else:
@@ -53,17 +53,17 @@ def put_right(stack: str) -> None:
 
 
 def declared(resources: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Kind and inputs of each, databases before users."""
+    """The kind and the properties of each database and user, databases first."""
     found = [
         (resource["type"].rpartition(":")[2], opened(resource["outputs"]))
         for resource in resources
-        if resource["type"] in {f"pulumi-python:dynamic/galera:{kind}" for kind in _MAKERS}
+        if resource["type"] in {f"pulumi-python:dynamic/galera:{kind}" for kind in _CREATORS}
     ]
     yield from sorted(found, key=lambda one: one[0])
 
 
 def opened(value: Any) -> Any:
-    """The same value with its secrets in clear."""
+    """The value with Pulumi's secrets unwrapped."""
     if isinstance(value, Mapping):
         if _MARK in value:
             return json.loads(value["plaintext"])

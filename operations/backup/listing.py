@@ -1,4 +1,4 @@
-"""What the backup repository holds, as the agents tell it."""
+"""Parses and formats the agents' list of the backups in the repository."""
 
 import json
 from collections.abc import Sequence
@@ -16,10 +16,10 @@ from providers.patience import size_text
 
 @dataclass(frozen=True, kw_only=True)
 class Stored:
-    """One backup. at: the moment that its data is of. until: how far a restore can go on from it.
+    """One backup. at: the time of its data. until: the latest time that a restore from it can reach.
 
-    size: of the data in bytes, 0 if it is not known. proven: when its restore test passed.
-    archived, replayed: how far its log is in the repository, and proven by restore tests.
+    size: of the data in bytes, 0 if unknown. proven: when its restore test passed.
+    archived, replayed: up to when its binary log is in the repository, and has passed restore tests.
     failure: why the log between it and the next backup has failed a test.
     is_partial: the test of that log could not compare all tables.
     """
@@ -47,7 +47,7 @@ class Unreplicated(NamedTuple):
 
 
 def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
-    """None are known while the cluster is down, or its agents are of an earlier release."""
+    """The unreplicated tables. Empty while the cluster is down, or its agents are of an earlier release."""
     try:
         return [Unreplicated(*one) for one in json.loads(ask_any(agents, "unreplicated"))]
     except OperationError as exc:
@@ -57,7 +57,7 @@ def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
 
 
 def listed(agents: list[Agent]) -> str:
-    """The text for `stored`. Agents of earlier releases know nothing of proven windows."""
+    """The text for `stored`. Agents of earlier releases do not know tested windows."""
     try:
         return ask_any(agents, "windows")
     except OperationError as exc:
@@ -67,7 +67,7 @@ def listed(agents: list[Agent]) -> str:
 
 
 def not_backed_up(tables: Sequence[Unreplicated]) -> str:
-    """The warning about them."""
+    """The warning about unreplicated tables."""
     names = printable(", ".join(f"{one.schema}.{one.table} ({one.engine})" for one in tables))
     return (
         f"The rows of these tables are not replicated and are in no backup; convert them to InnoDB: {names}."
@@ -79,17 +79,17 @@ def stored(text: str, notes: str = "") -> list[Stored]:
 
     text, notes: the agents' answers to `backups` and `notebook` (services/backup/do).
     """
-    proofs = {
-        words[3].split()[0]: moment(words[2])
-        for words in (line.split("\t") for line in notes.splitlines())
-        if words[0] == "proof"
+    tested = {
+        fields[3].split()[0]: moment(fields[2])
+        for fields in (line.split("\t") for line in notes.splitlines())
+        if fields[0] == "proof"
     }
-    found = [_one(line.split("\t"), proofs) for line in text.splitlines()]
+    found = [_parse_backup(line.split("\t"), tested) for line in text.splitlines()]
     return sorted(found, key=lambda one: one.at, reverse=True)
 
 
-def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
-    identity, at, member, size, gtid, version, until, *more = words
+def _parse_backup(fields: Sequence[str], tested: dict[str, datetime]) -> Stored:
+    identity, at, member, size, gtid, version, until, *more = fields
     archived, replayed, failure, *partial = more or (until or at, "0", "-")
     return Stored(
         id=identity,
@@ -100,7 +100,7 @@ def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
         version=version,
         until=moment(until or at),
         archived=moment(archived),
-        proven=proofs.get(identity),
+        proven=tested.get(identity),
         replayed=moment(replayed) if int(replayed) else None,
         failure="" if failure == "-" else failure,
         is_partial=partial == ["1"],
@@ -108,11 +108,11 @@ def _one(words: Sequence[str], proofs: dict[str, datetime]) -> Stored:
 
 
 def troubles(notes: str, backups: Sequence[Stored] = ()) -> list[str]:
-    """What keeps some moments from being restored (services/backup/backup_agent/notebook.py)."""
+    """The problems that keep some times from being restored (services/backup/backup_agent/notebook.py)."""
     rows = {
-        words[0]: (int(words[2]), words[3])
+        fields[0]: (int(fields[2]), fields[3])
         for line in notes.splitlines()
-        if (words := [*line.split("\t"), ""])
+        if (fields := [*line.split("\t"), ""])
     }
 
     def since(what: str, success: str) -> list[str]:
@@ -156,17 +156,17 @@ def document(
 
 
 def moment(seconds: str) -> datetime:
-    """A time of the agents, who count seconds."""
+    """Parse a Unix time, as the agents report it."""
     return datetime.fromtimestamp(int(seconds), UTC)
 
 
 def shown(at: datetime) -> str:
-    """A time for people."""
+    """A time formatted for the screen."""
     return f"{at:%Y-%m-%d %H:%M:%S}"
 
 
 def table(backups: Sequence[Stored]) -> Table:
-    """One line for each."""
+    """The table of `galera-swarm backups`."""
     lines = Table(box=None, pad_edge=False, header_style="bold")
     for title in (
         "BACKUP",

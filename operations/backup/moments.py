@@ -1,4 +1,4 @@
-"""Moments as people write them."""
+"""Parses points in time as people write them."""
 
 import re
 from datetime import UTC, datetime, timedelta

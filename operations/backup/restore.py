@@ -1,10 +1,10 @@
-"""A restore into the running stack: the data made ready beside a member, all members stopped, and begun anew.
+"""Restores a running stack: prepares the data beside one member, stops all members, and bootstraps from it.
 
-Until every agent has answered and the data is ready, nothing of the present data is touched. After that the
-present data stays in each volume for a day, and then until a backup has succeeded. Broken off anywhere, the
-same command goes on where it was; without the members that are gone for good, if it is told of them. Once a
-member has started on the restored data, clients may have written to it. Then the same command is a new
-restore, and only `--resume` finishes the earlier one.
+The current data is not touched until every agent has answered and the restored data is ready. Afterwards it
+stays in each volume for a day, and then until a backup has succeeded. After an interruption the same command
+resumes, without permanently lost members if `--absent` names them. But once a member has started on the
+restored data, clients may have written to it. Then the same command is a new restore, and only `--resume`
+finishes the earlier one.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -13,25 +13,25 @@ from contextlib import suppress
 from client.members import members_of
 from client.outputs import Outputs
 from operations.backup.agents import Agent, say, whose_turn
-from operations.backup.declared import put_right
+from operations.backup.declared import recreate_declared
 from operations.backup.listing import Unreplicated, not_backed_up, unreplicated
 from operations.backup.target import Plan, planned, target
 from operations.errors import OperationError
 from operations.galera.evidence import Evidence, ask_all
+from operations.member_services import await_stopped, scale
 from operations.planned_work import planned_work
-from operations.standing_still import runs_on, scale
 from providers.galera.evidence import last_words
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import SshError
 
 _STOP_SECONDS = 120.0
 
-#: Whether the operator means it, given what is asked of him.
+#: Asks the operator for confirmation, given the question and the cluster's name.
 Confirm = Callable[[str, str], bool]
 
-#: What an agent says of a member that was given the restored data, or is about to be.
+#: The `swapped` states of the member that has received the restored data, or is about to.
 _FIRST = ("first", "begun")
-#: By member: what its agent says of restores (services/backup/backup_agent/restore.py).
+#: By member: the restore state that its agent reports (services/backup/backup_agent/restore.py).
 States = Mapping[str, Mapping[str, str]]
 
 
@@ -47,15 +47,15 @@ def restore(
     disables_events: bool = False,
     resumes: bool = False,
 ) -> None:
-    """Put the whole cluster back to a moment. Raises OperationError; it says what state is left.
+    """Restore the whole cluster to a point in time. An OperationError says which state is left.
 
-    to: a moment or a GTID; without one the end of `backup`, or without that the newest moment.
-    absent: members that are gone for good, and that nobody waits for.
+    to: a time or a GTID. Without it, the end of `backup`, or without that the latest possible time.
+    absent: permanently lost members, which are not waited for.
     resumes: only finish a restore that was interrupted.
     """
     cluster, uuid = str(outputs["database"]["clusterName"]), str(outputs["database"]["clusterUuid"])
-    wanted, everybody = target(to, backup), [agent.member for agent in agents]
-    agents = _there(agents, absent)
+    wanted, all_members = target(to, backup), [agent.member for agent in agents]
+    agents = _present(agents, absent)
     states = _states(agents)
     interrupted = next((agent for agent in agents if states[agent.member]["swapped"] in _FIRST), None)
     if interrupted and (resumes or _is_repeated(states, interrupted.member, wanted, backup)):
@@ -79,12 +79,12 @@ def restore(
         if behind:
             _swap(outputs, agents, first, uuid)
         say("starting every member")  # an absent one starts once there is a server for it
-        scale(_manager(outputs, agents).session, everybody, 1)
+        scale(_manager(outputs, agents).session, all_members, 1)
         _await_synced(outputs, agents)
     try:
-        put_right(stack)
+        recreate_declared(stack)
     except OperationError:
-        # A grant on a table that was not there yet may not keep the next restore from beginning.
+        # Finish anyway: a grant on a table that did not exist yet must not block the next restore.
         _settle(agents)
         raise
     _settle(agents)
@@ -136,7 +136,7 @@ def _settle(agents: Sequence[Agent]) -> None:
 
 
 def _check_space(states: States, first: str, size: int) -> None:
-    """The others receive the restored data beside their old one. Agents of earlier releases do not tell."""
+    """Check that the other members can hold the restored data beside their own. Old agents report none."""
     for member, state in states.items():
         if member != first and "free" in state:
             _require(member, int(state["free"]), size * 11 // 10)
@@ -163,7 +163,7 @@ def _ask(confirm: Confirm, cluster: str, where: str, tables: Sequence[Unreplicat
         raise OperationError(message)
 
 
-def _there(agents: Sequence[Agent], absent: Collection[str]) -> list[Agent]:
+def _present(agents: Sequence[Agent], absent: Collection[str]) -> list[Agent]:
     names = [agent.member for agent in agents]
     if unknown := sorted(set(absent) - set(names)):
         message = f"{', '.join(unknown)} is not a member: --absent accepts {', '.join(names)}"
@@ -177,23 +177,23 @@ def _there(agents: Sequence[Agent], absent: Collection[str]) -> list[Agent]:
 
 
 def _states(agents: Sequence[Agent]) -> dict[str, dict[str, str]]:
-    """What a restore that broke off has left beside each. A server that does not answer stops a restore."""
+    """Each member's restore state, such as an interrupted restore leaves. Every server must answer."""
     found = {}
     for agent in agents:
         try:
-            said = agent.ask("state")
+            answer = agent.ask("state")
         except SshError as exc:
             message = (
                 f"the server of {agent.member} does not answer, and nothing was touched by this command:"
                 f" {exc}; bring it back, or, if it is permanently lost, add --absent {agent.member}"
             )
             raise OperationError(message) from exc
-        found[agent.member] = dict(line.partition("=")[::2] for line in said.splitlines())
+        found[agent.member] = dict(line.partition("=")[::2] for line in answer.splitlines())
     return found
 
 
 def _swap(outputs: Outputs, agents: Sequence[Agent], first: Agent, uuid: str) -> None:
-    """The moment in which all members stand still."""
+    """Stop all members and move their data aside. The database is down from here on."""
     say("stopping every member")
     scale(_manager(outputs, agents).session, [agent.member for agent in agents], 0)
     try:
@@ -209,26 +209,26 @@ def _swap(outputs: Outputs, agents: Sequence[Agent], first: Agent, uuid: str) ->
 
 
 def _manager(outputs: Outputs, agents: Sequence[Agent]) -> Agent:
-    """The way to one of the swarm's managers."""
+    """An agent whose server is a swarm manager."""
     return next(agent for agent in agents if agent.server in outputs["swarm"]["managers"])
 
 
 def _await_stopped(agents: Sequence[Agent]) -> None:
-    member = runs_on({agent.member: agent.session for agent in agents}, _STOP_SECONDS)
+    member = await_stopped({agent.member: agent.session for agent in agents}, _STOP_SECONDS)
     if member:
         message = f"{member} did not stop within {_STOP_SECONDS:.0f} s"
         raise OperationError(message)
 
 
 def _await_synced(outputs: Outputs, agents: Sequence[Agent]) -> None:
-    """The first begins with the restored data, the others receive it, which takes as long as it is large."""
+    """Wait for the first member to bootstrap and the others to finish their SST, however large it is."""
     names = {agent.member for agent in agents}
     members = [member for member in members_of(outputs) if member.name in names]
 
-    def look() -> bool | NotYet:
+    def poll() -> bool | NotYet:
         seen = ask_all(members)
         missing = [one for one in seen if one.phase != "primary"]
-        return NotYet("; ".join(_said(one, agents) for one in missing)) if missing else True
+        return NotYet("; ".join(_progress(one, agents) for one in missing)) if missing else True
 
     def give_up(reason: str) -> bool:
         message = (
@@ -238,14 +238,14 @@ def _await_synced(outputs: Outputs, agents: Sequence[Agent]) -> None:
         raise OperationError(message)
 
     patience = Patience(DATA_SECONDS)
-    patience.until(look, who="members", gives_up=give_up, by_reason=True)
+    patience.until(poll, who="members", gives_up=give_up, by_reason=True)
 
 
-def _said(one: Evidence, agents: Sequence[Agent]) -> str:
+def _progress(one: Evidence, agents: Sequence[Agent]) -> str:
     agent = next(agent for agent in agents if agent.member == one.member)
     try:
-        words = last_words(agent.session, one.member)
+        lines = last_words(agent.session, one.member)
     except SshError as exc:
         agent.close()
-        words = [str(exc)]
-    return f"{one.member} is {one.phase} ({words[0].strip() if words else 'no log output'})"
+        lines = [str(exc)]
+    return f"{one.member} is {one.phase} ({lines[0].strip() if lines else 'no log output'})"

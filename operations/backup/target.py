@@ -1,4 +1,4 @@
-"""To which moment a restore goes: what the operator says, and what the agents make of it."""
+"""Turns the operator's restore target into a plan, with the help of the agents."""
 
 import re
 from dataclasses import dataclass
@@ -14,9 +14,9 @@ _GTID = re.compile(r"\d+-\d+-\d+")
 
 @dataclass(frozen=True, kw_only=True)
 class Plan:
-    """backup: the id of the one to begin with. text: where the data will be, for people.
+    """backup: the ID of the backup to start from. text: the restore point, for messages.
 
-    size: of the backup. space: what the member needs that unpacks it. Both 0 if the agent does not tell.
+    size: of the backup. space: what the member that unpacks it needs. Both 0 if the agent reports none.
     """
 
     backup: str
@@ -26,9 +26,7 @@ class Plan:
 
 
 def target(to: str, backup: str) -> str:
-    """The operator's words as the agents take them (services/backup/backup_agent/plan.py). Raises
-    OperationError.
-    """
+    """The target in the agents' notation (services/backup/backup_agent/plan.py). Raises OperationError."""
     if not to:
         return "backup" if backup else "-"
     if _GTID.fullmatch(to.strip()):
@@ -37,20 +35,20 @@ def target(to: str, backup: str) -> str:
 
 
 def planned(agents: list[Agent], backup: str, wanted: str) -> Plan:
-    """The way to a target, after archiving the last seconds if it needs them. Raises OperationError."""
-    said = "" if wanted == "-" else ask_any(agents, "plan", backup, wanted)
+    """The plan for a target, after archiving the last seconds if it needs them. Raises OperationError."""
+    answer = "" if wanted == "-" else ask_any(agents, "plan", backup, wanted)
     # The present timeline may just have reached a GTID that an ended one has.
-    if said.startswith("full") and not ("\nended " in said and _GTID.fullmatch(wanted)):
-        return read_plan(said, wanted)
+    if answer.startswith("full") and not ("\nended " in answer and _GTID.fullmatch(wanted)):
+        return read_plan(answer, wanted)
     archive_now(agents)
     return read_plan(ask_any(agents, "plan", backup, wanted), wanted)
 
 
-def read_plan(said: str, wanted: str) -> Plan:
-    """What the agents would do for that target. Raises OperationError if they cannot."""
-    lines = [line.split() for line in said.splitlines()]
+def read_plan(answer: str, wanted: str) -> Plan:
+    """Parse the agents' plan for a target. Raises OperationError if they cannot reach it."""
+    lines = [line.split() for line in answer.splitlines()]
     if not lines or lines[0][0] != "full":
-        message = said.removeprefix("fault ").strip() or "the backups do not cover that point in time"
+        message = answer.removeprefix("fault ").strip() or "the backups do not cover that point in time"
         raise OperationError(message)
     _, at, last = lines[-1]
     if wanted.startswith("@"):

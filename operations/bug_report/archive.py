@@ -69,7 +69,7 @@ def write_report(stack: DeployedStack, file: Path | None, *, lines: int) -> None
 
 
 def write_archive(file: Path, directory: str, files: Mapping[str, Any], redactor: Redactor) -> None:
-    """Readable only by its owner. What is no text is written as JSON. Raises OperationError."""
+    """Write an archive that only its owner can read. Non-text becomes JSON. Raises OperationError."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:gz") as archive:
         for path, content in sorted(files.items()):
@@ -119,7 +119,7 @@ def _failed_runs(stack: str) -> dict[str, str]:
 
 
 def _status(stack: DeployedStack) -> str:
-    """In a process of its own: a crash of `status` belongs into the report."""
+    """The output of `status`, run as a separate process so that a crash ends up in the report."""
     try:
         return subprocess.run(
             python("status", "--stack", stack.name),

@@ -34,7 +34,7 @@ _PATTERNS = (
 
 
 def masked_config(config: Mapping[str, Any], encrypted: Collection[str]) -> tuple[Any, set[str]]:
-    """The decrypted configuration without its secrets, and those. encrypted: keys of the stack file."""
+    """The decrypted configuration with its secrets masked, and those secrets. encrypted: stack file keys."""
     found: set[str] = set()
 
     def masked(value: Any, path: tuple[str | int, ...]) -> Any:
@@ -84,7 +84,7 @@ class Redactor:
         self._forms = sorted(forms, key=len, reverse=True)
 
     def text(self, text: str) -> str:
-        """The text without them."""
+        """The text with its secrets masked."""
         for form in self._forms:
             text = text.replace(form, MASK)
         for pattern in _PATTERNS:
@@ -92,7 +92,7 @@ class Redactor:
         return text
 
     def data(self, value: Any) -> Any:
-        """The same for every text in a JSON value."""
+        """A JSON value with the secrets in all of its strings masked."""
         if isinstance(value, dict):
             return {name: self.data(item) for name, item in value.items()}
         if isinstance(value, list):

@@ -1,4 +1,4 @@
-"""What a report has of one server: its system, its Docker and the logs of the stack's containers."""
+"""Collects a server's part of a bug report: its system, its Docker and the logs of the stack's containers."""
 
 import re
 import shlex
@@ -58,7 +58,7 @@ def _containers(session: Session) -> dict[str, list[str]]:
 
 
 def _output(session: Session, command: str) -> str:
-    """Also of one that fails or hangs, which may be what the report is about."""
+    """A command's output, even if it fails or hangs, which may be what the report is about."""
     return session.run(
         f"timeout {_SECONDS} sh -c {shlex.quote(command)} 2>&1", timeout_seconds=_SECONDS + 15
     ).stdout

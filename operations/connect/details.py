@@ -1,4 +1,4 @@
-"""Where an application connects, as whom, and whom it trusts."""
+"""The endpoints, user and CA with which an application connects."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -34,8 +34,8 @@ def jdbc(details: Details) -> str:
     """A URL for MariaDB Connector/J 3, which decodes no escapes in it."""
     for value in (details.user, details.database, details.ca_file):
         if re.search(r"[&?=]", value):
-            said = f"a JDBC URL cannot hold {value!r}; choose another --format, or another name"
-            raise OperationError(said)
+            message = f"a JDBC URL cannot hold {value!r}; choose another --format, or another name"
+            raise OperationError(message)
     options = {
         "user": details.user,
         "connectTimeout": "3000",
@@ -78,7 +78,7 @@ def make_engine(password: str) -> sqlalchemy.Engine:
 
 
 def go(details: Details) -> str:
-    """A file for go-sql-driver/mysql 1.9 or newer. All members show one certificate, so one name will do."""
+    """A file for go-sql-driver/mysql 1.9 or newer. All members share one certificate, so any name will do."""
     imports = ["context", "database/sql", "net", "time", *["crypto/tls"] * details.tls]
     imports += ["crypto/x509", "os"] if details.ca_file else []
     addresses = ", ".join(_go(f"{host}:{port}") for host, port in details.endpoints)
@@ -136,8 +136,8 @@ def haproxy(outputs: Outputs) -> str:
     """
     balancer = outputs.get("loadBalancer")
     if not balancer:
-        said = "the HAProxy configuration needs load balancers: set loadBalancer.enabled"
-        raise OperationError(said)
+        message = "the HAProxy configuration needs load balancers: set loadBalancer.enabled"
+        raise OperationError(message)
     lines = [
         "defaults",
         "    mode tcp",

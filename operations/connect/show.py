@@ -36,8 +36,8 @@ def show(outputs: Outputs, users: Mapping[str, str], request: Request) -> None:
     )
     if request.format == "ca":
         if not authority:
-            said = "the stack has no CA certificate for clients: see database.tls.clients and .authority"
-            raise OperationError(said)
+            message = "the stack has no CA certificate for clients: see database.tls.clients and .authority"
+            raise OperationError(message)
         print(authority)
         return
     if request.format == "haproxy":

@@ -121,12 +121,14 @@ def _named(members: Sequence[Member], name: str) -> Member:
     raise OperationError(f"{name} is not in this stack; {message}" if name else message)
 
 
-def _run(member: Member, words: str) -> None:
+def _run(member: Member, arguments: str) -> None:
     script = (
         f"[ -x {PROGRAM} ] || {{ echo 'it runs an older release; run `galera-swarm up`' >&2; exit 1; }}\n"
     )
     with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
-        done = in_member(session, member.service, f"{script}{PROGRAM} {words}\n", seconds=_COMMAND_SECONDS)
+        done = in_member(
+            session, member.service, f"{script}{PROGRAM} {arguments}\n", seconds=_COMMAND_SECONDS
+        )
     if not done.ok:
         message = f"{member.name} did not accept the command: {failure_of(done)}"
         raise OperationError(message)

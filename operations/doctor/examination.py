@@ -59,7 +59,7 @@ def screen(names: list[str], found: Survey) -> list[str]:
 
 
 def document(names: list[str], found: Survey) -> dict[str, object]:
-    """The same as JSON."""
+    """The findings as JSON."""
     findings = [
         {key: value for key, value in asdict(one).items() if key != "is_warning"}
         | {"severity": "warning" if one.is_warning else "problem"}

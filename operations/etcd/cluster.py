@@ -30,7 +30,7 @@ class Member:
     session: Session
 
     def mountpoint(self) -> str:
-        """Where its volume lies on the server."""
+        """The path of its volume on the server."""
         command = f"docker volume inspect -f '{{{{.Mountpoint}}}}' {VOLUME}"
         return self.session.must(command, doing=f"looking for the volume of {self.name}").strip()
 
@@ -44,20 +44,20 @@ class Member:
 
 @contextmanager
 def members_of(outputs: Outputs, *, skip_silent: bool = False) -> Iterator[list[Member]]:
-    """All members, in their order; those whose servers do not answer are named and left out if need be.
+    """All members, in order. With `skip_silent`, those on unreachable servers are reported and left out.
 
     Raises OperationError unless every server answers, or with `skip_silent` when none does.
     """
     if "etcd" not in outputs:
         message = "the stack has no etcd cluster; etcd.enabled turns it on"
         raise OperationError(message)
-    ways = targets(outputs)
+    ssh_targets = targets(outputs)
     with ExitStack() as sessions:
         members = []
         for one in outputs["etcd"]["members"]:
             try:
-                door = connect(ways[one["server"]], deadline_seconds=SSH_SECONDS)
-                members.append(Member(name=one["name"], session=sessions.enter_context(door)))
+                link = connect(ssh_targets[one["server"]], deadline_seconds=SSH_SECONDS)
+                members.append(Member(name=one["name"], session=sessions.enter_context(link)))
             except SshError as exc:
                 if skip_silent:
                     say(f"{one['name']} is skipped, its server does not answer: {exc}")
@@ -80,9 +80,9 @@ def command(member: Member, *words: str, doing: str, seconds: int = 30) -> str:
 
 
 def await_healthy(members: Sequence[Member]) -> bool:
-    """Until every member answers and agrees; whether the alarm NOSPACE stands, under which they still do.
+    """Wait until every member is healthy. Returns whether the NOSPACE alarm, which is tolerated, is active.
 
-    Raises OperationError with what is missing.
+    Raises OperationError naming the unhealthy members.
     """
     for _ in Patience(HEALTHY_SECONDS).pauses():
         sick, is_full = {}, False
@@ -93,11 +93,11 @@ def await_healthy(members: Sequence[Member]) -> bool:
                 sick[member.name] = "; ".join(now.sick.values())
         if not sick:
             return is_full
-    said = "; ".join(f"{name}: {reason}" for name, reason in sick.items())
-    message = f"not every member is healthy after {HEALTHY_SECONDS:.0f} s: {said}"
+    reasons = "; ".join(f"{name}: {reason}" for name, reason in sick.items())
+    message = f"not every member is healthy after {HEALTHY_SECONDS:.0f} s: {reasons}"
     raise OperationError(message)
 
 
 def say(text: str) -> None:
-    """One line of progress."""
+    """Print one line of progress."""
     print(text, file=sys.stderr, flush=True)

@@ -1,7 +1,7 @@
-"""Defragmentation: the space of compacted revisions given back, one member after another, the leader last.
+"""Defragments etcd to free the space of compacted revisions, one member at a time and the leader last.
 
 A member does not answer while it is defragmented, so the next one waits until all are healthy again. The
-alarm of a full database, which nothing but this clears, is no obstacle.
+alarm of a full database is no obstacle, since only a defragmentation clears it.
 """
 
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ _SECONDS = 600
 
 
 def defragment(members: Sequence[Member]) -> None:
-    """All members; the alarm of a full database is cleared afterwards. Raises OperationError."""
+    """Defragment all members, then clear the alarm of a full database. Raises OperationError."""
     is_full = await_healthy(members)
     leader = _status(members[0]).leader
     before = {member.name: _status(member) for member in members}

@@ -1,7 +1,7 @@
-"""A restore: every member stopped, the snapshot laid down on each as one new cluster, all started at once.
+"""Restores an etcd snapshot: unpacks it on each member as one new cluster, then stops and starts them all.
 
-Until every server has unpacked the snapshot nothing of the present data is moved; after that the present data
-stays beside the new one as `data.before-restore-<time>`. No restore takes away what another has put aside.
+The current data is not moved until every server has unpacked the snapshot. Afterwards it is kept as
+`data.before-restore-<time>`, and no later restore removes it.
 """
 
 import secrets
@@ -20,18 +20,18 @@ from providers.ssh import SshError
 
 _SNAPSHOT, _BEFORE = "restore.db", "data.before-restore"
 _UNPACK_SECONDS = 900.0
-#: Revisions go on from far above any that a client may have seen, so that its watches notice.
+#: Revisions continue far above any that a client may have seen, so that its watches notice the restore.
 _BUMP = 1_000_000_000
 
 
 def restore(members: Sequence[Member], source: Path) -> None:
-    """Put every member at the snapshot's revision. Raises OperationError; it says what state is left."""
+    """Put every member at the snapshot's revision. An OperationError says which state is left."""
     if not source.is_file():
         message = f"{source} is not a file: name a snapshot taken by `galera-swarm etcd-snapshot`"
         raise OperationError(message)
     image = _image(members[0])
     urls = {member.name: str(member.config()["initial-advertise-peer-urls"]) for member in members}
-    # No other restore has this name, so that what lies there is this one's to give back.
+    # The name is unique, so a rollback never mistakes another restore's directory for its own.
     aside = f"{_BEFORE}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{secrets.token_hex(2)}"
     try:
         _prepare(members, source, image, urls)
@@ -55,32 +55,36 @@ def _prepare(members: Sequence[Member], source: Path, image: str, urls: dict[str
 
 
 def _image(member: Member) -> str:
-    asked = f"docker service inspect -f '{{{{.Spec.TaskTemplate.ContainerSpec.Image}}}}' {member.name}"
-    return member.session.must(asked, doing=f"asking for the image of {member.name}").strip()
+    command = f"docker service inspect -f '{{{{.Spec.TaskTemplate.ContainerSpec.Image}}}}' {member.name}"
+    return member.session.must(command, doing=f"asking for the image of {member.name}").strip()
 
 
 def _unpack(members: Sequence[Member], image: str, urls: dict[str, str]) -> None:
-    everybody = ",".join(f"{name}={url}" for name, url in urls.items())
-    # Members of the cluster before must not take these for their own.
+    initial_cluster = ",".join(f"{name}={url}" for name, url in urls.items())
+    # A new token keeps members of the previous cluster from joining this one.
     token = f"restored-{int(time.time())}"
     for member in members:
         say(f"{member.name}: unpacking")
-        words = [
+        command = [
             *("docker", "run", "--rm", "--network=none", f"--volume={VOLUME}:{INSIDE}", image),
             *("etcdutl", "snapshot", "restore", f"{INSIDE}/{_SNAPSHOT}", f"--data-dir={INSIDE}/{UNPACKED}"),
-            *(f"--name={member.name}", f"--initial-cluster={everybody}", f"--initial-cluster-token={token}"),
+            *(
+                f"--name={member.name}",
+                f"--initial-cluster={initial_cluster}",
+                f"--initial-cluster-token={token}",
+            ),
             f"--initial-advertise-peer-urls={urls[member.name]}",
             *(f"--bump-revision={_BUMP}", "--mark-compacted"),
         ]
         member.session.must(
-            f"rm -rf {shlex.quote(member.mountpoint() + '/' + UNPACKED)} && {shlex.join(words)}",
+            f"rm -rf {shlex.quote(member.mountpoint() + '/' + UNPACKED)} && {shlex.join(command)}",
             doing=f"unpacking the snapshot for {member.name}",
             timeout_seconds=_UNPACK_SECONDS,
         )
 
 
 def _tidy(members: Sequence[Member]) -> None:
-    """What is left of the way there takes room only, so that a server that does not answer is named."""
+    """Remove the temporary files. They only take space, so an unreachable server is merely reported."""
     for member in members:
         try:
             path = shlex.quote(member.mountpoint())

@@ -1,7 +1,7 @@
-"""A snapshot: the whole database at one revision, checked before it leaves its server.
+"""Takes a snapshot of etcd's whole database, and verifies it before downloading it.
 
-`snapshot save` reads what one member holds, also where that member is cut off and long behind. Therefore the
-member answers a read first that needs a majority.
+`snapshot save` reads one member's data, even if that member is partitioned and far behind. So the member
+first has to answer a linearizable read, which needs a majority.
 """
 
 import json
@@ -23,10 +23,9 @@ _ANY_KEY = "galera-swarm"
 
 
 def snapshot(members: Sequence[Member], target: Path, *, allow_stale: bool = False) -> None:
-    """Take it from the first member that can and has a quorum behind it, and keep it in `target`.
+    """Save a snapshot to `target`, from the first member that has a quorum and can provide one.
 
-    allow_stale: where no member has one, take it from the one whose database is the most advanced.
-    Raises OperationError.
+    allow_stale: if no member has a quorum, take it from the most advanced one. Raises OperationError.
     """
     reasons: dict[str, str] = {}
     cut_off = []
@@ -42,8 +41,8 @@ def snapshot(members: Sequence[Member], target: Path, *, allow_stale: bool = Fal
             reasons[member.name] = str(exc)
     if allow_stale and _take_stale(cut_off, target, reasons):
         return
-    said = "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
-    message = f"no member can provide a snapshot: {said}"
+    details = "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
+    message = f"no member can provide a snapshot: {details}"
     if cut_off and not allow_stale:
         message += (
             "; bring a majority back (`galera-swarm status`), or use --stale for one member's data, which"
@@ -53,7 +52,7 @@ def snapshot(members: Sequence[Member], target: Path, *, allow_stale: bool = Fal
 
 
 def _take_stale(members: Sequence[Member], target: Path, reasons: dict[str, str]) -> bool:
-    """Whether one of them gave it, the most advanced first; otherwise `reasons` says why not."""
+    """Try the members, the most advanced first. Returns whether one succeeded; failures go in `reasons`."""
     applied = {member.name: _applied(member) for member in members}
     for member in sorted(members, key=lambda one: applied[one.name], reverse=True):
         try:
@@ -78,13 +77,13 @@ def _take(member: Member, target: Path) -> None:
     path = f"{member.mountpoint()}/{_NAME}"
     try:
         command(member, "snapshot", "save", _INSIDE, doing="taking the snapshot", seconds=_SECONDS)
-        asked = in_container(
+        done = in_container(
             member.session, member.name, "etcdutl", "snapshot", "status", _INSIDE, "--write-out=json"
         )
-        if not asked.ok:
-            message = f"the snapshot is incomplete: {asked.reason()}"
+        if not done.ok:
+            message = f"the snapshot is incomplete: {done.reason()}"
             raise OperationError(message)
-        status = json.loads(asked.stdout)
+        status = json.loads(done.stdout)
         download(member.session, path, target)
     finally:
         member.session.run(f"rm -f {shlex.quote(path)}*", timeout_seconds=60.0)

@@ -1,4 +1,4 @@
-"""What an operator is shown and asked before a decision: all members as they are now, and a name to type."""
+"""Shows the members' state before a recovery decision, and checks it again after the confirmation."""
 
 import sys
 from collections.abc import Callable, Sequence
@@ -10,16 +10,16 @@ from client.members import Member
 from operations.errors import OperationError
 from operations.galera.evidence import Evidence, ask_all
 
-#: Whether the operator means the member of this name.
+#: Asks the operator to confirm the member of this name.
 Confirm = Callable[[str], bool]
 
 
 def show(members: Sequence[Member]) -> list[Evidence]:
-    """Ask all members, and print what they say."""
+    """Query all members, and print their state."""
     seen = ask_all(members)
     table = Table(box=None, pad_edge=False, header_style="bold")
     for title in ("MEMBER", "SERVER", "IS", "POSITION", "LAST PRIMARY VIEW"):
-        # A position is compared by its last figures, and typed in commands: it stays in one piece.
+        # A position is compared by its last digits and typed into commands, so it is never wrapped.
         table.add_column(title, overflow="fold", no_wrap=title == "POSITION")
     for one in seen:
         view = f"{one.view_seqno}: {' '.join(one.view)}" if one.view else "-"
@@ -32,7 +32,7 @@ def show(members: Sequence[Member]) -> list[Evidence]:
 
 
 def ask_again(members: Sequence[Member], chosen: str, confirm: Confirm) -> list[Evidence]:
-    """What the members say after the operator's yes. Raises OperationError without one."""
+    """Query the members again after the operator has confirmed. Raises OperationError on a refusal."""
     if not confirm(chosen):
         message = "nothing was changed"
         raise OperationError(message)
@@ -40,8 +40,8 @@ def ask_again(members: Sequence[Member], chosen: str, confirm: Confirm) -> list[
 
 
 def must_agree(seen: Sequence[Evidence], again: Sequence[Evidence], member: str) -> None:
-    """Raises OperationError if the cluster has moved while the operator was thinking."""
-    if _holds(again, member) != _holds(seen, member) or _silent(again) != _silent(seen):
+    """Raise OperationError if the member's position or the unreachable members changed during the prompt."""
+    if _position(again, member) != _position(seen, member) or _silent(again) != _silent(seen):
         message = (
             "the members' state has changed in the meantime, and nothing was changed: run the command again"
         )
@@ -49,11 +49,11 @@ def must_agree(seen: Sequence[Evidence], again: Sequence[Evidence], member: str)
 
 
 def say(text: str) -> None:
-    """One line for people, at once."""
+    """Print one line, unbuffered."""
     print(text, flush=True)
 
 
-def _holds(seen: Sequence[Evidence], member: str) -> list[str]:
+def _position(seen: Sequence[Evidence], member: str) -> list[str]:
     return [one.position for one in seen if one.member == member]
 
 

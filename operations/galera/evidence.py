@@ -1,4 +1,4 @@
-"""What every member of a stack's cluster says of itself, asked over SSH, all at once."""
+"""Queries the recovery state of all Galera members over SSH, in parallel."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -8,16 +8,16 @@ from client.members import Answer, Member, query_all
 
 SCRIPTS = Path(__file__).resolve().parent
 _SILENT = "unreachable"
-#: What a client says that was answered, if only by a refusal: there is a server that works.
+#: Errors that refuse a login, and so show that the database server is working.
 _REFUSED = ("ERROR 1040", "ERROR 1045", "ERROR 1203", "ERROR 1226")
 
 
 @dataclass(frozen=True, kw_only=True)
 class Evidence:
-    """One member's word. phase: "unreachable" if there is none, then `why` tells the reason.
+    """One member's recovery state. phase: "unreachable" without an answer, with the reason in `why`.
 
-    uuid, seqno: its position, as far as it is known. view: who was in its last Primary view.
-    data: what its volume holds, in the words of its notes ("position", "foreign", "none", …).
+    uuid, seqno: its position, as far as it is known. view: the members of its last Primary view.
+    data: what its volume holds, as the member names it ("position", "foreign", "none", …).
     """
 
     member: str
@@ -33,22 +33,22 @@ class Evidence:
 
     @property
     def is_silent(self) -> bool:
-        """Nobody knows what it holds, nor whether it is Primary somewhere."""
+        """Whether it is unreachable, so that it may hold any data and may even be Primary."""
         return self.phase == _SILENT
 
     @property
     def position(self) -> str:
-        """For people."""
+        """`UUID:seqno`, or "-" if unknown."""
         return f"{self.uuid}:{self.seqno}" if self.uuid and self.seqno is not None else "-"
 
 
 def ask_all(members: Sequence[Member]) -> list[Evidence]:
-    """The evidence of all members, in their order. A member that does not answer is silent."""
+    """The state of all members, in order. One that does not answer is marked as unreachable."""
     return [read_answer(member, answer) for member, answer in zip(members, query_all(members), strict=True)]
 
 
 def read_answer(member: Member, answer: Answer) -> Evidence:
-    """The evidence in a member's answer."""
+    """The recovery state in a member's answer."""
     notes, facts = answer.notes, answer.facts
     if answer.failure or notes.get("member") != member.name:
         why = answer.failure or "its container's answer cannot be read"

@@ -1,7 +1,7 @@
-"""Promotion: one member without quorum becomes Primary by the operator's decision (`pc.bootstrap`).
+"""`promote`: makes a member without quorum Primary, by the operator's decision (`pc.bootstrap`).
 
-The members are heard, judged and shown; after the operator's yes they are heard once more, and only what was
-shown then is done.
+The members are queried again after the confirmation, and the promotion runs only if it still matches what was
+shown.
 """
 
 import shlex
@@ -17,20 +17,20 @@ from operations.galera.evidence import SCRIPTS
 from operations.galera.verdict import judge
 from providers.ssh import connect
 
-#: Seconds for the promotion itself: its script gives up by itself before.
+#: The timeout for the promotion; its script gives up earlier.
 PROMOTE_SECONDS = 90
 _SSH_SECONDS = 20.0
 
-#: What a server says to a password that it does not take.
+#: The error for a wrong password.
 _DENIED = "ERROR 1045"
 
 Password = Callable[[str], str]
 
 
 def promote(outputs: Outputs, *, named: str, forced: str, confirm: Confirm, password: Password) -> None:
-    """Show, ask, promote, show. Raises OperationError if it is refused, or did not come about.
+    """Show the members, confirm, and promote one. Raises OperationError if that is refused or fails.
 
-    password: root's, by the operator's word, where the server does not take that of its container.
+    password: prompts for the root password, if the server refuses the one in its container.
     """
     members = members_of(outputs)
     seen = show(members)
@@ -45,7 +45,7 @@ def promote(outputs: Outputs, *, named: str, forced: str, confirm: Confirm, pass
     again = ask_again(members, chosen.member, confirm)
     judge(again, named=chosen.member, forced=forced)
     must_agree(seen, again, chosen.member)
-    why = _refusal(next(one for one in members if one.name == chosen.member), password)
+    why = _promote_member(next(one for one in members if one.name == chosen.member), password)
     if why:
         message = f"{chosen.member} was not promoted: {why}"
         raise OperationError(message)
@@ -58,7 +58,7 @@ def promote(outputs: Outputs, *, named: str, forced: str, confirm: Confirm, pass
 
 
 def typed_password(member: str) -> str:
-    """What the operator types unseen. Raises OperationError where nobody can be asked."""
+    """Prompt for the root password without echo. Raises OperationError without a terminal."""
     if not sys.stdin.isatty():
         message = (
             f"{member} was not promoted: its root password differs from its container's, as during a change"
@@ -69,15 +69,15 @@ def typed_password(member: str) -> str:
     return getpass(f"\nThe root password of {member} differs from its container's. Password: ")
 
 
-def _refusal(member: Member, password: Password) -> str:
-    """Why the member was not promoted; empty if it was. A refused password has changed nothing."""
-    why = _tried(member)
+def _promote_member(member: Member, password: Password) -> str:
+    """Promote the member. Returns why that failed, or "". A refused password changes nothing, so retry."""
+    why = _run_script(member)
     if _DENIED in why:
-        why = _tried(member, before=f"root_password={shlex.quote(password(member.name))}\n")
+        why = _run_script(member, before=f"root_password={shlex.quote(password(member.name))}\n")
     return why
 
 
-def _tried(member: Member, before: str = "") -> str:
+def _run_script(member: Member, before: str = "") -> str:
     with connect(member.target, deadline_seconds=_SSH_SECONDS) as session:
         script = before + (SCRIPTS / "promote.sh").read_text()
         return failure_of(in_member(session, member.service, script, seconds=PROMOTE_SECONDS))

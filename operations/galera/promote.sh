@@ -3,11 +3,11 @@
 # shellcheck disable=SC2154 # names of the files sourced here
 # Runs in the container of a member that has lost its quorum, and makes its component Primary.
 #
-# The point at which the history goes on is noted first, as with every bootstrap: so whoever holds something beyond it is
-# known for a branch when it comes back. If the component does not become Primary, the note goes: then nothing branched.
+# As with every bootstrap, the position is first added to the lineage, so that a returning member with later transactions
+# is recognised as diverged. If the component does not become Primary, nothing has diverged, and the entry is removed.
 set -uo pipefail
 : "${program_dir:=/opt/galera-swarm}"
-: "${member_log:=/proc/1/fd/1}" # where the member itself says what it does
+: "${member_log:=/proc/1/fd/1}" # the container's log
 for part in member view lineage server; do
     . "$program_dir/$part.sh"
 done
@@ -40,7 +40,7 @@ bootstrap() {
     sql "SET GLOBAL wsrep_provider_options='pc.bootstrap=true'" || sql "SET GLOBAL wsrep_provider_pc_bootstrap=ON"
 }
 
-password_of_root() { # as the operator gave it: while it rolls, the server takes another one than this container has
+password_of_root() { # prefers the operator's: during a rotation, the server's password differs from this container's
     if [[ -n ${root_password-} ]]; then
         printf '%s\n' "$root_password"
     else

@@ -1,4 +1,4 @@
-"""Which member may be promoted, judged from what all of them say. Pure: no server is asked here."""
+"""Decides from the members' state which one may be promoted. No I/O."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from operations.errors import OperationError
 from operations.galera.evidence import Evidence
 
-#: Phases in which a member is on its way to a component, or away from one.
-_ON_THE_WAY = ("birth", "bootstrapping", "joining", "recovering", "stopping", "starting")
+#: Phases in which a member is joining or leaving a component.
+_TRANSITIONAL = ("birth", "bootstrapping", "joining", "recovering", "stopping", "starting")
 
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
-    """The member that is promoted, and everything that the operator has to know before."""
+    """The member to promote, and the warnings that the operator must see first."""
 
     member: Evidence
     warnings: tuple[str, ...]
@@ -21,8 +21,8 @@ class Verdict:
 def judge(seen: Sequence[Evidence], *, named: str = "", forced: str = "") -> Verdict:
     """The member to promote: the one named, else the most advanced one.
 
-    forced: promoted although others are more advanced, or of another history.
-    Raises OperationError if nobody may be promoted, or not this one; it says why and what to do.
+    forced: promote this one although others are more advanced, or have another cluster UUID.
+    Raises OperationError, with the reason and a remedy, if the promotion is not allowed.
     """
     if named and forced and named != forced:
         message = f"--member is {named} but --force is {forced}: name the same member"
@@ -36,7 +36,7 @@ def judge(seen: Sequence[Evidence], *, named: str = "", forced: str = "") -> Ver
             f" hold would be lost; --force {chosen.member} promotes it anyway"
         )
         raise OperationError(message)
-    return Verdict(member=chosen, warnings=(*against, *_unknown(chosen, seen)))
+    return Verdict(member=chosen, warnings=(*against, *_uncertainties(chosen, seen)))
 
 
 def nobody_is_primary(seen: Sequence[Evidence]) -> None:
@@ -48,7 +48,7 @@ def nobody_is_primary(seen: Sequence[Evidence]) -> None:
             " automatically; `galera-swarm status` shows what they are waiting for"
         )
         raise OperationError(message)
-    moving = [f"{one.member} ({one.phase})" for one in seen if one.phase in _ON_THE_WAY]
+    moving = [f"{one.member} ({one.phase})" for one in seen if one.phase in _TRANSITIONAL]
     if moving:
         message = (
             f"{', '.join(moving)} {_is(moving)} starting or stopping, and may become Primary: try again in a"
@@ -95,7 +95,7 @@ def objections(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
 
 
 def silent_losses(seen: Sequence[Evidence]) -> list[str]:
-    """What a decision costs whoever cannot be heard."""
+    """Warnings about what unreachable members would lose."""
     found = [
         f"{one.member} is unreachable ({one.why}): transactions that only it holds will be lost"
         for one in seen
@@ -109,8 +109,8 @@ def silent_losses(seen: Sequence[Evidence]) -> list[str]:
     return found
 
 
-def _unknown(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
-    """What cannot be judged from here."""
+def _uncertainties(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
+    """Warnings about what cannot be determined from here."""
     found = silent_losses(seen)
     found += [f"{one.member} cannot report its position" for one in seen if one.phase == "failed"]
     known = {one.member for one in seen}

@@ -1,1 +1,1 @@
-"""The servers of a stack as the account has them, whatever the stack's state knows."""
+"""Finds a stack's servers in the cloud account, regardless of what its state records."""

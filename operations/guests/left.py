@@ -1,7 +1,7 @@
-"""Which servers of the account are a stack's without being in its state, and which are on their way.
+"""Finds servers and pending orders in the account that belong to a stack but are missing from its state.
 
-The state learns of a guest only when it is ready: a run that was killed before that leaves a server that is
-billed, or an order that still brings one, and that `pulumi destroy` does not know.
+The state records a guest only once it is ready. A run that was killed before that leaves a billed server, or
+an order that will still deliver one, which `pulumi destroy` does not know.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -19,15 +19,15 @@ from settings.model.servers import Servers
 from settings.stack_file import StackFileError, plain_sections
 
 GUEST_TYPE = "pulumi-python:dynamic/softlayer:VirtualGuest"
-#: The prefix of host names where the config says none.
+#: The prefix of host names if the configuration sets none.
 DEFAULT_PREFIX = Servers().hostname_prefix
 
 
 def left(stack: str, config: Sequence[str] = ()) -> list[str]:
-    """These servers and orders, each a line that tells what it is.
+    """One line for each such server or order.
 
-    config: further words for the engine, which say where the stack's config is. Raises ToolError when
-    Pulumi fails, OperationError when the API does.
+    config: Pulumi options that locate the stack's configuration. Raises ToolError when Pulumi fails,
+    OperationError when the API does.
     """
     deployed = DeployedStack(stack)
     known = {str(one.get("id")) for one in deployed.resources() if one.get("type") == GUEST_TYPE}
@@ -35,10 +35,9 @@ def left(stack: str, config: Sequence[str] = ()) -> list[str]:
 
 
 def before_a_state(stack: str, config: Path) -> list[str]:
-    """The same for a stack that the engine does not know: from its config file, of which only the state's own
-    backend can decrypt what is encrypted.
+    """`left` for a stack without a state, from its config file. Its secrets cannot be decrypted then.
 
-    Raises OperationError when the file does not tell whom to ask, when the API does not answer, or when the
+    Raises OperationError when the file names no API endpoint, when the API does not answer, or when the
     credentials are neither in plain text nor in the environment.
     """
     try:

@@ -105,8 +105,8 @@ def _send(manager: Alertmanager, kinds: list[str]) -> dict[str, str]:
         one["labels"] == alert["labels"] and one["status"]["silencedBy"]
         for one in manager.api("GET", "alerts")
     )
-    silent = "a silence in Alertmanager matches the alert" if is_silenced else "no answer in time"
-    return {kind: reasons.get(kind, silent) for kind in waiting}
+    fallback = "a silence in Alertmanager matches the alert" if is_silenced else "no answer in time"
+    return {kind: reasons.get(kind, fallback) for kind in waiting}
 
 
 def _attempts(manager: Alertmanager) -> _Attempts:

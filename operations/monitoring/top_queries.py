@@ -72,7 +72,7 @@ def ranked(members: Sequence[tuple[Counts, Counts]], *, everything: bool) -> lis
 
 
 def table(queries: Sequence[Query], limit: int) -> str:
-    """The first of them, for people."""
+    """The first `limit` queries as a table."""
     if not queries:
         return "No statement was recorded in a database of yours. --all also shows sessions without one."
     whole = sum(one.seconds for one in queries) or 1.0
@@ -87,7 +87,7 @@ def table(queries: Sequence[Query], limit: int) -> str:
 
 
 def document(queries: Sequence[Query], limit: int) -> dict[str, Any]:
-    """The same for programs (docs/reference/json.md)."""
+    """The first `limit` queries as JSON (docs/reference/json.md)."""
     listed = [
         {
             "database": one.database,
@@ -132,7 +132,7 @@ def _read_all(outputs: Outputs, password: str) -> dict[str, Counts]:
 
 
 def _read(member: Member, port: int, password: str) -> Counts | str | None:
-    """Its counts, why it does not answer, or None if it collects none."""
+    """A member's counts, or why it does not answer, or None if it collects none."""
     try:
         with (
             connect(member.target, deadline_seconds=SSH_SECONDS) as server,

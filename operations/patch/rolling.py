@@ -17,17 +17,17 @@ from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import SshError
 from tools.progress import say, step
 
-#: Seconds for a passing state to end before a server is taken out.
+#: How long a transient problem may take to clear before a server is taken out.
 SETTLE_SECONDS = 60.0
 _ASKED = "--reboot was given"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Patching:
-    """One run.
+    """One run of `patch`.
 
     servers: all of the stack, by name. chosen: the names of those to patch.
-    readiness: asks the stack how it is, leaving out the named server, which is drained.
+    readiness: checks the stack's health, leaving out the named server, which is drained.
     fragile: for each server, the services that would stop working without it.
     silenced: keeps the alerts about the named server quiet.
     unlocked: ends the lock's session on the named server, which would count as a user of replaced files.
@@ -82,20 +82,20 @@ class Patching:
         updates = server.updates("restrain_automatic_updates", "refresh_lists", "download_updates")
         if self.reboot and server.name in self.chosen:
             server.want_reboot()
-        return self._with_wish(server, updates)
+        return self._with_requested_reboot(server, updates)
 
-    def _with_wish(self, server: Server, updates: Updates) -> Updates:
-        is_wished = self.reboot and not updates.reboot and server.owes_reboot()
-        return replace(updates, reboot=_ASKED) if is_wished else updates
+    def _with_requested_reboot(self, server: Server, updates: Updates) -> Updates:
+        is_requested = self.reboot and not updates.reboot and server.owes_reboot()
+        return replace(updates, reboot=_ASKED) if is_requested else updates
 
     def _refuse_downtime(self, names: Iterable[str]) -> None:
         lost = [f"{' and '.join(self.fragile[name])} without {name}" for name in names if self.fragile[name]]
         if lost and not self.allow_downtime:
-            said = (
+            message = (
                 f"no quorum would be left for {'; '.join(lost)}. Nothing was installed;"
                 " accept the outage with `galera-swarm patch --allow-downtime`"
             )
-            raise OperationError(said)
+            raise OperationError(message)
 
     def _patch(self, server: Server) -> bool:
         """Whether it was rebooted."""
@@ -105,16 +105,16 @@ class Patching:
                 self.swarm.drain(name)
                 server.await_empty()
             with step(f"{name}: installing updates"):
-                reason = self._with_wish(server, server.updates("install_updates")).reboot
+                reason = self._with_requested_reboot(server, server.updates("install_updates")).reboot
             if reason:
                 with step(f"{name}: rebooting ({reason})"):
                     server.reboot()
         except (OperationError, SshError) as exc:
-            said = (
+            message = (
                 f"{exc}\n{name} stays out of service, and no further server was touched. Fix the cause and"
                 f" run `galera-swarm patch` again, or see docs/how-to/patch.md"
             )
-            raise OperationError(said) from exc
+            raise OperationError(message) from exc
         with step(f"{name}: rejoining"):
             self.swarm.activate(name)
             self._await_ready(None, DATA_SECONDS)
@@ -123,17 +123,17 @@ class Patching:
     def _await_ready(self, out: str | None, seconds: float) -> Readiness:
         patience = Patience(seconds)
 
-        def look() -> Readiness | NotYet:
+        def poll() -> Readiness | NotYet:
             found = self.readiness(out)
             if found.is_transferring:
                 patience.saw("transfer", patience.elapsed)
             return NotYet("; ".join(found.obstacles)) if found.obstacles else found
 
         def give_up(reason: str) -> Readiness:
-            said = f"stopped, because the stack is not healthy: {reason}; see `galera-swarm status`"
-            raise OperationError(said)
+            message = f"stopped, because the stack is not healthy: {reason}; see `galera-swarm status`"
+            raise OperationError(message)
 
-        return patience.until(look, who="waiting", gives_up=give_up)
+        return patience.until(poll, who="waiting", gives_up=give_up)
 
 
 def _described(updates: Updates) -> str:

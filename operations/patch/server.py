@@ -14,7 +14,7 @@ from providers.ssh import ConnectionLostError, HostKeyChangedError, Session, Ssh
 #: Seconds for SSH to answer, for the containers to stop, for a boot, and for a package manager.
 CONNECT_SECONDS, STOP_SECONDS, BOOT_SECONDS, PACKAGE_SECONDS = 30.0, 600.0, 1800.0, 7200.0
 
-#: Holds the boot that `--reboot` is to end, until the whole run is over. After a day it is forgotten.
+#: The ID of the boot that `--reboot` is to end. It is kept until the run is over, but for a day at most.
 _WANTED = f"{STATE_DIR}/reboot-wanted"
 _REBOOTING, _TOKEN = (f"/run/galera-swarm-{name}" for name in ("rebooting", "boot"))
 #: Servers that are containers share the kernel's boot id, but every boot empties /run.
@@ -52,20 +52,20 @@ class Server:
         if not done.ok:
             *log, last = done.stderr.strip().splitlines() or [f"{self.name}: {done.reason()}"]
             raise OperationError("\n  ".join([last.removeprefix("galera-swarm: "), *log[1:]]))
-        told = dict(line.partition(" ")[::2] for line in done.stdout.splitlines())
-        return Updates(packages=tuple(told["packages"].split()), reboot=told["reboot"])
+        fields = dict(line.partition(" ")[::2] for line in done.stdout.splitlines())
+        return Updates(packages=tuple(fields["packages"].split()), reboot=fields["reboot"])
 
     def want_reboot(self) -> None:
-        """Note that this boot is to end, unless an interrupted run has noted an earlier one."""
+        """Record that this boot is to end, unless an interrupted run has recorded an earlier one."""
         is_recent = f'[ -n "$(find {_WANTED} -mmin -1440 -size +0 2>/dev/null)" ]'
         self._run(f'{_BOOT}; {is_recent} || echo "$boot" >{_WANTED}', "noting the reboot")
 
     def owes_reboot(self) -> bool:
-        """Whether it still runs the boot that `want_reboot` has noted."""
+        """Whether the server still runs the boot that `want_reboot` has recorded."""
         return bool(self._run(f'{_BOOT}; grep -sxF "$boot" {_WANTED} || true', "reading the boot id"))
 
     def forget_reboot(self) -> None:
-        """The run is over."""
+        """Remove the record of `want_reboot` at the end of the run."""
         self._run(f"rm -f {_WANTED}", "ending the run")
 
     def await_empty(self) -> None:
@@ -75,8 +75,8 @@ class Server:
             for _ in Patience(STOP_SECONDS).pauses():
                 if not (left := session.must(command, doing="listing the containers").split()):
                     return
-        said = f"{', '.join(left)} did not stop on {self.name} within {STOP_SECONDS:.0f} s"
-        raise OperationError(said)
+        message = f"{', '.join(left)} did not stop on {self.name} within {STOP_SECONDS:.0f} s"
+        raise OperationError(message)
 
     def reboot(self) -> None:
         """Reboot it, and wait until it answers from another boot."""
@@ -101,10 +101,10 @@ class Server:
                 raise
             except SshError as exc:
                 reason = str(exc)
-        said = (
+        message = (
             f"{self.name} is not back after {BOOT_SECONDS / 60:.0f} minutes ({reason}); look at its console"
         )
-        raise OperationError(said)
+        raise OperationError(message)
 
     def _run(self, command: str, doing: str, seconds: float = CONNECT_SECONDS) -> str:
         with self.session(seconds) as session:

@@ -36,7 +36,7 @@ class Swarm:
                 update_node(manager, node, availability="drain", labels={LABEL: "yes"})
 
     def activate(self, server: str) -> None:
-        """Its containers start again."""
+        """Let the server's containers start again."""
         with self._manager() as manager:
             for node in (one for one in nodes(manager) if one.server == server):
                 update_node(manager, node, availability="active", drop_labels=frozenset({LABEL}))

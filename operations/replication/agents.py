@@ -33,7 +33,7 @@ class Agents:
     def holder(self) -> AgentReport | None:
         """None if the stack has no agents. Raises OperationError if none of them is in charge."""
 
-        def look() -> AgentReport | NotYet | None:
+        def poll() -> AgentReport | NotYet | None:
             with ThreadPoolExecutor(len(self._services)) as pool:
                 reports = list(pool.map(self._ask, self._services))
             if not self._are_declared and all(one.state == "absent" for one in reports):
@@ -45,7 +45,7 @@ class Agents:
             message = f"{reason}; see `galera-swarm status`"
             raise OperationError(message)
 
-        return Patience(_TAKEOVER_SECONDS).until(look, who="replication", gives_up=give_up)
+        return Patience(_TAKEOVER_SECONDS).until(poll, who="replication", gives_up=give_up)
 
     def required(self) -> AgentReport:
         """As `holder`, for commands that need an agent of this release."""
@@ -67,8 +67,8 @@ class Agents:
         container = require_container(self._services[holder.server])
         script = f'{container}; exec docker exec -i "$c" {PROGRAM} {shlex.join(arguments)}'
         with (
-            self._hosts[holder.server].openssh(script) as words,
-            subprocess.Popen(words, stdin=subprocess.PIPE) as running,
+            self._hosts[holder.server].openssh(script) as command,
+            subprocess.Popen(command, stdin=subprocess.PIPE) as running,
         ):
             status = running.wait()
         if status in (NOT_RUNNING, _NOT_THE_HOLDER):

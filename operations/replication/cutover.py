@@ -1,4 +1,4 @@
-"""`galera-swarm cutover` and `recopy`: what the operator is told and asked before an agent acts."""
+"""`galera-swarm cutover` and `recopy`: the warnings and confirmations before an agent acts."""
 
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
@@ -11,7 +11,7 @@ from providers.patience import NotYet, Patience
 from providers.replication import AgentReport
 from providers.ssh import Completed, connect
 
-#: Asks the operator about a deed.
+#: Asks the operator to confirm the described action.
 Confirm = Callable[[str], bool]
 
 _OPEN_SECONDS = 60
@@ -98,7 +98,7 @@ def _run(member: Member, arguments: str) -> Completed:
 def _await_writable(member: Member) -> None:
     """Each member switches read_only off by itself, a moment after the table is gone."""
 
-    def look() -> NotYet | None:
+    def poll() -> NotYet | None:
         done = _run(member, _READ_BACK)
         if done.ok and done.stdout.split()[-1:] in (["0"], ["OFF"]):
             return None
@@ -108,7 +108,7 @@ def _await_writable(member: Member) -> None:
         message = f"{member.name} has not confirmed that it accepts writes: {reason}; see `galera-swarm logs`"
         raise OperationError(message)
 
-    Patience(_OPEN_SECONDS).until(look, who=member.name, gives_up=give_up)
+    Patience(_OPEN_SECONDS).until(poll, who=member.name, gives_up=give_up)
 
 
 def recopy(outputs: Outputs, confirm: Confirm, tables: Sequence[str] = (), *, differing: bool = False) -> int:

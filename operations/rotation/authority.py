@@ -1,7 +1,7 @@
-"""`rotate-authority`: another key for the stack's certificate authorities, one step at each call.
+"""`rotate-authority`: rotates the keys of the stack's CAs, one step for each call.
 
-After each step clients outside the stack have the time that they need for the next one. A step that was
-broken off is brought to its end first, so that nobody is shown what he does not trust yet.
+That gives outside clients time to prepare for the next step. An interrupted step is completed first, so that
+no client is presented with a certificate that it does not trust yet.
 """
 
 import os
@@ -13,10 +13,10 @@ from tools.driver.up import NotSyncedError, bring_up
 from tools.errors import ToolError
 from tools.progress import say
 
-#: The program has the same words (providers/pki/succession.py).
+#: The Pulumi program reads the same variable (providers/pki/succession.py).
 STEP_VARIABLE = "GALERA_SWARM_AUTHORITY"
-#: In their order, each with what holds after it. What clients need before the next one is on the screen of
-#: `make status` (status/certificates.py), with which every run ends.
+#: The steps in order, each with its result. What clients need before the next one is shown by `status`
+#: (status/certificates.py), with which every run ends.
 STEPS = {
     "trust": "step 1 of 3 is done: the stack trusts both the old and the new CA",
     "use": "step 2 of 3 is done: all certificates are signed by the new CA",
@@ -58,9 +58,9 @@ def _bring_up(name: str, finished: Callable[[Mapping[str, int]], str]) -> str:
 
 
 def steps_left(taken: set[str]) -> list[str]:
-    """What is still to be done, by the last step of each authority, empty for one that has never taken any.
+    """The remaining steps, given each CA's last step ("" for one that was never rotated).
 
-    A run that broke off may have left some of them one step behind.
+    An interrupted run may have left some CAs one step behind.
     """
     order, changing = [*STEPS], taken - {"", "forget"}
     if not changing or (changing == {"trust"} and changing != taken):

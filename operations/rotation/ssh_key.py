@@ -1,9 +1,8 @@
-"""Another SSH key for a stack's servers while they run: at no moment is there a server that nobody can open.
+"""Rotates the SSH key of a stack's running servers, without ever losing access to one.
 
-The new key goes onto every server with the old one's help and has to open it, before it takes the old one's
-place in the checkout. The old one stays on the servers until the stack's state knows the new one, because
-what the engine deletes it still reaches with the key that the state recorded. Whenever this is killed, the
-next run goes on: what lies beside the key file tells how far it came.
+The new key is authorized on every server with the old one, and tested, before it replaces the old key file.
+The old key stays authorized until the state records the new one, because Pulumi deletes resources with the
+recorded key. An interrupted run resumes: the files beside the key show how far it got.
 """
 
 import dataclasses
@@ -59,7 +58,7 @@ class Reach(Protocol):
 
 @dataclass(frozen=True)
 class KeyFiles:
-    """The stack's private key; beside it the one that is to come, and the one that has to go."""
+    """The stack's private key file and, during a rotation, the next and the previous key."""
 
     current: Path
 
@@ -93,19 +92,19 @@ def rotate(
     """
     if not files.going.exists():
         _make(files.coming, comment)
-        newcomer = public_half(files.coming)
+        new_public = public_half(files.coming)
         for host in servers:
             say(f"  {host.name}: added the new SSH key")
-            reach(host, files.current, ADMIT, newcomer)
+            reach(host, files.current, ADMIT, new_public)
             reach(host, files.coming, "exit 0", "")
         os.link(files.current, files.going)
     if files.coming.exists():
         files.coming.replace(files.current)
     settle()
-    leaver = public_half(files.going)
+    old_public = public_half(files.going)
     for host in servers:
         say(f"  {host.name}: removed the old SSH key")
-        reach(host, files.current, RETIRE, leaver)
+        reach(host, files.current, RETIRE, old_public)
     files.going.unlink()
 
 
@@ -143,12 +142,12 @@ def _unreachable(host: Host, why: str) -> ToolError:
 
 
 def _make(path: Path, comment: str) -> None:
-    """A new key appears whole or not at all; one that a killed run made is used."""
+    """Generate a key atomically, or keep the one that an interrupted run generated."""
     if path.exists():
         return
     draft = path.with_name(f"{path.name}.{os.getpid()}")
     public = draft.with_name(f"{draft.name}.pub")
-    # Of the kind that the file's name says, as the program makes it (components/ssh_key.py).
+    # The key type follows the file's name, as in the Pulumi program (components/ssh_key.py).
     kind = ["rsa", "-b", "3072"] if "rsa" in path.name.lower() else ["ed25519"]
     done = subprocess.run(
         ["ssh-keygen", "-q", "-t", *kind, "-N", "", "-C", comment, "-f", str(draft)],

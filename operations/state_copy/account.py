@@ -1,4 +1,4 @@
-"""The way back into ordered servers for somebody who has only the account's API key.
+"""Recovers SSH access to ordered servers with only the account's API key.
 
 Their SSH daemons accept no password. So each one authorizes a recovery key that is derived from its root
 password, which the API shows. Nothing is stored in the account, and nobody gains access: whoever may read

@@ -73,7 +73,7 @@ def parse_bundle(text: str | bytes) -> Bundle:
 
 
 def read_version(server: Session) -> Version | None:
-    """That of the server's copy. Raises SshError."""
+    """The version of the server's copy. Raises SshError."""
     return parse_version(_read(server, "version"))
 
 
@@ -110,7 +110,7 @@ def _read(server: Session, name: str) -> str:
 
 
 def _write(server: Session, name: str, text: str) -> None:
-    """Without the parent directory the server is not prepared yet, or has been given back."""
+    """Write atomically. Fails without the parent directory: the server is not prepared, or was released."""
     file = f"{COPY_DIRECTORY}/{name}"
     script = (
         f"set -e; umask 077; [ -d {COPY_DIRECTORY} ] || mkdir {COPY_DIRECTORY}; cat >{file}.new;"

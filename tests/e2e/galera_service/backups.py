@@ -327,7 +327,7 @@ def restored(
         members.synced(*numbers)
 
     monkeypatch.setattr(restore_module, "_await_synced", synced)
-    monkeypatch.setattr(restore_module, "put_right", lambda _: None)
+    monkeypatch.setattr(restore_module, "recreate_declared", lambda _: None)
     outputs: Outputs = {
         "database": {"clusterName": "t", "clusterUuid": uuid},
         "swarm": {"managers": ["here"], "workers": []},

@@ -1,7 +1,4 @@
-"""Members of an etcd cluster under the alarm of a full database, and everything that they are told.
-
-And the way to a server with a Galera member.
-"""
+"""Fixtures: etcd members with the NOSPACE alarm and a log of their commands, and a fake Galera server."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -12,21 +9,21 @@ import pytest
 from client import members as member_client
 from client.hosts import Host
 from operations.etcd.cluster import Member
-from operations.galera import promote, words
+from operations.galera import overrides, promote
 from providers.ssh import Session, Target, UnreachableError
 from tests.unit.operations.fake_galera import MEMBER, FakeServer
 from tests.unit.operations.fake_member import FakeMember
 
 
 @pytest.fixture
-def said() -> list[tuple[str, str]]:
+def commands() -> list[tuple[str, str]]:
     return []
 
 
 @pytest.fixture
-def members(said: list[tuple[str, str]]) -> list[Member]:
+def members(commands: list[tuple[str, str]]) -> list[Member]:
     alarms = {"NOSPACE"}
-    servers = [FakeMember(number, said) for number in (1, 2, 3)]
+    servers = [FakeMember(number, commands) for number in (1, 2, 3)]
     for server in servers:
         server.alarms = alarms
     return [Member(name=server.name, session=server) for server in servers]
@@ -34,7 +31,7 @@ def members(said: list[tuple[str, str]]) -> list[Member]:
 
 @pytest.fixture
 def reach(monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Puts one fake server behind every door."""
+    """Routes every SSH connection to one fake server."""
 
     def place(server: FakeServer | None) -> None:
         @contextmanager
@@ -44,7 +41,7 @@ def reach(monkeypatch: pytest.MonkeyPatch) -> Any:
                 raise UnreachableError(message)
             yield server
 
-        for module in (member_client, promote, words):
+        for module in (member_client, overrides, promote):
             monkeypatch.setattr(module, "connect", connect)
         monkeypatch.setattr(Host, "target", lambda _: MEMBER.target)
 

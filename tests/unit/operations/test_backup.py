@@ -137,11 +137,11 @@ def test_every_account_is_made_that_can_be(monkeypatch: pytest.MonkeyPatch) -> N
         made.append(props["user"])
 
     monkeypatch.setattr(accounts.DeployedStack, "resources", lambda *_, **__: users)
-    monkeypatch.setattr(accounts, "_MAKERS", {"DatabaseUser": make})
+    monkeypatch.setattr(accounts, "_CREATORS", {"DatabaseUser": make})
     with pytest.raises(
         OperationError, match=r"reports \(no such table\); .*galera-swarm refresh --stack dev"
     ):
-        accounts.put_right("dev")
+        accounts.recreate_declared("dev")
     assert made == ["shop"]
 
 

@@ -77,7 +77,7 @@ class World:
             Agent, "run", lambda agent, *words: world.done.append(" ".join([agent.member, *words]))
         )
         monkeypatch.setattr(module, "_await_synced", lambda *_: world.done.append("synced"))
-        monkeypatch.setattr(module, "put_right", lambda _: world.done.append("accounts"))
+        monkeypatch.setattr(module, "recreate_declared", lambda _: world.done.append("accounts"))
 
     def restore(self, *absent: str, means_it: bool = True, to: str = "", resumes: bool = False) -> None:
         restore(
@@ -147,11 +147,11 @@ def test_an_account_that_cannot_be_made_does_not_keep_the_restore_open(
     """Such as one with a grant on a table that was not there yet: the next restore could never begin."""
     world = World(monkeypatch)
 
-    def put_right(_: str) -> None:
+    def recreate_declared(_: str) -> None:
         message = "shop is not as the stack has it"
         raise OperationError(message)
 
-    monkeypatch.setattr(module, "put_right", put_right)
+    monkeypatch.setattr(module, "recreate_declared", recreate_declared)
     with pytest.raises(OperationError, match="shop is not as the stack has it"):
         world.restore()
     assert world.done[-4:] == ["synced", *END[2:]]

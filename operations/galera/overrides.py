@@ -1,6 +1,6 @@
-"""What only the operator can tell a parked member: to throw its data away, or to begin from where it is.
+"""The operator's overrides for a parked member: discard its data, or bootstrap from its position.
 
-A word counts for exactly the data that was shown, so one that meets another history or position does nothing.
+An override names the data that was shown, so it has no effect on another cluster UUID or position.
 """
 
 import shlex
@@ -15,16 +15,16 @@ from operations.galera.evidence import SCRIPTS, Evidence
 from operations.galera.verdict import nobody_is_primary, objections, silent_losses
 from providers.ssh import connect
 
-#: Seconds for the member to act on the word; its script gives up by itself before.
-WORD_SECONDS = 930
+#: The timeout for the member to act on an override; its script gives up earlier.
+OVERRIDE_SECONDS = 930
 _SSH_SECONDS = 20.0
 
 
 @dataclass(frozen=True, kw_only=True)
-class Word:
-    """name, value: as the member reads them. acts_now: whether it can act on it at once.
+class Override:
+    """name, value: the file in the member's volume, and its content. acts_now: it takes effect at once.
 
-    effect: what the member would do; warnings: what the operator has to know before.
+    effect: what the member would do. warnings: what the operator must see first.
     """
 
     name: str
@@ -35,30 +35,31 @@ class Word:
     warnings: tuple[str, ...]
 
 
-#: From what all members say, the one that is named and the one that is forced.
-Judge = Callable[[Sequence[Evidence], str, str], Word]
+#: Chooses an override, given the members' state and the values of `--member` and `--force`.
+Judge = Callable[[Sequence[Evidence], str, str], Override]
 
 
-def tell(outputs: Outputs, judge: Judge, *, named: str, forced: str, confirm: Confirm) -> None:
-    """Show, ask, tell the member, show. Raises OperationError if refused, or if the member does not act."""
+def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, confirm: Confirm) -> None:
+    """Show the members, confirm, and send it. Raises OperationError if refused or without effect."""
     if named and forced and named != forced:
         message = f"--member is {named} but --force is {forced}: name the same member"
         raise OperationError(message)
     members = members_of(outputs)
     seen = show(members)
-    word = judge(seen, named, forced)
-    chosen = word.member.member
-    say(f"\n{chosen} would {word.effect}.")
-    for warning in word.warnings:
+    override = judge(seen, named, forced)
+    chosen = override.member.member
+    say(f"\n{chosen} would {override.effect}.")
+    for warning in override.warnings:
         say(f"  - {warning}")
     again = ask_again(members, chosen, confirm)
-    word = judge(again, chosen, forced)
+    override = judge(again, chosen, forced)
     must_agree(seen, again, chosen)
     member = next(one for one in members if one.name == chosen)
-    before = f"word={word.name} value={shlex.quote(word.value)} acts_now={'yes' if word.acts_now else 'no'}\n"
+    acts_now = "yes" if override.acts_now else "no"
+    before = f"word={override.name} value={shlex.quote(override.value)} acts_now={acts_now}\n"
     with connect(member.target, deadline_seconds=_SSH_SECONDS) as session:
-        script = before + (SCRIPTS / "word.sh").read_text()
-        ran = in_member(session, member.service, script, seconds=WORD_SECONDS)
+        script = before + (SCRIPTS / "override.sh").read_text()
+        ran = in_member(session, member.service, script, seconds=OVERRIDE_SECONDS)
     if not ran.ok:
         message = f"{chosen} did not act on it: {failure_of(ran)}"
         raise OperationError(message)
@@ -67,8 +68,8 @@ def tell(outputs: Outputs, judge: Judge, *, named: str, forced: str, confirm: Co
     say(f"\n{chosen} {ran.stdout.strip()}. `galera-swarm status` shows its progress.")
 
 
-def discard(seen: Sequence[Evidence], named: str, forced: str) -> Word:
-    """The leave to throw the member's data away, so that it can take a Primary's."""
+def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
+    """The override that lets a member delete its data, so that it can receive an SST."""
     name = forced or named
     if not name:
         parked = [one.member for one in seen if one.phase == "parked"]
@@ -89,7 +90,7 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Word:
         warnings.append(
             "no member is Primary: its data will be ignored from now on, and it will wait for a Primary"
         )
-    return Word(
+    return Override(
         name="discard",
         value="foreign" if chosen.data == "foreign" else chosen.uuid,
         member=chosen,
@@ -99,8 +100,8 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Word:
     )
 
 
-def consent(seen: Sequence[Evidence], named: str, forced: str) -> Word:
-    """The leave to bootstrap from the member's position where nobody knows any more who has to be heard."""
+def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
+    """The override that lets a member bootstrap when none knows the last Primary view."""
     nobody_is_primary(seen)
     running = [one.member for one in seen if one.phase == "nonprimary"]
     if running:
@@ -120,7 +121,7 @@ def consent(seen: Sequence[Evidence], named: str, forced: str) -> Word:
     against = objections(chosen, seen)
     if chosen.member != forced:
         _refuse(against, chosen, "bootstraps")
-    return Word(
+    return Override(
         name="consent",
         value=chosen.position,
         member=chosen,
@@ -143,7 +144,7 @@ def _parked(seen: Sequence[Evidence], name: str) -> Evidence:
 
 
 def _copies_lost(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
-    """What would be gone for certain, as far as the others can be heard."""
+    """Why discarding the member would certainly lose data, judging by the reachable members."""
     others = [one for one in seen if one is not chosen and one.uuid == chosen.uuid and not one.is_silent]
     if chosen.data == "foreign" or any(one.phase == "primary" for one in others):
         return []
@@ -155,7 +156,7 @@ def _copies_lost(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
     return []
 
 
-def _refuse(against: Sequence[str], chosen: Evidence, deed: str) -> None:
+def _refuse(against: Sequence[str], chosen: Evidence, action: str) -> None:
     if against:
-        message = f"{chosen.member}: {'; '.join(against)}. With --force {chosen.member} it {deed} anyway"
+        message = f"{chosen.member}: {'; '.join(against)}. With --force {chosen.member} it {action} anyway"
         raise OperationError(message)

@@ -1,4 +1,4 @@
-"""All members of a cluster stopped and started together, where each is a service of its own name."""
+"""Stops and starts all members of a cluster together. Each member is a service of the same name."""
 
 from collections.abc import Iterable, Mapping
 
@@ -8,20 +8,20 @@ from providers.ssh import Session
 
 
 def scaling(services: Iterable[str], replicas: int) -> str:
-    """The command by which a manager of the swarm does it."""
+    """The command that scales the services on a swarm manager."""
     return "docker service scale --detach " + " ".join(f"{name}={replicas}" for name in services)
 
 
 def scale(manager: Session, services: Iterable[str], replicas: int) -> None:
-    """Do it. Raises SshError."""
+    """Scale the services without waiting. Raises SshError."""
     manager.must(scaling(services, replicas), doing="scaling the members")
 
 
-def runs_on(sessions: Mapping[str, Session], seconds: float) -> str | None:
-    """Wait until all have stopped, each looked at on its own server; who has not, if there is one."""
+def await_stopped(sessions: Mapping[str, Session], seconds: float) -> str | None:
+    """Wait until each service has stopped on its own server. Returns one that still runs, or None."""
     patience = Patience(seconds)
     for name, session in sessions.items():
-        asked = list_containers(name)
-        if all(session.must(asked, doing=f"looking for {name}").strip() for _ in patience.pauses()):
+        command = list_containers(name)
+        if all(session.must(command, doing=f"looking for {name}").strip() for _ in patience.pauses()):
             return name
     return None

@@ -1,4 +1,4 @@
-"""The operator's words to parked members: who may be told what, and that a useless one goes."""
+"""Overrides for parked members: when they are allowed, and that one without effect is withdrawn."""
 
 import subprocess
 from pathlib import Path
@@ -10,7 +10,7 @@ from client.stack import DeployedStack
 from commands.main import main
 from operations.errors import OperationError
 from operations.galera.evidence import SCRIPTS, Evidence
-from operations.galera.words import Judge, consent, discard, tell
+from operations.galera.overrides import Judge, apply_override, bootstrap, discard
 from tests.unit.operations.fake_galera import (
     OTHER,
     OUTPUTS,
@@ -19,8 +19,8 @@ from tests.unit.operations.fake_galera import (
     UUID,
     WAS,
     FakeServer,
+    completed,
     member,
-    said,
 )
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
@@ -30,8 +30,8 @@ def parked(number: int, seqno: int | None = 10, **more: Any) -> Evidence:
     return member(number, "parked", seqno, **{"data": "position", **more})
 
 
-#: The judge, what the members say, who is named and who is forced; the value that the member is given.
-TOLD: list[tuple[str, Judge, list[Evidence], tuple[str, str], str]] = [
+#: The override, the members' state, --member and --force; the value that the member receives.
+ALLOWED: list[tuple[str, Judge, list[Evidence], tuple[str, str], str]] = [
     ("beside a Primary", discard, [member(1, "primary"), parked(3, 99)], ("galera-3", ""), UUID),
     (
         "has another cluster UUID",
@@ -48,10 +48,10 @@ TOLD: list[tuple[str, Judge, list[Evidence], tuple[str, str], str]] = [
         "foreign",
     ),
     ("the last copy, forced", discard, [parked(1), member(2, **SILENT)], ("", "galera-1"), UUID),
-    ("the highest", consent, [parked(1), parked(2, 12), member(3, **SILENT)], ("", ""), f"{UUID}:12"),
-    ("a lower one, forced", consent, [parked(1), parked(2, 12)], ("", "galera-1"), f"{UUID}:10"),
+    ("the highest", bootstrap, [parked(1), parked(2, 12), member(3, **SILENT)], ("", ""), f"{UUID}:12"),
+    ("a lower one, forced", bootstrap, [parked(1), parked(2, 12)], ("", "galera-1"), f"{UUID}:10"),
 ]
-#: As above; words of the refusal.
+#: As above, with the expected refusal.
 REFUSED: list[tuple[str, Judge, list[Evidence], tuple[str, str], str]] = [
     ("nobody is named", discard, [member(1, "primary"), parked(3)], ("", ""), "--member; parked: galera-3"),
     ("a stranger", discard, [parked(1)], ("galera-9", ""), "not a member of this stack, which has galera-1"),
@@ -85,30 +85,32 @@ REFUSED: list[tuple[str, Judge, list[Evidence], tuple[str, str], str]] = [
         ("galera-2", ""),
         "last copy.*--force galera-2",
     ),
-    (
-        "the most",
-        discard,
-        [parked(1, 12), parked(2)],
-        ("galera-1", ""),
-        "ahead of the other.*12 and not 10",
-    ),
-    ("a Primary", consent, [member(1, "primary"), parked(2)], ("galera-2", ""), "galera-1 is Primary"),
+    ("the most", discard, [parked(1, 12), parked(2)], ("galera-1", ""), "ahead of the other.*12 and not 10"),
+    ("a Primary", bootstrap, [member(1, "primary"), parked(2)], ("galera-2", ""), "galera-1 is Primary"),
     (
         "one runs",
-        consent,
+        bootstrap,
         [member(1), parked(2)],
         ("galera-2", ""),
         ("galera-1 is running without.*`galera-swarm promote"),
     ),
-    ("a lower one", consent, [parked(1), parked(2, 12)], ("galera-1", ""), "more advanced.*--force galera-1"),
-    ("two histories", consent, [parked(1), parked(2, uuid=OTHER)], ("", ""), "has another cluster UUID"),
-    ("no position", consent, [parked(1, None)], ("galera-1", ""), "does not know its position"),
-    ("nobody has one", consent, [parked(1, None, uuid="")], ("", ""), "no parked member knows"),
+    (
+        "a lower one",
+        bootstrap,
+        [parked(1), parked(2, 12)],
+        ("galera-1", ""),
+        "more advanced.*--force galera-1",
+    ),
+    ("two histories", bootstrap, [parked(1), parked(2, uuid=OTHER)], ("", ""), "has another cluster UUID"),
+    ("no position", bootstrap, [parked(1, None)], ("galera-1", ""), "does not know its position"),
+    ("nobody has one", bootstrap, [parked(1, None, uuid="")], ("", ""), "no parked member knows"),
 ]
 
 
-@pytest.mark.parametrize(("judge", "seen", "names", "value"), [c[1:] for c in TOLD], ids=[c[0] for c in TOLD])
-def test_what_the_member_is_told(
+@pytest.mark.parametrize(
+    ("judge", "seen", "names", "value"), [c[1:] for c in ALLOWED], ids=[c[0] for c in ALLOWED]
+)
+def test_the_value_that_the_member_receives(
     judge: Judge, seen: list[Evidence], names: tuple[str, str], value: str
 ) -> None:
     assert judge(seen, *names).value == value
@@ -122,25 +124,27 @@ def test_refuses(judge: Judge, seen: list[Evidence], names: tuple[str, str], wor
         judge(seen, *names)
 
 
-def test_what_it_costs_is_said_before() -> None:
+def test_possible_losses_are_warned_about() -> None:
     forced = "\n".join(discard([parked(1), member(2, **SILENT)], "", "galera-1").warnings)
     assert "the last copy" in forced
     assert "no member is Primary" in forced
-    assert "galera-2 is unreachable" in "\n".join(consent([parked(1), member(2, **SILENT)], "", "").warnings)
+    assert "galera-2 is unreachable" in "\n".join(
+        bootstrap([parked(1), member(2, **SILENT)], "", "").warnings
+    )
 
 
-SAYS = PARKED + "mute=ERROR 2002 (HY000)\n"
+ANSWER = PARKED + "mute=ERROR 2002 (HY000)\n"
 
 
-def tell_consent(confirm: bool = True) -> None:
-    tell(OUTPUTS, consent, named="", forced="", confirm=lambda _: confirm)
+def run_force_bootstrap(confirm: bool = True) -> None:
+    apply_override(OUTPUTS, bootstrap, named="", forced="", confirm=lambda _: confirm)
 
 
-def test_shows_asks_tells_and_shows(reach: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    primary = said(WAS + "wsrep_cluster_status=Primary")
-    server = FakeServer(said(SAYS), said(SAYS), said("is Primary\n"), primary)
+def test_shows_confirms_sends_and_shows_again(reach: Any, capsys: pytest.CaptureFixture[str]) -> None:
+    primary = completed(WAS + "wsrep_cluster_status=Primary")
+    server = FakeServer(completed(ANSWER), completed(ANSWER), completed("is Primary\n"), primary)
     reach(server)
-    tell_consent()
+    run_force_bootstrap()
     assert server.sent[2].startswith(f"word=consent value={UUID}:77 acts_now=yes\n")
     shown = capsys.readouterr().out
     assert (
@@ -153,23 +157,23 @@ def test_shows_asks_tells_and_shows(reach: Any, capsys: pytest.CaptureFixture[st
 @pytest.mark.parametrize(
     ("second", "confirm", "words"),
     [
-        (SAYS, False, "nothing was changed"),
-        (SAYS.replace("seqno=77", "seqno=78"), True, "has changed in the meantime"),
+        (ANSWER, False, "nothing was changed"),
+        (ANSWER.replace("seqno=77", "seqno=78"), True, "has changed in the meantime"),
     ],
     ids=["no yes", "it moves"],
 )
 def test_nothing_is_written(reach: Any, second: str, confirm: bool, words: str) -> None:
-    server = FakeServer(said(SAYS), said(second))
+    server = FakeServer(completed(ANSWER), completed(second))
     reach(server)
     with pytest.raises(OperationError, match=words):
-        tell_consent(confirm)
+        run_force_bootstrap(confirm)
     assert not any(text.startswith("word=") for text in server.sent)
 
 
-def test_a_word_without_effect_is_an_error(
+def test_an_override_without_effect_is_an_error(
     reach: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    reach(FakeServer(said(SAYS), said(SAYS), said("", 1, "the word was taken back")))
+    reach(FakeServer(completed(ANSWER), completed(ANSWER), completed("", 1, "the word was taken back")))
     monkeypatch.setattr(DeployedStack, "outputs", lambda _: OUTPUTS)
     assert main(["consent", "--yes"], enter=False) == 1
     assert "consent: galera-1 did not act on it: the word was taken back" in capsys.readouterr().err
@@ -184,13 +188,13 @@ def waiting(tmp_path: Path) -> Shell:
     return shell
 
 
-def word(shell: Shell, name: str, value: str, *, acts_now: str = "yes", then: str = "parked") -> Any:
+def run_override(shell: Shell, name: str, value: str, *, acts_now: str = "yes", then: str = "parked") -> Any:
     """Run the script; each pause lets ten seconds go by, and the member reaches the phase `then`."""
     pause = (
         'pause() { SECONDS=$((SECONDS + 10)); cp "$file" "$run_dir/seen";'
         f' echo {then} >"$run_dir/phase"; }}\n'
     )
-    script = (SCRIPTS / "word.sh").read_text().replace("readonly patience", pause + "readonly patience")
+    script = (SCRIPTS / "override.sh").read_text().replace("readonly patience", pause + "readonly patience")
     return subprocess.run(
         ["bash", "-s"],
         input=f"word={name} value={value} acts_now={acts_now}\n{script}",
@@ -211,10 +215,10 @@ def word(shell: Shell, name: str, value: str, *, acts_now: str = "yes", then: st
         ("consent", "parked", 1),
     ],
 )
-def test_a_member_reads_the_word_and_none_is_left_behind(
+def test_a_member_reads_the_override_and_none_is_left_behind(
     waiting: Shell, name: str, then: str, status: int
 ) -> None:
-    done = word(waiting, name, f"{UUID_A}:7", then=then)
+    done = run_override(waiting, name, f"{UUID_A}:7", then=then)
     assert done.returncode == status, done.stderr
     assert (waiting.run_dir / "seen").read_text() == f"{UUID_A}:7\n"
     assert f"the operator's word: {name}" in (waiting.run_dir / "said").read_text()
@@ -222,14 +226,14 @@ def test_a_member_reads_the_word_and_none_is_left_behind(
     assert ("withdrawn" in done.stderr) == bool(status)
 
 
-def test_the_leave_to_discard_stays_until_somebody_is_primary(waiting: Shell) -> None:
-    assert word(waiting, "discard", UUID_A, acts_now="no").returncode == 0
+def test_discard_stays_pending_until_a_member_is_primary(waiting: Shell) -> None:
+    assert run_override(waiting, "discard", UUID_A, acts_now="no").returncode == 0
     assert waiting.run('read_operator_word discard; printf %s "$told"') == UUID_A
 
 
-def test_a_member_that_is_not_parked_is_told_nothing(waiting: Shell) -> None:
+def test_a_member_that_is_not_parked_gets_no_override(waiting: Shell) -> None:
     (waiting.run_dir / "phase").write_text("joining\n")
-    done = word(waiting, "discard", UUID_A)
+    done = run_override(waiting, "discard", UUID_A)
     assert done.returncode == 1
     assert "it is joining, and this command works only on a parked" in done.stderr
     assert not (waiting.keep / "operator").exists()

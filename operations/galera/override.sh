@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # shellcheck source=/dev/null
 # shellcheck disable=SC2154 # names of the files sourced here, and of the line that comes before this script
-# Runs in the container of a parked member: notes the operator's word and waits until the member acts on it.
+# Runs in the container of a parked member: writes the operator's override and waits until the member acts on it.
 #
-# A word that is left behind would count at a later crash, so one that changes nothing is taken back.
+# A leftover override would apply after a later crash, so one that has no effect is withdrawn.
 set -uo pipefail
 : "${program_dir:=/opt/galera-swarm}"
-: "${member_log:=/proc/1/fd/1}" # where the member itself says what it does
+: "${member_log:=/proc/1/fd/1}" # the container's log
 . "$program_dir/member.sh"
 readonly patience=60 longest=900
 
