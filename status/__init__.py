@@ -1,1 +1,1 @@
-"""One screen that tells how a deployed stack is doing right now: `make status`."""
+"""`galera-swarm status`: the live health of a deployed stack, as one screen or as JSON."""

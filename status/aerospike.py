@@ -1,4 +1,4 @@
-"""What each Aerospike node says of itself and of its cluster right now."""
+"""The status of each Aerospike node and of its cluster."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from status.view import View
 
 @dataclass(frozen=True, kw_only=True)
 class AerospikeNow:
-    """A node; without an answer only where it should be."""
+    """A node's status. Without an answer, only its name and server are known."""
 
     server: str
     node: str
@@ -34,7 +34,7 @@ def aerospike_nodes(outputs: Outputs) -> dict[str, tuple[str, int]]:
 
 
 def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> AerospikeNow:
-    """One node, asked through its server. Raises SshError when the session breaks."""
+    """Query one node through its server. Raises SshError when the session breaks."""
     name, port = node
     try:
         view = look(session, port, name)
@@ -67,12 +67,12 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
         "ENDPOINT",
     ):
         table.add_column(column, no_wrap=True)
-    doors = {
+    endpoints = {
         one["node"]: f"{one['host']}:{int(one['port'])}" for one in outputs["aerospike"].get("endpoints", ())
     }
     for now in nodes:
         row = [now.node, now.server, now.state, now.id, now.size, now.key, now.to_move, now.version]
-        table.add_row(*row, doors.get(now.node, "-"))
+        table.add_row(*row, endpoints.get(now.node, "-"))
     return table
 
 

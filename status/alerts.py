@@ -1,4 +1,4 @@
-"""The alerts that fire, as the stack's Prometheus says."""
+"""The firing alerts, from the stack's Prometheus."""
 
 import json
 import shlex
@@ -17,32 +17,32 @@ from status.view import View
 #: How long Prometheus may take to answer, in seconds.
 PATIENCE_SECONDS = 8.0
 
-#: The one that may reach nobody.
+#: The alert about undelivered alerts, which may itself reach no receiver.
 UNSENT = "AlertsUnsent"
-#: For how long each has been there, in seconds.
+#: How long each firing alert has been active, in seconds.
 QUERY = '(time() - ALERTS_FOR_STATE) and ignoring (alertstate) ALERTS{alertstate="firing"}'
-#: How Prometheus is told the password of its own page, inside its container.
+#: promtool's HTTP configuration, with the password file inside Prometheus' container.
 LOGIN = '{"basic_auth": {"username": "admin", "password_file": "/run/secrets/monitoring_page_password"}}'
-#: The question, inside its container too: its port may be shut for this machine.
+#: The query runs inside that container, because the port may be closed to this machine.
 QUESTION = (
-    # Who ends `docker exec` from outside leaves the program running inside.
+    # Killing `docker exec` would leave the program running inside the container.
     *("timeout", f"{PATIENCE_SECONDS:.0f}"),
     *("promtool", "query", "instant", "--http.config.file=/dev/stdin", "--format=json"),
     *("http://127.0.0.1:9090", QUERY),
 )
-#: What a server is told.
+#: The script that runs the query on the server.
 ASK = f"""
 {require_container("monitoring")}
 printf %s {shlex.quote(LOGIN)} |
     timeout {1.5 * PATIENCE_SECONDS:.0f} docker exec -i "$c" {shlex.join(QUESTION)}
 """
-#: The last two are what `timeout` ends with: GNU's, and BusyBox', which the makers' image has.
+#: 124 and 143 are the exit statuses of GNU's `timeout` and of BusyBox's, which the upstream image has.
 _FAULTS = {NOT_RUNNING: "not running", 124: "no answer", 143: "no answer"}
 
 
 @dataclass(frozen=True, kw_only=True)
 class Alert:
-    """One that fires. of: what or whom it is about."""
+    """A firing alert. of: its subject."""
 
     name: str
     of: str
@@ -51,7 +51,7 @@ class Alert:
 
 @dataclass(frozen=True, kw_only=True)
 class AlertsNow:
-    """Prometheus' answer; without one nothing but `fault`."""
+    """Prometheus' answer, or in `fault` why there is none."""
 
     server: str
     alerts: tuple[Alert, ...] = ()
@@ -59,7 +59,7 @@ class AlertsNow:
 
 
 def ask_alerts(session: Session, hostname: str) -> AlertsNow:
-    """What it answers there."""
+    """Query the Prometheus on this server."""
     answer = session.run(ASK, timeout_seconds=2 * PATIENCE_SECONDS)
     if not answer.ok:
         return AlertsNow(server=hostname, fault=_FAULTS.get(answer.exit_status) or answer.reason())
@@ -67,7 +67,7 @@ def ask_alerts(session: Session, hostname: str) -> AlertsNow:
 
 
 def read_alerts(text: str) -> tuple[Alert, ...]:
-    """The longest first."""
+    """Parse promtool's output; the longest-firing alert comes first."""
     found = []
     for one in json.loads(text):
         labels = one["metric"]
@@ -80,7 +80,7 @@ def read_alerts(text: str) -> tuple[Alert, ...]:
 
 
 def alert_table(_outputs: Outputs, rows: Sequence[AlertsNow]) -> Table:
-    """One line for each of them, or one that says that there is none."""
+    """One line for each alert, or one that says that there is none."""
     table = Table(box=None, pad_edge=False, header_style="dim")
     for column in ("ALERT", "OF", "FOR"):
         table.add_column(column, no_wrap=column != "OF")
@@ -108,6 +108,6 @@ VIEW = View(
             for one in row.alerts
         ],
     },
-    # Nobody else tells of it: alerts come from there.
+    # No alert can report these two failures, so `status` has to.
     fails=lambda rows: any(row.fault or any(one.name == UNSENT for one in row.alerts) for row in rows),
 )

@@ -1,4 +1,4 @@
-"""How old the last backup and its proof are, and how far the log of transactions is in the store."""
+"""The age of the last backup and restore test, and how far the binary log is archived."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -18,7 +18,7 @@ PATIENCE_SECONDS = 15.0
 
 _STYLES = {"late": "red", "failed": "red", "good": "green", "warning": "yellow"}
 _WHAT = ("backup", "proof", "log")
-#: Shown only when an agent has something to say about them.
+#: Shown only when an agent reports them.
 _OPTIONAL = ("copy", "restore", "space", "password")
 _NEVER = datetime.min.replace(tzinfo=UTC)
 _UNSTORED = (
@@ -29,7 +29,7 @@ _UNSTORED = (
 
 @dataclass(frozen=True, kw_only=True)
 class Health:
-    """What an agent says of one thing. at: when it last came about; None if never."""
+    """An agent's report on one subject. at: when that last succeeded; None if never."""
 
     what: str
     at: datetime | None
@@ -39,7 +39,7 @@ class Health:
 
 @dataclass(frozen=True, kw_only=True)
 class AgentNow:
-    """An agent's answer; without one nothing but `fault`."""
+    """An agent's answer, or in `fault` why there is none."""
 
     server: str
     health: tuple[Health, ...] = ()
@@ -52,7 +52,7 @@ def agents(outputs: Outputs) -> dict[str, str]:
 
 
 def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
-    """One agent, asked inside its container."""
+    """Query one agent inside its container."""
     command = f'{require_container(service)}; docker exec "$c" /opt/galera-swarm-backup/do ask health'
     answer = session.run(command, timeout_seconds=PATIENCE_SECONDS)
     if answer.exit_status == NOT_RUNNING:
@@ -81,18 +81,18 @@ def read_health(text: str) -> tuple[Health, ...]:
 
 
 def summary(rows: Sequence[AgentNow]) -> list[Health]:
-    """The newest word on each: all agents know the same of backups and proofs, and one archives the log."""
-    said = [one for row in rows for one in row.health]
-    found = {one.what: one for one in sorted(said, key=lambda one: one.at or _NEVER)}
-    silent = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
+    """The newest report on each subject: agents agree on backups and tests, but only one archives the log."""
+    reports = [one for row in rows for one in row.health]
+    found = {one.what: one for one in sorted(reports, key=lambda one: one.at or _NEVER)}
+    faults = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
     return [
-        found.get(what, Health(what=what, at=None, state="late", trouble=silent or "no agent reports it"))
+        found.get(what, Health(what=what, at=None, state="late", trouble=faults or "no agent reports it"))
         for what in (*_WHAT, *filter(found.__contains__, _OPTIONAL))
     ]
 
 
 def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
-    """One line for each of them."""
+    """One line for each subject."""
     table = Table(box=None, pad_edge=False, header_style="dim")
     for column in ("BACKUPS", "STATE", "LAST (UTC)", "AGE", "PROBLEM"):
         table.add_column(column, no_wrap=column != "PROBLEM")

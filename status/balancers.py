@@ -1,4 +1,4 @@
-"""What each server's load balancer does right now: where it sends writes, and where reads may go."""
+"""The status of each server's load balancer: where it sends writes, and where reads may go."""
 
 import csv
 import shlex
@@ -15,7 +15,7 @@ from status.view import View
 #: How long a load balancer may take to answer, in seconds.
 PATIENCE_SECONDS = 8.0
 
-#: The container's own words, then a line, then name and address of each member as its DNS has them.
+#: Prints HAProxy's statistics, a separator, then each member's name and address from the container's DNS.
 _ASK = r"""
 {container}
 docker exec -i "$c" bash -s <<'INSIDE'
@@ -32,7 +32,7 @@ INSIDE
 
 @dataclass(frozen=True, kw_only=True)
 class BalancerNow:
-    """What a load balancer says of itself; members by name where its DNS knows them.
+    """A load balancer's status. Members are named if its DNS knows them, otherwise given by address.
 
     virtual_ip: whether its server holds that address; None without one, or without an answer.
     """
@@ -47,14 +47,14 @@ class BalancerNow:
 
 def balancer_services(outputs: Outputs) -> dict[str, str]:
     """Server to the service of its load balancer; none while it is off."""
-    doors = outputs.get("loadBalancer", {}).get("writer", ())
+    endpoints = outputs.get("loadBalancer", {}).get("writer", ())
     numbers = {one["hostname"]: one.get("number") for one in outputs.get("access", {}).get("hosts", ())}
-    servers = enumerate((door["server"] for door in doors), 1)
+    servers = enumerate((endpoint["server"] for endpoint in endpoints), 1)
     return {server: f"load-balancer-{int(numbers.get(server) or at)}" for at, server in servers}
 
 
 def ask_balancer(session: Session, hostname: str, service: str, outputs: Outputs) -> BalancerNow:
-    """One load balancer, asked inside its container."""
+    """Query one load balancer inside its container."""
     members = " ".join(shlex.quote(one["member"]) for one in outputs.get("database", {}).get("endpoints", ()))
     answer = session.run(
         _ASK.format(container=require_container(service), members=members),
@@ -88,7 +88,7 @@ def read_statistics(hostname: str, text: str) -> BalancerNow:
     table, _, addresses = text.partition("---\n")
     names = {address: name for name, address in (line.split() for line in addresses.splitlines() if line)}
     rows = list(csv.DictReader(table.removeprefix("# ").splitlines()))
-    up = {door: [_name(row, names) for row in _serving(rows, door)] for door in ("writer", "reader")}
+    up = {proxy: [_name(row, names) for row in _serving(rows, proxy)] for proxy in ("writer", "reader")}
     sessions = sum(
         int(row["scur"] or 0) for row in rows if row["svname"] == "FRONTEND" and row["pxname"] in up
     )
@@ -101,9 +101,9 @@ def read_statistics(hostname: str, text: str) -> BalancerNow:
     )
 
 
-def _serving(rows: list[dict[str, str]], door: str) -> list[dict[str, str]]:
+def _serving(rows: list[dict[str, str]], proxy: str) -> list[dict[str, str]]:
     """Backup servers, the readers in other datacenters, get clients only while no other server is up."""
-    servers = [row for row in rows if row["pxname"] == door and row["svname"] not in ("FRONTEND", "BACKEND")]
+    servers = [row for row in rows if row["pxname"] == proxy and row["svname"] not in ("FRONTEND", "BACKEND")]
     up = [row for row in servers if row["status"].startswith("UP")]
     return [row for row in up if row.get("bck") != "1"] or up
 
@@ -127,15 +127,15 @@ def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
         "STATS",
     ):
         table.add_column(column, no_wrap=True)
-    doors = outputs["loadBalancer"]
+    section = outputs["loadBalancer"]
     ports = {
-        door: {one["server"]: f"{one['host']}:{int(one['port'])}" for one in doors[door]}
-        for door in ("writer", "reader", "stats")
+        proxy: {one["server"]: f"{one['host']}:{int(one['port'])}" for one in section[proxy]}
+        for proxy in ("writer", "reader", "stats")
     }
     for now in balancers:
-        where = [ports[door].get(now.server, "-") for door in ("writer", "reader", "stats")]
+        where = [ports[proxy].get(now.server, "-") for proxy in ("writer", "reader", "stats")]
         table.add_row(now.server, now.state, now.writer, now.readers, now.connections, *where)
-    if address := doors.get("virtualIp"):
+    if address := section.get("virtualIp"):
         holder = next((one.server for one in balancers if one.virtual_ip), "-")
         table.caption = "".join(virtual_ip_faults(balancers)) or f"virtual IP {address} is on {holder}"
         table.caption_justify = "left"

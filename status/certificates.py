@@ -1,7 +1,7 @@
-"""How long the certificates of the stack's services live, as the servers show them right now.
+"""When the certificates of the stack's services expire.
 
-A server is asked for the certificate itself: what the state holds says nothing of a service that was not
-rolled. What no server shows, the clients' and the authority's, is told from the stack's outputs.
+Each service is asked for the certificate that it presents, since one that was not restarted may still use an
+older one than the state records. Client and CA certificates come from the stack's outputs.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,14 +15,14 @@ from client.outputs import Outputs
 from providers.pki import AuthorityArgs, CertificateArgs, parted, served_until, sql_served_until
 from providers.ssh import Session
 from status.services import VIEWS
-from status.view import Door
+from status.view import TlsEndpoint
 
 _DATABASE = "database"
 
 
 @dataclass(frozen=True, kw_only=True)
 class ShownNow:
-    """The certificate of a service on one server; `until` is None where it shows none."""
+    """The certificate of a service on one server; `until` is None if it presents none."""
 
     service: str
     server: str
@@ -31,10 +31,10 @@ class ShownNow:
 
 @dataclass(frozen=True, kw_only=True)
 class CertificatesNow:
-    """Those of one service, by the one that ends first.
+    """The certificates of one service, represented by the first to expire.
 
-    whose: which one that is. seen: how many are known, and from where. renew_days: so many days before its
-    end `make up` makes a new one.
+    whose: which one that is. seen: how many are known, and from where. renew_days: how many days before
+    expiry `up` renews it.
     """
 
     service: str
@@ -56,42 +56,44 @@ class CertificatesNow:
         return "renewal due" if self.until - timedelta(days=self.renew_days) <= now else "good"
 
 
-def certificate_doors(outputs: Outputs) -> dict[str, list[Door]]:
-    """Server to the doors at which its services show a certificate."""
-    doors: dict[str, list[Door]] = {}
+def tls_endpoints(outputs: Outputs) -> dict[str, list[TlsEndpoint]]:
+    """By server: the endpoints at which its services present a certificate."""
+    endpoints: dict[str, list[TlsEndpoint]] = {}
     for view in VIEWS:
-        for server, door in view.doors(outputs):
-            doors.setdefault(server, []).append(door)
+        for server, endpoint in view.doors(outputs):
+            endpoints.setdefault(server, []).append(endpoint)
     if _is_ours(outputs):
         hosts = outputs.get("access", {}).get("hosts", ())
         servers = {one["member"]: host["hostname"] for host in hosts for one in host.get("members", ())}
         for one in outputs["database"]["endpoints"]:
             if one["member"] in servers:
-                door = (_DATABASE, one["host"], int(one["port"]))
-                doors.setdefault(servers[one["member"]], []).append(door)
-    return doors
+                endpoint = (_DATABASE, one["host"], int(one["port"]))
+                endpoints.setdefault(servers[one["member"]], []).append(endpoint)
+    return endpoints
 
 
 def _is_ours(outputs: Outputs) -> bool:
-    """Whether members show a certificate that `make up` renews."""
+    """Whether the members present a certificate that `up` renews."""
     database = outputs.get("database", {})
     return "authority" in database and not database.get("ownCertificate")
 
 
-def ask_certificates(session: Session, hostname: str, doors: Sequence[Door]) -> tuple[ShownNow, ...]:
-    """Each door, asked from its own server."""
+def ask_certificates(
+    session: Session, hostname: str, endpoints: Sequence[TlsEndpoint]
+) -> tuple[ShownNow, ...]:
+    """Read the certificate of each endpoint from its own server."""
     return tuple(
         ShownNow(
             service=service,
             server=hostname,
             until=(sql_served_until if service == _DATABASE else served_until)(session, host, port),
         )
-        for service, host, port in doors
+        for service, host, port in endpoints
     )
 
 
 def certificates(outputs: Outputs, shown: Sequence[ShownNow]) -> list[CertificatesNow]:
-    """One entry for each service that shows one, the clients and the authority."""
+    """One entry for each service that presents a certificate, one for etcd's clients and one for the CA."""
     found = []
     for service in dict.fromkeys(one.service for one in shown):
         all_of_it = [one for one in shown if one.service == service]
@@ -114,7 +116,7 @@ def certificates(outputs: Outputs, shown: Sequence[ShownNow]) -> list[Certificat
 
 
 def _authority(outputs: Outputs) -> str:
-    """What the stack's services are verified by; empty where there is nothing of ours to verify."""
+    """The stack's CA certificate, or "" if no service uses it."""
     found = (
         one["authority"]
         for name, one in outputs.items()
@@ -124,7 +126,7 @@ def _authority(outputs: Outputs) -> str:
 
 
 def succession(outputs: Outputs) -> Iterator[Text]:
-    """While the stack is between two steps to another authority: what its clients need for the next one."""
+    """During a CA rotation: what clients need before the next step."""
     signs, beside = parted(_authority(outputs))
     if not beside:
         return
@@ -132,14 +134,14 @@ def succession(outputs: Outputs) -> Iterator[Text]:
     from providers.pki.x509 import held
 
     if held(signs) < held(beside):
-        said = (
+        message = (
             "step 1 of 3 is done: give clients the `authority` from the outputs, which now contains both CAs"
         )
     elif "etcd" in outputs:
-        said = "step 2 of 3 is done: give clients of etcd the new `etcdClient`"
+        message = "step 2 of 3 is done: give clients of etcd the new `etcdClient`"
     else:
-        said = "step 2 of 3 is done"
-    yield Text(f"\nCA rotation: {said}; then run `galera-swarm rotate-authority` again", style="yellow")
+        message = "step 2 of 3 is done"
+    yield Text(f"\nCA rotation: {message}; then run `galera-swarm rotate-authority` again", style="yellow")
 
 
 def _entry(service: str, whose: str, seen: str, until: datetime | None, days: int) -> CertificatesNow:
@@ -166,13 +168,13 @@ def certificate_table(found: Sequence[CertificatesNow]) -> Table:
 
 
 def certificate_trouble(found: Sequence[CertificatesNow]) -> Iterator[Text]:
-    """What to do about those that have to be renewed."""
+    """The remedy for certificates that are expired or due for renewal."""
     now = datetime.now(UTC)
-    for state, said in _TROUBLE.items():
+    for state, problem in _TROUBLE.items():
         services = [one.service for one in found if one.state(now) == state]
         if services:
             yield Text(
-                (f"\n{said}: {', '.join(services)}; `galera-swarm up` renews them"), style=_STYLES[state]
+                (f"\n{problem}: {', '.join(services)}; `galera-swarm up` renews them"), style=_STYLES[state]
             )
 
 

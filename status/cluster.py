@@ -1,12 +1,12 @@
-"""Whether the members, as they are now, are the one cluster that the stack recorded. Nobody is asked here."""
+"""Judges whether the members form the one cluster that the stack recorded. No I/O."""
 
 from collections.abc import Iterator, Sequence
 
 from client.outputs import Database
 from status.live import MemberNow
 
-#: What a member says that has no history yet.
-_NO_HISTORY = "00000000-0000-0000-0000-000000000000"
+#: The cluster UUID of a member that has never been in a cluster.
+_NULL_UUID = "00000000-0000-0000-0000-000000000000"
 
 
 def is_whole(database: Database, members: Sequence[MemberNow]) -> bool:
@@ -23,7 +23,7 @@ def faults(database: Database, members: Sequence[MemberNow]) -> Iterator[str]:
     for member in synced:
         if member.status != "Primary":
             yield f"{member.member} is {member.status or 'not Primary'}"
-        if not _has_history(member):
+        if not _has_uuid(member):
             yield f"{member.member} reports no cluster UUID"
     clusters = by_cluster(members)
     if len(clusters) > 1:
@@ -37,21 +37,21 @@ def faults(database: Database, members: Sequence[MemberNow]) -> Iterator[str]:
 
 
 def by_cluster(members: Sequence[MemberNow]) -> dict[str, list[str]]:
-    """The members of each cluster by its UUID; whoever tells none is left out."""
+    """The members of each cluster by its UUID, without those that report none."""
     clusters: dict[str, list[str]] = {}
     for member in members:
-        if _has_history(member):
+        if _has_uuid(member):
             clusters.setdefault(member.uuid, []).append(member.member)
     return clusters
 
 
 def _too_small(synced: Sequence[MemberNow]) -> Iterator[str]:
-    """Members whose component lacks one that is Synced; it may have more, as while a cluster grows."""
+    """Members whose component is smaller than the number of Synced ones. It may be larger, while scaling."""
     for member in synced:
         size = int(member.size) if member.size.isdigit() else 0
         if size < len(synced):
             yield f"{member.member} is in a component of {size}"
 
 
-def _has_history(member: MemberNow) -> bool:
-    return member.uuid not in ("", _NO_HISTORY)
+def _has_uuid(member: MemberNow) -> bool:
+    return member.uuid not in ("", _NULL_UUID)

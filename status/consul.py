@@ -1,4 +1,4 @@
-"""Consul as its agents tell it without a token, and what stands of it on the screen."""
+"""The status of Consul's agents, as far as they report it without a token."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -9,12 +9,12 @@ from client.outputs import Consul, Outputs
 from providers.consul import ConsulError
 from providers.consul.api import Api
 from providers.ssh import Session
-from status.view import Door, View
+from status.view import TlsEndpoint, View
 
 
 @dataclass(frozen=True, kw_only=True)
 class AgentNow:
-    """One agent: whom it takes for the leader, and how many servers vote; `leader` empty without one."""
+    """One agent's view: the leader's address (empty without one), and the number of voters."""
 
     server: str
     answers: bool
@@ -37,7 +37,7 @@ def http_ports(outputs: Outputs) -> dict[str, int]:
     return {one["server"]: int(consul["httpPort"]) for one in consul.get("endpoints", ())}
 
 
-def consul_doors(outputs: Outputs) -> Iterator[tuple[str, Door]]:
+def consul_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
     """The API of each agent."""
     for one in outputs.get("consul", {}).get("endpoints", ()):
         yield one["server"], ("consul", one["host"], int(one["port"]))
@@ -75,5 +75,5 @@ VIEW = View(
     ask=lambda session, server, port, _: ask_agent(session, server, port),
     silent=lambda server, _: AgentNow(server=server, answers=False),
     table=lambda outputs, agents: consul_table(outputs["consul"], agents),
-    doors=consul_doors,
+    doors=consul_tls_endpoints,
 )

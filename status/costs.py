@@ -40,9 +40,9 @@ class CostsNow:
 
 
 def ask_costs(cloud: Mapping[str, Any] | str, outputs: Outputs) -> CostsNow | None:
-    """Ask the account what the stack's servers cost; None where no cloud has ordered any.
+    """Ask the account what the stack's servers cost. None if no server was ordered from a cloud.
 
-    cloud: the section, or why there is none. What cannot be had is told in `trouble`, never raised.
+    cloud: that section of the configuration, or why it is unreadable. Failures go in `trouble`, never raised.
     """
     names = {int(server["id"]): str(server["hostname"]) for server in outputs.get("servers", ())}
     if isinstance(cloud, str):

@@ -1,4 +1,4 @@
-"""What each member of etcd says of itself right now."""
+"""The status of each etcd member."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -10,12 +10,12 @@ from client.outputs import Outputs
 from providers.etcd.control import etcdctl, member_status
 from providers.etcd.errors import EtcdError
 from providers.ssh import Session
-from status.view import Door, View
+from status.view import TlsEndpoint, View
 
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdNow:
-    """A member's own words; `health` is whether a majority answers it."""
+    """A member's own status; `health` is whether it reaches a majority."""
 
     member: str
     server: str
@@ -32,7 +32,7 @@ def etcd_services(outputs: Outputs) -> dict[str, str]:
 
 
 def ask_etcd(session: Session, hostname: str, service: str) -> EtcdNow:
-    """One member, asked inside its container."""
+    """Query one member inside its container."""
     try:
         status = member_status(session, service)
     except EtcdError as fault:
@@ -51,8 +51,8 @@ def ask_etcd(session: Session, hostname: str, service: str) -> EtcdNow:
     )
 
 
-def etcd_doors(outputs: Outputs) -> Iterator[tuple[str, Door]]:
-    """A member without a majority answers no client, but its peers."""
+def etcd_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
+    """The peer endpoints: a member without a majority serves no client, but still answers its peers."""
     etcd = outputs.get("etcd", {})
     for member, endpoint in zip(etcd.get("members", ()), etcd.get("endpoints", ()), strict=False):
         url = urlsplit(str(member.get("peerUrl") or endpoint))
@@ -87,5 +87,5 @@ VIEW = View(
     ask=lambda session, server, service, _: ask_etcd(session, server, service),
     silent=lambda server, service: EtcdNow(member=service, server=server, state="unreachable"),
     table=etcd_table,
-    doors=etcd_doors,
+    doors=etcd_tls_endpoints,
 )

@@ -1,4 +1,4 @@
-"""Asks the servers of a stack how they are, over SSH, all at once."""
+"""Queries all servers of a stack over SSH, in parallel."""
 
 import json
 from collections.abc import Mapping
@@ -16,14 +16,14 @@ from providers.replication import agent_name
 from providers.ssh import Session, SshError, connect
 from services.checks.checks_agent.report import Report as ChecksReport
 from status import checks
-from status.certificates import ShownNow, ask_certificates, certificate_doors
+from status.certificates import ShownNow, ask_certificates, tls_endpoints
 from status.costs import CostsNow
 from status.schema_change import SchemaChange, read_schema_change
 from status.services import VIEWS
 from status.tables import TablesNow, tables_now
 from status.view import View
 
-#: How long one server may take before it counts as silent, in seconds.
+#: How long one server may take before it counts as unreachable, in seconds.
 PATIENCE_SECONDS = 8.0
 _EVIDENCE_LINES = 12
 _TIMED_OUT = 124
@@ -34,9 +34,8 @@ _FULL_BELOW_KIB = 65536
 
 @dataclass(frozen=True, kw_only=True)
 class MemberNow:
-    """What a member says of itself; `uuid` is its cluster's right now, `evidence` its last decision where it
-    does not answer SQL. `reason`: why it is not Synced. `incident`: its last stall, which may be over.
-    """
+    """A member's status. uuid: its current cluster UUID. evidence: its last log lines unless Synced.
+    reason: why it is not Synced. incident: its last stall, which may be over."""
 
     member: str
     server: str
@@ -59,7 +58,7 @@ class MemberNow:
 class StackNow:
     """Servers that answered SSH, the swarm's own lists of nodes and services, and each member.
 
-    shown: the rows of each of the VIEWS. upkeep: what its owner should see to, or may want to know.
+    shown: the rows of each of the VIEWS. upkeep: maintenance advice for the stack's owner.
     checked: the report of `cluster-checks`, if the stack has that service.
     """
 
@@ -142,7 +141,7 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
     hostname, members = host.name, host.members
     found = ((view, view.places(outputs)) for view in VIEWS)
     places = {view: there[hostname] for view, there in found if hostname in there}
-    doors = certificate_doors(outputs).get(hostname, ())
+    endpoints = tls_endpoints(outputs).get(hostname, ())
     try:
         with connect(host.target(), deadline_seconds=PATIENCE_SECONDS) as session:
             nodes = _listed(session, "node")
@@ -155,19 +154,19 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
                     _ask_member(session, hostname, member, service) for member, service in members.items()
                 ),
                 rows={view: view.ask(session, hostname, place, outputs) for view, place in places.items()},
-                certificates=ask_certificates(session, hostname, doors),
+                certificates=ask_certificates(session, hostname, endpoints),
                 checked=checks.ask_checks(session, outputs["checks"]["service"])
                 if "checks" in outputs
                 else None,
             )
     except SshError as fault:
-        silent = tuple(MemberNow(member=member, server=hostname) for member in members)
+        unreachable = tuple(MemberNow(member=member, server=hostname) for member in members)
         return _Answer(
             hostname=hostname,
             problem=str(fault),
-            members=silent,
+            members=unreachable,
             rows={view: view.silent(hostname, place) for view, place in places.items()},
-            certificates=tuple(ShownNow(service=service, server=hostname) for service, _, _ in doors),
+            certificates=tuple(ShownNow(service=service, server=hostname) for service, _, _ in endpoints),
         )
 
 

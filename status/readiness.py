@@ -13,7 +13,7 @@ from status.view import View
 
 
 class Watch:
-    """Asks a stack again and again. A swarm service counts once it was seen complete."""
+    """Checks a stack repeatedly. A swarm service is required only once it was seen complete."""
 
     def __init__(self, outputs: Outputs) -> None:
         self._outputs = outputs
@@ -24,7 +24,7 @@ class Watch:
         return self.judge(ask_stack(self._outputs), out)
 
     def judge(self, now: StackNow, out: str | None) -> Readiness:
-        """The same from answers."""
+        """Judge a status that was already collected."""
         rows = {
             view: [row for row in shown if row.server != out]
             for view, shown in zip(VIEWS, now.shown, strict=False)

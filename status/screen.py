@@ -1,4 +1,4 @@
-"""The screen itself: tables made from the stack's outputs and from what its servers answered."""
+"""Renders the status screen from the stack's outputs and its servers' answers."""
 
 from collections.abc import Iterator
 
@@ -17,7 +17,7 @@ from status.tables import table_warnings
 
 
 def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableType]:
-    """The parts from top to bottom; trouble comes last, where the eye ends."""
+    """The parts from top to bottom. Problems come last, where they stay visible."""
     database = outputs.get("database", {})
     yield Text(f"stack {stack}: {_verdict(database, now)}", style="bold")
     yield ""
@@ -145,10 +145,10 @@ def _trouble(now: StackNow) -> Iterator[RenderableType]:
         if member.incident and member.incident != member.reason:
             yield Text(f"\n{member.member}: {member.incident.text} ({member.incident.code})", style="yellow")
         if member.evidence:
-            yield Text(_said(member), style="yellow")
+            yield Text(_log_lines(member), style="yellow")
         for warning in table_warnings(member.tables):
             yield Text(f"\n{warning}", style="yellow")
 
 
-def _said(member: MemberNow) -> str:
+def _log_lines(member: MemberNow) -> str:
     return "\n".join([f"\n{member.member} last logged:", *(f"  {line}" for line in member.evidence)])

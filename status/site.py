@@ -13,7 +13,7 @@ from status.view import View
 
 @dataclass(frozen=True, kw_only=True)
 class SiteNow:
-    """The site as one server answers with it; `fault` is why it does not."""
+    """The site's status on one server; `fault` is why it does not answer."""
 
     server: str
     fault: str = ""
@@ -21,12 +21,12 @@ class SiteNow:
 
 def site_ports(outputs: Outputs) -> dict[str, int]:
     """Server to the port of the site on it; none while it is off."""
-    doors = outputs.get("wordpress", {}).get("endpoints", ())
-    return {door["server"]: int(door["port"]) for door in doors}
+    endpoints = outputs.get("wordpress", {}).get("endpoints", ())
+    return {endpoint["server"]: int(endpoint["port"]) for endpoint in endpoints}
 
 
 def ask_site(session: Session, hostname: str, port: int) -> SiteNow:
-    """The login page, asked for on the server itself: it needs a replica and the database."""
+    """Request the login page on the server itself, which needs both a replica and the database."""
     return SiteNow(server=hostname, fault=page_fault(session, port))
 
 

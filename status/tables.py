@@ -1,4 +1,4 @@
-"""Tables whose rows are not alike on every member: a warning with its remedy, no fault of the cluster."""
+"""Warnings and remedies for tables that Galera replicates badly or not at all. The cluster is healthy."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ class TablesNow:
 
 
 def tables_now(lines: Iterable[str]) -> tuple[TablesNow, ...]:
-    """What services/galera/tables says: KIND COUNT TABLE ENGINE, with tabs between them."""
+    """Parse the output of services/galera/tables: KIND COUNT TABLE ENGINE, separated by tabs."""
     found: dict[str, TablesNow] = {}
     for line in lines:
         kind, count, table, engine = line.split("\t")

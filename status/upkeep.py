@@ -1,4 +1,4 @@
-"""Whether what runs is still mended by its makers, and what the stack has otherwise than a new one."""
+"""Maintenance advice: end-of-life or faulty releases, and settings that differ from those of a new stack."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
@@ -11,15 +11,15 @@ from settings.model import StackConfig
 from settings.shape import read_shape
 from status.live import StackNow
 
-#: The keys of the images of either flavor of the database, whose members tell their release themselves.
+#: The key of the database image, of either flavor. Its version comes from the members, not from the tag.
 _DATABASE = "database.image"
 
 
 def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Outputs) -> tuple[str, ...]:
-    """Sentences, each with what to write; none when all is well.
+    """One sentence for each concern, with the setting to change. Empty when all is well.
 
-    sections: the stack's configuration. outputs: the stack's. Nothing is said of the age of what new stacks
-    get on a stand-in cloud on this machine: nothing newer can be built for it.
+    sections: the stack's configuration. In the sandbox, the age of the default images is not reported, since
+    no newer ones can be built for it.
     """
     config = read_shape(dict(sections)).config
     ours = [(str(one["Image"]), found) for one in now.services if (found := _runs(one, config))]
@@ -48,7 +48,7 @@ def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
 
 
 def _tls(outputs: Outputs) -> default_tls.MemberTls | None:
-    """What the members have; None before an `up` has come to its end."""
+    """The members' deployed TLS modes; None before the first `up` has finished."""
     if "topology" not in outputs:
         return None
     is_shown = {"authority", "ownCertificate"} & outputs.get("database", {}).keys()
@@ -66,7 +66,7 @@ def _concerns(services: Sequence[tuple[lines.Product, str]], now: StackNow, toda
 
 
 def _runs(service: Mapping[str, Any], config: StackConfig) -> tuple[lines.Product, str] | None:
-    """What a service of the stack runs; nothing for others on its swarm, which no key of it names."""
+    """The product and release that a service runs. None for services that are not the stack's own."""
     found = lines.runs(str(service.get("Image")))
     if found is None:
         return None

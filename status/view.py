@@ -1,4 +1,4 @@
-"""What `make status` shows of a service: a row from each server that carries it, in a table of its own."""
+"""How `status` shows a service: a table with a row from each server that runs it."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -9,20 +9,19 @@ from rich.table import Table
 from client.outputs import Outputs
 from providers.ssh import Session
 
-Door = tuple[str, str, int]
-"""Service, address and port at which a certificate is shown."""
+TlsEndpoint = tuple[str, str, int]
+"""The service, address and port at which a certificate is presented."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class View:
     """name: the service in `status --json`, which also lists it under `problems` when it `fails`.
-    places: the servers that carry the service, each with what is needed to ask there; none if it is off.
-    ask: one of them, by its server's session, name and place. Raises SshError when the session breaks.
-    silent: the row of a server that does not answer, by its name and place.
-    table: all rows. fails: whether they are a failure for scripts (`make status` ends with 2).
+    places: the servers that run the service, each with what `ask` needs there; empty if it is off.
+    ask: queries one server, given its session, name and place. Raises SshError when the session breaks.
+    silent: the row of an unreachable server, given its name and place.
+    table: renders all rows. fails: whether they make the stack unhealthy (`status` exits with 2).
     as_json: the rows in `status --json`; the format is documented and must stay compatible.
-    doors: servers, each with one at which the service shows a certificate of the stack's authority.
-    """
+    doors: pairs of a server and an endpoint there that presents a certificate from the stack's CA."""
 
     name: str
     places: Callable[[Outputs], Mapping[str, Any]]
@@ -31,4 +30,4 @@ class View:
     table: Callable[[Outputs, Sequence[Any]], Table]
     fails: Callable[[Sequence[Any]], bool] = lambda _: False
     as_json: Callable[[Sequence[Any]], object] | None = None
-    doors: Callable[[Outputs], Iterable[tuple[str, Door]]] = lambda _: ()
+    doors: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()

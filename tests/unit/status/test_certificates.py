@@ -13,11 +13,11 @@ from status.certificates import (
     CertificatesNow,
     ShownNow,
     ask_certificates,
-    certificate_doors,
     certificate_table,
     certificate_trouble,
     certificates,
     succession,
+    tls_endpoints,
 )
 
 NOW = datetime.now(UTC).replace(microsecond=0)
@@ -52,7 +52,7 @@ def lines(*parts: Any) -> list[str]:
 
 
 def test_each_server_is_asked_at_its_own_doors(monkeypatch: pytest.MonkeyPatch) -> None:
-    doors = certificate_doors(outputs())
+    doors = tls_endpoints(outputs())
     assert doors == {
         "db-1": [("etcd", "10.0.0.1", 2380), ("consul", "10.0.0.1", 8501)],
         "db-2": [("etcd", "10.0.0.2", 2379)],
@@ -70,9 +70,9 @@ def test_members_are_asked_where_they_show_the_stacks_own(monkeypatch: pytest.Mo
     member = {"member": "galera-1", "host": "10.0.0.1", "port": 3306.0}
     hosts = [{"hostname": "db-1", "members": [{"member": "galera-1", "service": "galera-1"}]}]
     there = {"database": {"endpoints": [member]}, "access": {"hosts": hosts}}
-    assert certificate_doors(there) == {}
+    assert tls_endpoints(there) == {}
     there["database"]["authority"] = outputs()["etcd"]["authority"]  # type: ignore[call-overload]
-    doors = certificate_doors(there)
+    doors = tls_endpoints(there)
     assert doors == {"db-1": [("database", "10.0.0.1", 3306)]}
     monkeypatch.setattr(module, "sql_served_until", lambda _, host, port: end(port))
     shown = ask_certificates(object.__new__(Session), "db-1", doors["db-1"])
