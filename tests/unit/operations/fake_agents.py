@@ -1,10 +1,10 @@
-"""What the servers of backup agents answer, one after another."""
+"""A fake session that returns scripted answers of backup agents."""
 
 from collections.abc import Sequence
 
 from providers.ssh import Completed, Session
 
-#: The answer to where a restore would go.
+#: An agent's answer to `plan`.
 PLANNED = "full bbbb2222 1798000000 1-1-72\nlog cccc3333\nuntil 1798000600 1-1-90\n"
 
 

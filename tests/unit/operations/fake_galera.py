@@ -1,4 +1,4 @@
-"""Galera members for tests: what they say, and servers that answer for them."""
+"""Fake Galera members: their recovery state, and servers that report it."""
 
 import dataclasses
 from typing import Any
@@ -44,7 +44,7 @@ NOT_PRIMARY = "wsrep_cluster_status=non-Primary\nwsrep_last_committed=12\n"
 
 
 class FakeServer(Session):
-    """A server whose member answers with these texts, one after another; notes what it is sent."""
+    """A server that returns these answers in turn, and records what it receives."""
 
     def __init__(self, *answers: Completed) -> None:
         self.name, self._answers, self.sent = "db-1", list(answers), list[str]()
@@ -62,7 +62,7 @@ class FakeServer(Session):
         return sum("pc.bootstrap=true" in text for text in self.sent)
 
 
-def said(text: str, status: int = 0, error: str = "") -> Completed:
+def completed(text: str, status: int = 0, error: str = "") -> Completed:
     return Completed(exit_status=status, stdout=text, stderr=error)
 
 

@@ -1,4 +1,4 @@
-"""Servers of etcd members for tests: what they were told, and what they answer."""
+"""Fake servers of etcd members, which record their commands."""
 
 import json
 import re
@@ -12,31 +12,31 @@ _EXEC = re.compile(r'exec docker exec "\$c" (.*)$', re.MULTILINE)
 
 
 class FakeMember(Session):
-    """A member's server: notes what it is told, and answers as a healthy member of three would."""
+    """A member's server: logs each command, and answers like a healthy member of three."""
 
-    def __init__(self, number: int, said: list[tuple[str, str]]) -> None:
-        self.name, self.number, self._said = f"etcd-{number}", number, said
+    def __init__(self, number: int, commands: list[tuple[str, str]]) -> None:
+        self.name, self.number, self._commands = f"etcd-{number}", number, commands
         self.failing = ""
         self.breaks_off = False
         self.alarms = {"NOSPACE"}
-        """Those that stand until they are disarmed; one set for all members."""
+        """The active alarms, until they are disarmed; one set for all members."""
         self.alarms_come_back = False
         self.volume: Path | None = None
-        """A directory in the place of its volume, in which a real shell works."""
+        """A directory that serves as its volume, in which a real shell runs."""
         self.interrupted_by = ""
-        """Words of a command in the middle of which somebody presses Ctrl-C."""
+        """Part of a command during which the user presses Ctrl-C."""
         self.loses = ""
-        """Words of a command that works, but whose end nobody hears of."""
+        """Part of a command that succeeds, but whose session breaks before the result arrives."""
 
     def run(
         self, command: str, *, stdin: str | None = None, timeout_seconds: float, close_stdin: bool = True
     ) -> Completed:
         if self.breaks_off:
-            said = f"the SSH session to {self.name} broke off"
-            raise ConnectionLostError(said)
+            message = f"the SSH session to {self.name} broke off"
+            raise ConnectionLostError(message)
         found = _EXEC.search(command)
         text = found[1] if found else command.strip()
-        self._said.append((self.name, text))
+        self._commands.append((self.name, text))
         if self.failing and self.failing in text:
             return Completed(exit_status=1, stdout="", stderr="no")
         if "endpoint health" in text:
@@ -49,8 +49,8 @@ class FakeMember(Session):
         if self.volume is not None:
             done = self._worked(self.volume, text) or done
         if self.loses and self.loses in text:
-            said = f"the SSH session to {self.name} broke off"
-            raise ConnectionLostError(said)
+            message = f"the SSH session to {self.name} broke off"
+            raise ConnectionLostError(message)
         return done
 
     @staticmethod
@@ -64,11 +64,11 @@ class FakeMember(Session):
         return Completed(exit_status=done.returncode, stdout=done.stdout, stderr=done.stderr)
 
     def _health(self) -> Completed:
-        """As etcdctl 3.6.6 does: every member is called unhealthy, with status 1, while any alarm stands."""
-        told = {"endpoint": "https://127.0.0.1:2379", "health": not self.alarms, "took": "1ms"}
+        """Like etcdctl 3.6.6: every member is unhealthy, with status 1, while any alarm is active."""
+        health = {"endpoint": "https://127.0.0.1:2379", "health": not self.alarms, "took": "1ms"}
         if self.alarms:
-            told["error"] = f"Active Alarm(s): {' '.join(sorted(self.alarms))} "
-        return Completed(exit_status=int(bool(self.alarms)), stdout=json.dumps([told]), stderr="Error")
+            health["error"] = f"Active Alarm(s): {' '.join(sorted(self.alarms))} "
+        return Completed(exit_status=int(bool(self.alarms)), stdout=json.dumps([health]), stderr="Error")
 
     def _answer(self, text: str) -> str:
         if "endpoint status" in text:
@@ -84,9 +84,9 @@ class FakeMember(Session):
         return "image@sha256:1\n" if "service inspect" in text else ""
 
 
-def where(said: list[tuple[str, str]], words: str) -> list[int]:
+def where(commands: list[tuple[str, str]], words: str) -> list[int]:
     """Positions of the commands with these words."""
-    return [position for position, (_, text) in enumerate(said) if words in text]
+    return [position for position, (_, text) in enumerate(commands) if words in text]
 
 
 def server_of(member: Member) -> FakeMember:

@@ -1,4 +1,4 @@
-"""What backup agents are asked, and what is made of their answers."""
+"""Requests to the backup agents, and the parsing of their answers."""
 
 import json
 from datetime import UTC, datetime
@@ -22,7 +22,7 @@ LISTED = (
 )
 
 
-def test_the_newest_backup_comes_first_with_its_proof() -> None:
+def test_the_newest_backup_comes_first_with_its_restore_test() -> None:
     newest, oldest = stored(LISTED, "proof\tgalera-2\t1798000900\tbbbb2222 of then\nline\tx\t1\ty")
     assert (newest.id, newest.gtid, newest.size) == ("bbbb2222", "1-1-72", 5 << 30)
     assert newest.proven == datetime.fromtimestamp(1798000900, UTC)
@@ -30,7 +30,7 @@ def test_the_newest_backup_comes_first_with_its_proof() -> None:
     assert (oldest.member, oldest.until, oldest.proven) == ("galera-3", oldest.at, None)
 
 
-def test_the_list_says_what_keeps_restores_from_some_moments() -> None:
+def test_the_list_names_what_prevents_restores_to_some_times() -> None:
     assert troubles("line\tx\t1\ty\napart\tgalera-3\t5\tthey differ") == ["they differ"]
     assert troubles("line\tx\t1\ty") == []
 
@@ -45,17 +45,17 @@ def test_the_list_says_what_keeps_restores_from_some_moments() -> None:
         (" 1-1-4711 ", "", "1-1-4711"),
     ],
 )
-def test_a_moment_in_the_agents_words(to: str, backup: str, wanted: str) -> None:
+def test_a_target_in_the_agents_notation(to: str, backup: str, wanted: str) -> None:
     assert target(to, backup) == wanted
 
 
 @pytest.mark.parametrize("to", ["yesterday", "16:20", "1-1", "$(reboot)"])
-def test_what_is_no_moment(to: str) -> None:
+def test_an_invalid_time_is_refused(to: str) -> None:
     with pytest.raises(OperationError, match="is not a valid time"):
         target(to, "")
 
 
-def test_where_a_restore_would_go() -> None:
+def test_the_plan_describes_the_restore_point() -> None:
     assert read_plan(PLANNED, "-").text == "2026-12-23 04:36:40 UTC, the transaction 1-1-90"
     assert read_plan(PLANNED, "@1798000300").text == "2026-12-23 04:31:40 UTC"
     assert read_plan(PLANNED, "1-1-80").text == "the transaction 1-1-80"
@@ -73,7 +73,7 @@ def test_where_a_restore_would_go() -> None:
         read_plan("fault no backup is as old as that", "@5")
 
 
-def test_what_the_stack_declares_is_made_databases_first_with_secrets_in_clear() -> None:
+def test_declared_objects_come_databases_first_with_secrets_unwrapped() -> None:
     hidden = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "plaintext": '"p"'}
     state = {
         "deployment": {
@@ -105,7 +105,7 @@ def agent_with(monkeypatch: pytest.MonkeyPatch, *answers: Completed | Exception)
 
 
 def test_a_job_is_followed_over_a_lost_session_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    told: list[str] = []
+    lines: list[str] = []
     agent = agent_with(
         monkeypatch,
         says(""),
@@ -113,17 +113,17 @@ def test_a_job_is_followed_over_a_lost_session_to_its_end(monkeypatch: pytest.Mo
         UnreachableError("gone"),
         says("0\ntwo\n2026-12-22 13:47:50 0 [Warning] Could not increase number of max_open_files\n\n"),
     )
-    agent.run("take", tell=told.append)
-    assert told == ["galera-2: one", "galera-2: two"]
+    agent.run("take", tell=lines.append)
+    assert lines == ["galera-2: one", "galera-2: two"]
 
 
-def test_a_job_that_fails_is_an_error_in_its_own_words(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_job_raises_its_last_output_line(monkeypatch: pytest.MonkeyPatch) -> None:
     agent = agent_with(monkeypatch, says(""), says("1\nthe volume is full\n"))
     with pytest.raises(OperationError, match="galera-2 failed: the volume is full"):
         agent.run("take", tell=lambda _: None)
 
 
-def test_every_account_is_made_that_can_be(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_one_failing_account_does_not_block_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
     users = [
         {"type": "pulumi-python:dynamic/galera:DatabaseUser", "outputs": {"user": user}}
         for user in ("reports", "shop")

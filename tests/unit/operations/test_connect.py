@@ -51,11 +51,13 @@ def test_settings_follow_the_stack(
     assert note in printed.err
 
 
-@pytest.mark.parametrize(("wanted", "said"), [("ca", "database.tls"), ("haproxy", "loadBalancer.enabled")])
+@pytest.mark.parametrize(
+    ("wanted", "expected"), [("ca", "database.tls"), ("haproxy", "loadBalancer.enabled")]
+)
 def test_what_the_stack_lacks_is_refused_by_itself_and_left_out_of_the_overview(
-    wanted: str, said: str, capsys: pytest.CaptureFixture[str]
+    wanted: str, expected: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with pytest.raises(OperationError, match=said):
+    with pytest.raises(OperationError, match=expected):
         show(stack(), {}, Request(format=wanted))
     show(stack(), {}, Request())
     assert f"### {wanted}" not in capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""What `check-consistency` concludes from its readings, what it tells the operator, and what it refuses."""
+"""What `check-consistency` concludes from its readings, what it reports, and what it refuses."""
 
 import pytest
 from hypothesis import given
@@ -66,7 +66,7 @@ def test_row_counts_decide_where_a_table_is_too_large_to_lock() -> None:
     assert outcome([Observation(readings={"a": large, "b": large})] * 3) == "undecided"
 
 
-def told(different: dict[Item, Observation]) -> str:
+def reported(different: dict[Item, Observation]) -> str:
     return "\n".join(report(Verdict(different=different), MEMBERS, 7, "prod"))
 
 
@@ -84,20 +84,20 @@ def told(different: dict[Item, Observation]) -> str:
     ],
 )
 def test_the_report_names_member_object_and_repair(values: str, words: str, resyncs: list[str]) -> None:
-    text = told({TABLE: seen(values)})
+    text = reported({TABLE: seen(values)})
     assert f"table `a`.`t`: {words}" in text
     commands = [line.strip() for line in text.splitlines() if "galera-swarm resync" in line]
     assert commands == [f"galera-swarm resync --member {one} --stack prod" for one in resyncs]
 
 
 def test_rows_that_are_not_replicated_are_not_resynced_away() -> None:
-    text = told({ROWS: seen("abb", is_replicated=False)})
+    text = reported({ROWS: seen("abb", is_replicated=False)})
     assert "into an InnoDB table" in text
     assert "galera-swarm resync" not in text
 
 
 def test_a_name_cannot_drive_the_terminal() -> None:
-    assert "`\\x1b[2J`" in told({Item("database", "`\x1b[2J`"): seen("a--")})
+    assert "`\\x1b[2J`" in reported({Item("database", "`\x1b[2J`"): seen("a--")})
 
 
 def answer(state: str = "Synced", version: str = "11.8.9-MariaDB-log", *incidents: Incident) -> Answer:

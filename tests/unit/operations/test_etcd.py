@@ -1,4 +1,4 @@
-"""Snapshot and defragmentation: who is asked, in which order, and what does not count as an answer."""
+"""etcd snapshots and defragmentation: which members are used, in which order, and what may fail."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -16,21 +16,27 @@ from tests.unit.operations.fake_member import FakeMember, failing, server_of, wh
 
 
 def test_defragmentation_takes_the_leader_last_and_waits_for_all(
-    members: list[Member], said: list[tuple[str, str]]
+    members: list[Member], commands: list[tuple[str, str]]
 ) -> None:
     defragment(members)
-    assert [said[position][0] for position in where(said, " defrag")] == ["etcd-2", "etcd-3", "etcd-1"]
-    first, second, _ = where(said, " defrag")
-    healthy = {said[position][0] for position in where(said, "endpoint health") if first < position < second}
+    assert [commands[position][0] for position in where(commands, " defrag")] == [
+        "etcd-2",
+        "etcd-3",
+        "etcd-1",
+    ]
+    first, second, _ = where(commands, " defrag")
+    healthy = {
+        commands[position][0] for position in where(commands, "endpoint health") if first < position < second
+    }
     assert healthy == {"etcd-1", "etcd-2", "etcd-3"}
-    (disarmed,) = where(said, "alarm disarm")
-    assert max(where(said, " defrag")) < disarmed < max(where(said, "endpoint health"))
+    (disarmed,) = where(commands, "alarm disarm")
+    assert max(where(commands, " defrag")) < disarmed < max(where(commands, "endpoint health"))
 
 
 @pytest.mark.parametrize("alarms", [(), ("CORRUPT",), ("CORRUPT", "NOSPACE")])
 def test_only_the_alarm_of_a_full_database_is_cleared(
     members: list[Member],
-    said: list[tuple[str, str]],
+    commands: list[tuple[str, str]],
     monkeypatch: pytest.MonkeyPatch,
     alarms: tuple[str, ...],
 ) -> None:
@@ -40,14 +46,14 @@ def test_only_the_alarm_of_a_full_database_is_cleared(
     if alarms:
         with pytest.raises(OperationError, match="CORRUPT"):
             defragment(members)
-        assert not where(said, " defrag")
+        assert not where(commands, " defrag")
     else:
         defragment(members)
-        assert len(where(said, " defrag")) == 3
-    assert not where(said, "alarm disarm")
+        assert len(where(commands, " defrag")) == 3
+    assert not where(commands, "alarm disarm")
 
 
-def test_a_database_that_is_full_of_what_it_holds_needs_another_quota(members: list[Member]) -> None:
+def test_a_database_that_is_still_full_needs_a_larger_quota(members: list[Member]) -> None:
     server_of(members[0]).alarms_come_back = True
     with pytest.raises(OperationError, match=r"etcd\.quotaMb"):
         defragment(members)
@@ -76,7 +82,7 @@ def target(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 )
 def test_a_snapshot_comes_from_the_first_member_with_a_quorum_that_gives_one(
     members: list[Member],
-    said: list[tuple[str, str]],
+    commands: list[tuple[str, str]],
     target: Path,
     broken: dict[int, str],
     stale: bool,
@@ -86,7 +92,7 @@ def test_a_snapshot_comes_from_the_first_member_with_a_quorum_that_gives_one(
         failing(members[number - 1], words)
     snapshot(members, target, allow_stale=stale)
     assert target.read_text() == f"etcd-{giver} /volumes/etcd-data/snapshot.part"
-    assert said[-1] == (f"etcd-{giver}", "rm -f /volumes/etcd-data/snapshot.part*")
+    assert commands[-1] == (f"etcd-{giver}", "rm -f /volumes/etcd-data/snapshot.part*")
 
 
 @pytest.mark.parametrize(
@@ -100,7 +106,7 @@ def test_no_snapshot_says_why(members: list[Member], target: Path, words: str, r
     assert not target.exists()
 
 
-def test_a_member_that_breaks_off_is_not_the_last_one(members: list[Member], target: Path) -> None:
+def test_after_a_broken_session_the_next_member_is_tried(members: list[Member], target: Path) -> None:
     server_of(members[0]).breaks_off = True
     snapshot(members, target)
     assert target.read_text().startswith("etcd-2 ")
@@ -115,7 +121,7 @@ def test_a_member_that_breaks_off_is_not_the_last_one(members: list[Member], tar
         ((1, 2, 3), True, "no server of an etcd member is reachable"),
     ],
 )
-def test_only_a_snapshot_does_without_a_server(
+def test_only_a_snapshot_tolerates_an_unreachable_server(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
     silent: tuple[int, ...],
@@ -125,8 +131,8 @@ def test_only_a_snapshot_does_without_a_server(
     @contextmanager
     def connect(number: int, *, deadline_seconds: float) -> Iterator[FakeMember]:
         if number in silent:
-            said = "no SSH session"
-            raise UnreachableError(said)
+            message = "no SSH session"
+            raise UnreachableError(message)
         yield FakeMember(number, [])
 
     monkeypatch.setattr(cluster, "targets", lambda _: {f"db-{n}": n for n in (1, 2, 3)})
@@ -138,16 +144,18 @@ def test_only_a_snapshot_does_without_a_server(
         return
     with members_of(outputs, skip_silent=skip) as members:
         assert [member.name for member in members] == [f"etcd-{n}" for n in met]
-    told = capsys.readouterr().err
-    assert [number for number in (1, 2, 3) if f"etcd-{number} is skipped" in told] == list(silent)
+    stderr = capsys.readouterr().err
+    assert [number for number in (1, 2, 3) if f"etcd-{number} is skipped" in stderr] == list(silent)
 
 
-def test_a_stack_without_etcd_says_how_to_have_one() -> None:
+def test_a_stack_without_etcd_gets_a_hint_to_enable_it() -> None:
     with pytest.raises(OperationError, match=r"etcd\.enabled"), members_of({}):
         pass
 
 
-def test_a_member_that_stays_sick_is_named(members: list[Member], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_member_that_stays_unhealthy_is_named(
+    members: list[Member], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(cluster, "HEALTHY_SECONDS", 0.0)
     failing(members[2], "endpoint health")
     with pytest.raises(OperationError, match=r"not every member is healthy.*etcd-3"):

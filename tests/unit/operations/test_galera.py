@@ -1,4 +1,4 @@
-"""Promotion: who may become Primary, what is shown before, and what is left when it does not come about."""
+"""`promote`: which member may become Primary, the warnings before it, and its failures."""
 
 import io
 from collections.abc import Sequence
@@ -26,11 +26,11 @@ from tests.unit.operations.fake_galera import (
     UUID,
     WAS,
     FakeServer,
+    completed,
     member,
-    said,
 )
 
-#: What the members say, what is asked for, who is promoted.
+#: The members' state, the options, and the promoted member.
 PROMOTED: list[tuple[str, list[Evidence], dict[str, str], str]] = [
     ("the only one that runs", [member(1, **SILENT), member(2), member(3, **SILENT)], {}, "galera-2"),
     ("the most advanced", [member(1), member(2, seqno=12), member(3, **SILENT)], {}, "galera-2"),
@@ -46,7 +46,7 @@ PROMOTED: list[tuple[str, list[Evidence], dict[str, str], str]] = [
         "galera-1",
     ),
 ]
-#: What the members say, what is asked for, words of the refusal.
+#: The members' state, the options, and the expected refusal.
 REFUSED: list[tuple[str, list[Evidence], dict[str, str], str]] = [
     ("a Primary", [member(1), member(2, "primary")], {}, "galera-2 is Primary"),
     ("a Primary, forced", [member(1), member(2, "primary")], {"forced": "galera-1"}, "galera-2 is Primary"),
@@ -107,7 +107,7 @@ def test_refuses(seen: list[Evidence], asked: dict[str, str], words: str) -> Non
         judge(seen, **asked)
 
 
-def test_what_cannot_be_judged_is_said_before() -> None:
+def test_uncertainties_are_warned_about() -> None:
     warnings = "\n".join(judge([member(1), member(2, **SILENT), member(3, "failed", None)]).warnings)
     assert "galera-2 is unreachable (its server does not answer)" in warnings
     assert "there will be two clusters until" in warnings
@@ -165,7 +165,10 @@ def run(confirm: bool = True, **words: str) -> None:
 
 def test_shows_asks_promotes_and_shows(reach: Any, capsys: pytest.CaptureFixture[str]) -> None:
     server = FakeServer(
-        said(LONELY), said(LONELY), said("promoted"), said(WAS + "wsrep_cluster_status=Primary")
+        completed(LONELY),
+        completed(LONELY),
+        completed("promoted"),
+        completed(WAS + "wsrep_cluster_status=Primary"),
     )
     reach(server)
     run()
@@ -175,12 +178,12 @@ def test_shows_asks_promotes_and_shows(reach: Any, capsys: pytest.CaptureFixture
     assert "primary" in shown.split("would become")[1]
 
 
-DENIED = said("", 1, "its server does not answer root: ERROR 1045 (28000): Access denied")
+DENIED = completed("", 1, "its server does not answer root: ERROR 1045 (28000): Access denied")
 
 
-def test_a_password_that_its_container_does_not_have_is_asked_for(reach: Any) -> None:
-    primary = said(WAS + "wsrep_cluster_status=Primary")
-    server = FakeServer(said(LONELY), said(LONELY), DENIED, said("promoted"), primary)
+def test_prompts_for_the_password_if_the_containers_is_refused(reach: Any) -> None:
+    primary = completed(WAS + "wsrep_cluster_status=Primary")
+    server = FakeServer(completed(LONELY), completed(LONELY), DENIED, completed("promoted"), primary)
     reach(server)
     run(password="it's new")
     assert "it's" not in server.sent[2]
@@ -188,15 +191,15 @@ def test_a_password_that_its_container_does_not_have_is_asked_for(reach: Any) ->
     assert not any("new" in command for command in server.commands)
 
 
-def test_a_wrong_password_ends_it(reach: Any) -> None:
-    server = FakeServer(said(LONELY), said(LONELY), DENIED)
+def test_a_wrong_password_aborts_the_promotion(reach: Any) -> None:
+    server = FakeServer(completed(LONELY), completed(LONELY), DENIED)
     reach(server)
     with pytest.raises(OperationError, match="was not promoted: its server does not answer root"):
         run(password="wrong")
     assert server.promotions == 2
 
 
-def test_where_nobody_can_type_a_password_the_remedy_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_a_terminal_the_remedy_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sys.stdin", io.StringIO())
     with pytest.raises(OperationError, match=r"galera-1 was not promoted.*on a terminal.*--member"):
         promote.typed_password("galera-1")
@@ -205,14 +208,17 @@ def test_where_nobody_can_type_a_password_the_remedy_is_named(monkeypatch: pytes
 @pytest.mark.parametrize(
     ("answers", "words"),
     [
-        ([said(LONELY), said(LONELY), said("", 1, "it did not become Primary")], "it did not become Primary"),
-        ([said(LONELY), said(LONELY.replace("=12", "=13"))], "state has changed in the meantime"),
-        ([said(LONELY), said(WAS + "wsrep_cluster_status=Primary")], "galera-1 is Primary"),
-        ([said("", 3, "its container is paused")], "no member is running without quorum"),
+        (
+            [completed(LONELY), completed(LONELY), completed("", 1, "it did not become Primary")],
+            "it did not become Primary",
+        ),
+        ([completed(LONELY), completed(LONELY.replace("=12", "=13"))], "state has changed in the meantime"),
+        ([completed(LONELY), completed(WAS + "wsrep_cluster_status=Primary")], "galera-1 is Primary"),
+        ([completed("", 3, "its container is paused")], "no member is running without quorum"),
     ],
     ids=["fails", "moves", "is back by itself", "frozen"],
 )
-def test_says_why_it_did_not(reach: Any, answers: Sequence[Completed], words: str) -> None:
+def test_a_failed_promotion_reports_its_reason(reach: Any, answers: Sequence[Completed], words: str) -> None:
     server = FakeServer(*answers)
     reach(server)
     with pytest.raises(OperationError, match=words):
@@ -221,7 +227,7 @@ def test_says_why_it_did_not(reach: Any, answers: Sequence[Completed], words: st
 
 
 def test_without_a_yes_nothing_is_changed(reach: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    server = FakeServer(said(LONELY))
+    server = FakeServer(completed(LONELY))
     reach(server)
     with pytest.raises(OperationError, match="nothing was changed"):
         run(confirm=False)
@@ -231,7 +237,7 @@ def test_without_a_yes_nothing_is_changed(reach: Any, monkeypatch: pytest.Monkey
     assert server.promotions == 0
 
 
-def test_a_server_that_does_not_answer_is_a_silent_member(
+def test_a_member_on_an_unreachable_server_is_shown_as_unreachable(
     reach: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     reach(None)

@@ -1,4 +1,4 @@
-"""What promotion runs inside a member: a point is noted before, and taken back when nothing comes of it."""
+"""promote.sh extends the lineage before the promotion, and reverts that if the promotion fails."""
 
 import subprocess
 from pathlib import Path
@@ -11,7 +11,7 @@ from providers.ssh import Target
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
 
-#: A client whose server becomes Primary by the statement that makes it so, unless it is told to hold out.
+#: A client whose server becomes Primary on `pc.bootstrap`, unless HOLDS_OUT is set.
 CLIENT = """
 echo "$@" >>"$run_dir/statements"
 grep -qxF "password=\\"${TAKES-secret}\\"" "$run_dir/promote.cnf" 2>/dev/null || [[ $* != *promote.cnf* ]] ||
@@ -35,7 +35,7 @@ esac
 
 @pytest.fixture
 def lonely(tmp_path: Path) -> Shell:
-    """A member that runs and has lost its quorum; its history was bootstrapped again before, at 7."""
+    """A running member that has lost its quorum. Its lineage has an earlier bootstrap at 7."""
     peers = FakePeers(tmp_path)
     peers.program("mariadb", CLIENT)
     shell = peers.member("galera-1", "10.0.0.1")
@@ -71,7 +71,7 @@ def lineage(shell: Shell) -> str:
 
 
 @pytest.mark.parametrize("release", [{}, {"HAS_PLUGIN": "yes"}], ids=["10.11", "11.8"])
-def test_the_point_is_noted_and_the_password_is_in_no_argument(
+def test_the_lineage_is_extended_and_the_password_is_in_no_argument(
     lonely: Shell, release: dict[str, str]
 ) -> None:
     done = run(lonely, "promote.sh", **release)
@@ -84,7 +84,7 @@ def test_the_point_is_noted_and_the_password_is_in_no_argument(
     assert not list(lonely.run_dir.glob("promote.[co]*"))
 
 
-def test_while_the_password_rolls_it_takes_the_operators(lonely: Shell) -> None:
+def test_during_a_password_rotation_the_operators_password_is_used(lonely: Shell) -> None:
     denied = run(lonely, "promote.sh", TAKES="it's new")
     assert denied.returncode == 1
     assert "does not answer root: ERROR 1045" in denied.stderr
@@ -96,7 +96,7 @@ def test_while_the_password_rolls_it_takes_the_operators(lonely: Shell) -> None:
 
 
 @pytest.mark.parametrize("before", ["7/aa\n", "7/aa,9/bb\n7/aa\n", ""], ids=["one", "two lines", "none"])
-def test_nothing_is_noted_when_it_does_not_become_primary(lonely: Shell, before: str) -> None:
+def test_the_lineage_is_unchanged_if_it_does_not_become_primary(lonely: Shell, before: str) -> None:
     (lonely.keep / "lineage").write_text(before)
     if not before:
         (lonely.keep / "lineage").unlink()
@@ -123,7 +123,7 @@ def test_only_a_member_that_lost_its_quorum(lonely: Shell, phase: str, status: s
     assert lineage(lonely) == "7/aa\n"
 
 
-def test_its_evidence(lonely: Shell) -> None:
+def test_the_query_reports_the_members_recovery_state(lonely: Shell) -> None:
     member = Member(
         name="galera-1",
         service="galera-1",

@@ -1,4 +1,4 @@
-"""What `operations.guests` takes from the configuration without asking it."""
+"""The defaults that `operations.guests` shares with the settings."""
 
 from operations.guests.left import DEFAULT_PREFIX
 from settings.model.servers import Servers

@@ -1,4 +1,4 @@
-"""Rotation of a stack's SSH key: killed anywhere, every server stays open to the key in the checkout."""
+"""SSH key rotation: wherever it is killed, every server still accepts the project's key file."""
 
 import subprocess
 from pathlib import Path
@@ -11,7 +11,7 @@ from operations.rotation.ssh_key import ADMIT, RETIRE, KeyFiles, public_half, ro
 from providers.ssh import Login
 from tools.errors import ToolError
 
-DOORS = [
+HOSTS = [
     Host(name=f"db-{n}", login=Login(address=f"10.0.0.{n}", host_key="ssh-ed25519 AAAA"), members={})
     for n in (1, 2, 3)
 ]
@@ -22,21 +22,21 @@ class KilledError(Exception):
 
 
 class FakeServers:
-    """Servers by their authorized keys; may be killed before or after the n-th act, or have one silent."""
+    """Servers as sets of authorized keys. The run can be killed at the n-th step, or a server be down."""
 
     def __init__(self, first: str, *, kill_at: int | None = None, silent: str = "") -> None:
-        self.keys = {door.name: {first} for door in DOORS}
+        self.keys = {host.name: {first} for host in HOSTS}
         self.acts, self.kill_at, self.silent = 0, kill_at, silent
 
-    def __call__(self, door: Host, key: Path, script: str, stdin: str) -> None:
+    def __call__(self, host: Host, key: Path, script: str, stdin: str) -> None:
         self.act()
-        if door.name == self.silent or body(public_half(key)) not in self.keys[door.name]:
-            message = f"{door.name} does not let this key in"
+        if host.name == self.silent or body(public_half(key)) not in self.keys[host.name]:
+            message = f"{host.name} does not let this key in"
             raise ToolError(message)
         if script == ADMIT:
-            self.keys[door.name].add(body(stdin))
+            self.keys[host.name].add(body(stdin))
         elif script == RETIRE:
-            self.keys[door.name].discard(body(stdin))
+            self.keys[host.name].discard(body(stdin))
         self.act()
 
     def act(self) -> None:
@@ -65,11 +65,11 @@ def halves(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def exchanged(files: KeyFiles, servers: FakeServers) -> None:
     def settle() -> None:
-        """The engine reaches every server with the key of the checkout."""
-        for door in DOORS:
-            servers(door, files.current, "exit 0", "")
+        """Like Pulumi, reach every server with the project's key."""
+        for host in HOSTS:
+            servers(host, files.current, "exit 0", "")
 
-    rotate(files, DOORS, comment="test", settle=settle, reach=servers)
+    rotate(files, HOSTS, comment="test", settle=settle, reach=servers)
 
 
 @pytest.mark.usefixtures("halves")
@@ -80,12 +80,12 @@ def test_afterwards_the_servers_take_the_new_key_only(tmp_path: Path) -> None:
     exchanged(files, servers)
     new = body(public_half(files.current))
     assert new != "old"
-    assert servers.keys == {door.name: {new} for door in DOORS}
+    assert servers.keys == {host.name: {new} for host in HOSTS}
     assert [path.name for path in tmp_path.iterdir()] == ["key"]
 
 
 @pytest.mark.usefixtures("halves")
-def test_killed_anywhere_nobody_is_locked_out_and_the_next_run_ends_it(tmp_path: Path) -> None:
+def test_a_kill_at_any_step_locks_nobody_out_and_the_next_run_finishes(tmp_path: Path) -> None:
     for kill_at in range(1, 25):
         files = KeyFiles(tmp_path / str(kill_at) / "key")
         files.current.parent.mkdir()
@@ -102,7 +102,7 @@ def test_killed_anywhere_nobody_is_locked_out_and_the_next_run_ends_it(tmp_path:
 
 
 @pytest.mark.usefixtures("halves")
-def test_killed_between_the_two_steps_of_the_swap_it_is_ended(tmp_path: Path) -> None:
+def test_a_kill_in_the_middle_of_the_swap_is_recovered(tmp_path: Path) -> None:
     files = KeyFiles(tmp_path / "key")
     for path, word in ((files.current, "old"), (files.going, "old"), (files.coming, "new")):
         path.write_text(f"ssh-ed25519 {word}")
@@ -110,12 +110,12 @@ def test_killed_between_the_two_steps_of_the_swap_it_is_ended(tmp_path: Path) ->
     for keys in servers.keys.values():
         keys.add("new")
     exchanged(files, servers)
-    assert servers.keys == {door.name: {"new"} for door in DOORS}
+    assert servers.keys == {host.name: {"new"} for host in HOSTS}
     assert files.current.read_text() == "ssh-ed25519 new"
 
 
 @pytest.mark.usefixtures("halves")
-def test_a_silent_server_stops_it_before_the_old_key_is_given_up(tmp_path: Path) -> None:
+def test_an_unreachable_server_stops_it_before_the_old_key_is_removed(tmp_path: Path) -> None:
     files = KeyFiles(tmp_path / "key")
     files.current.write_text("ssh-ed25519 old")
     servers = FakeServers("old", silent="db-2")
@@ -126,7 +126,7 @@ def test_a_silent_server_stops_it_before_the_old_key_is_given_up(tmp_path: Path)
 
 
 @pytest.mark.parametrize(("name", "kind"), [("key.next", "ssh-ed25519 "), ("ssh_rsa.next", "ssh-rsa ")])
-def test_a_key_is_made_whole_without_its_public_file_and_once(tmp_path: Path, name: str, kind: str) -> None:
+def test_a_key_is_generated_once_and_without_a_public_file(tmp_path: Path, name: str, kind: str) -> None:
     path = tmp_path / name
     key_rotation._make(path, "galera-swarm-dev")
     first = public_half(path)
@@ -137,7 +137,7 @@ def test_a_key_is_made_whole_without_its_public_file_and_once(tmp_path: Path, na
     assert [entry.name for entry in tmp_path.iterdir()] == [name]
 
 
-def test_what_is_no_key_is_said_so(tmp_path: Path) -> None:
+def test_an_invalid_key_file_is_reported(tmp_path: Path) -> None:
     (tmp_path / "key").write_text("nothing")
     with pytest.raises(ToolError, match="not a usable private SSH key"):
         public_half(tmp_path / "key")
@@ -146,7 +146,7 @@ def test_what_is_no_key_is_said_so(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "before", ["", "ssh-rsa AAAAold a@b\n", "ssh-rsa AAAAold a@b", "# note\nssh-rsa AAAAold a@b\n\n"]
 )
-def test_the_scripts_put_a_key_beside_the_others_and_take_it_away(tmp_path: Path, before: str) -> None:
+def test_the_scripts_add_and_remove_a_key_and_keep_the_others(tmp_path: Path, before: str) -> None:
     file = tmp_path / ".ssh" / "authorized_keys"
     file.parent.mkdir()
     file.write_text(before)

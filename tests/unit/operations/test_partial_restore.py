@@ -1,4 +1,4 @@
-"""The command line of a partial restore and of a search, and moments as people write them."""
+"""The command line of a partial restore and of a search, and the parsing of times."""
 
 from datetime import UTC, datetime
 

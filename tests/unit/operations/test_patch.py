@@ -152,7 +152,9 @@ def test_an_outage_has_to_be_accepted() -> None:
     ("members", "managers", "etcd", "lost"),
     [(3, 3, 3, []), (2, 3, 0, []), (1, 3, 0, ["the database"]), (3, 1, 2, ["the swarm", "etcd"])],
 )
-def test_what_cannot_spare_a_server(members: int, managers: int, etcd: int, lost: list[str]) -> None:
+def test_which_services_lose_their_quorum_without_a_server(
+    members: int, managers: int, etcd: int, lost: list[str]
+) -> None:
     login = {"address": "192.0.2.1", "hostKey": "ssh-ed25519 AAAA"}
     hosts = [{**login, "hostname": name, "member": name * (n < members)} for n, name in enumerate(NAMES)]
     outputs = {

@@ -107,10 +107,10 @@ def test_a_failure_ends_the_silence_at_once(manager: FakeAlertmanager) -> None:
 def test_an_alertmanager_that_is_down_or_forgets_stops_no_work(
     manager: FakeAlertmanager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    manager.is_down, said = True, io.StringIO()
-    monkeypatch.setattr("sys.stderr", said)
+    manager.is_down, stderr = True, io.StringIO()
+    monkeypatch.setattr("sys.stderr", stderr)
     with planned_work(OUTPUTS, "patch"):
-        await_condition("a warning", lambda: "not silenced yet: it is down" in said.getvalue(), 60, 0.01)
+        await_condition("a warning", lambda: "not silenced yet: it is down" in stderr.getvalue(), 60, 0.01)
         manager.is_down = False
         await_condition("a silence", lambda: manager.mutes("MemberDown"), 60, 0.01)
         manager.forgets = True

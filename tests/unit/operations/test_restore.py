@@ -1,4 +1,4 @@
-"""In which order a restore asks agents and swarm; above all, when nothing is touched."""
+"""The order of a restore's requests to the agents and the swarm, and above all when nothing is touched."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -21,15 +21,15 @@ OUTPUTS: dict[str, Any] = {
 
 
 class World:
-    """Three agents; `done` is what they, and the swarm, were told."""
+    """Three agents; `done` logs the requests to them and to the swarm."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.done: list[str] = []
         self.states = dict.fromkeys(("galera-1", "galera-2", "galera-3"), "from=\nswapped=\nreached=1-1-90\n")
         self.answers = {"plan": PLANNED, "turn": "galera-3", "archive": "", "unreplicated": "[]"}
         self.broken = ""
-        self.told: list[str] = []
-        """What the monitoring hears, and when members are stopped or started."""
+        self.events: list[str] = []
+        """The planned-work events, and when members are stopped or started."""
         self.agents = [
             Agent(
                 member=f"galera-{n}",
@@ -49,7 +49,7 @@ class World:
                 self, command: str, *, doing: str, stdin: str | None = None, timeout_seconds: float = 60.0
             ) -> str:
                 if "scale" in command:
-                    world.told.append("scaled")
+                    world.events.append("scaled")
                     world.done.append(command.removeprefix("docker service scale --detach "))
                 return ""
 
@@ -66,9 +66,9 @@ class World:
 
         @contextmanager
         def fake_planned_work(_outputs: object, _command: str, *, stops_database: bool) -> Iterator[None]:
-            world.told.append("begun" if stops_database else "begun, but NoPrimary would fire")
+            world.events.append("begun" if stops_database else "begun, but NoPrimary would fire")
             yield
-            world.told.append("succeeded")
+            world.events.append("succeeded")
 
         monkeypatch.setattr(module, "planned_work", fake_planned_work)
         monkeypatch.setattr(Agent, "session", Swarm(()))
@@ -101,24 +101,24 @@ STOPPED, STARTED = (" ".join(f"galera-{n}={count}" for n in (1, 2, 3)) for count
 END = ["synced", "accounts", "settle galera-1", "settle galera-2", "settle galera-3"]
 
 
-def test_data_is_ready_before_anybody_stops(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_data_is_ready_before_any_member_stops(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(monkeypatch)
     world.restore()
     assert world.done == [f"galera-1 fetch {UUID} bbbb2222 -", STOPPED, *SWAPS, STARTED, *END]
 
 
-def test_no_alert_comes_of_members_that_stand_still_by_order(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_alerts_are_silenced_while_the_members_are_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(monkeypatch)
     world.restore()
-    assert world.told == ["begun", "scaled", "scaled", "succeeded"]
+    assert world.events == ["begun", "scaled", "scaled", "succeeded"]
 
 
-def test_the_alert_comes_when_a_restore_breaks_off(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_silence_ends_when_a_restore_fails(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(monkeypatch)
     world.broken = "swap galera-2"
     with pytest.raises(OperationError, match="run the command again"):
         world.restore()
-    assert world.told == ["begun", "scaled"]
+    assert world.events == ["begun", "scaled"]
 
 
 @pytest.mark.parametrize(("broken", "means_it"), [("state galera-3", True), ("", False)])
@@ -130,7 +130,7 @@ def test_nothing_is_touched(monkeypatch: pytest.MonkeyPatch, broken: str, means_
     assert world.done == []
 
 
-def test_broken_off_in_the_swap_it_is_finished(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_restore_interrupted_in_the_swap_is_resumed(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(monkeypatch)
     world.broken = "swap galera-2"
     with pytest.raises(OperationError, match="run the command again"):
@@ -144,7 +144,7 @@ def test_broken_off_in_the_swap_it_is_finished(monkeypatch: pytest.MonkeyPatch) 
 def test_an_account_that_cannot_be_made_does_not_keep_the_restore_open(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Such as one with a grant on a table that was not there yet: the next restore could never begin."""
+    """For example one with a grant on a table that did not exist yet: it would block every later restore."""
     world = World(monkeypatch)
 
     def recreate_declared(_: str) -> None:
@@ -157,8 +157,8 @@ def test_an_account_that_cannot_be_made_does_not_keep_the_restore_open(
     assert world.done[-4:] == ["synced", *END[2:]]
 
 
-def test_broken_off_behind_the_swap_nobody_stops_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Clients have been back for long."""
+def test_resuming_after_the_swap_stops_no_member_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Clients have long since reconnected."""
     world = World(monkeypatch)
     world.interrupt("serves=yes", "serves=yes")
     world.states["galera-3"] = "from=\nswapped=\nserves=yes"  # it has a new volume by now
@@ -213,8 +213,8 @@ def test_space_is_checked_on_every_member_before_any_work(monkeypatch: pytest.Mo
     assert world.done[0].startswith("galera-2 fetch"), "only that member has space for the logs too"
 
 
-def test_a_server_that_is_lost_while_all_stand_still_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its service is to start all the same: another server may carry it one day."""
+def test_a_server_that_is_lost_during_the_outage_is_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its service is scaled up anyway, since a replacement server may run it later."""
     world = World(monkeypatch)
     world.interrupt("untouched=yes", "swapped=")
     world.broken = "state galera-3"
@@ -238,14 +238,14 @@ def test_another_member_takes_the_data_if_the_first_is_lost_with_it(monkeypatch:
 
 
 @pytest.mark.parametrize("absent", [("galera-4",), ("galera-1", "galera-2", "galera-3")])
-def test_who_cannot_be_absent(monkeypatch: pytest.MonkeyPatch, absent: tuple[str, ...]) -> None:
+def test_invalid_absent_members_are_refused(monkeypatch: pytest.MonkeyPatch, absent: tuple[str, ...]) -> None:
     world = World(monkeypatch)
     with pytest.raises(OperationError, match="--absent"):
         world.restore(*absent)
     assert world.done == []
 
 
-def test_nobody_stops_unless_every_member_has_space_for_the_restored_data(
+def test_no_member_stops_unless_all_have_space_for_the_restored_data(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     world = World(monkeypatch)

@@ -1,4 +1,4 @@
-"""`make rotate-authority`: which step comes next, and that none is begun on one that is not done."""
+"""`rotate-authority`: which step comes next, and that an unfinished step is completed first."""
 
 import os
 from typing import Any
@@ -12,9 +12,9 @@ from tools.driver.up import NotSyncedError
 
 
 class FakeStack:
-    """Two authorities, each by its last step; `unfinished` runs change something besides.
+    """CAs, each given by its last step. With `unfinished`, every run still changes something.
 
-    lonely_in: the run after which a member is away, by the step that it is asked for.
+    lonely_in: the step of the run after which a member is down.
     """
 
     def __init__(self, *steps: str, unfinished: bool = False, lonely_in: str | None = None) -> None:
@@ -41,7 +41,7 @@ class FakeStack:
 
 
 @pytest.mark.parametrize(
-    ("stack", "options", "asked", "told"),
+    ("stack", "options", "asked", "expected"),
     [
         (FakeStack("", ""), [], ["-", "trust"], "step 1 of 3"),
         (FakeStack("trust", "trust"), [], ["-", "use"], "step 2 of 3"),
@@ -62,19 +62,19 @@ def test_each_call_takes_one_step(
     stack: FakeStack,
     options: list[str],
     asked: list[str],
-    told: str,
+    expected: str,
 ) -> None:
     monkeypatch.setattr("client.stack.DeployedStack", lambda _name: stack)
     monkeypatch.setattr(rotate_authority, "bring_up", stack.bring_up)
     stack.asked.clear()
     assert main(["rotate-authority", *options], enter=False) == 0
     assert stack.asked == asked
-    assert capsys.readouterr().out.strip().splitlines()[-1].startswith(told)
+    assert capsys.readouterr().out.strip().splitlines()[-1].startswith(expected)
     assert STEP_VARIABLE not in os.environ
 
 
 @pytest.mark.parametrize(
-    ("stack", "told"),
+    ("stack", "expected"),
     [
         (FakeStack("", lonely_in="trust"), "step 1 of 3 is done"),
         (FakeStack("trust", lonely_in="use"), "step 2 of 3 is done"),
@@ -82,8 +82,8 @@ def test_each_call_takes_one_step(
         (FakeStack("trust", lonely_in="-"), ""),
     ],
 )
-def test_what_clients_need_is_told_also_where_a_member_is_away_at_the_end(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], stack: FakeStack, told: str
+def test_a_finished_step_is_reported_even_if_a_member_is_down_afterwards(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], stack: FakeStack, expected: str
 ) -> None:
     """The next call takes the next step."""
     monkeypatch.setattr("client.stack.DeployedStack", lambda _name: stack)
@@ -91,8 +91,8 @@ def test_what_clients_need_is_told_also_where_a_member_is_away_at_the_end(
     assert main(["rotate-authority"], enter=False) == 1
     heard = capsys.readouterr()
     assert "not all Synced" in heard.err
-    assert told in heard.out
-    assert ("is done" in heard.out) is bool(told)
+    assert expected in heard.out
+    assert ("is done" in heard.out) is bool(expected)
 
 
 @pytest.mark.parametrize(
@@ -106,11 +106,11 @@ def test_what_clients_need_is_told_also_where_a_member_is_away_at_the_end(
         ({"", "forget"}, "trust"),
     ],
 )
-def test_authorities_that_a_killed_run_left_apart_come_together_again(taken: set[str], first: str) -> None:
+def test_cas_left_at_different_steps_by_a_killed_run_converge(taken: set[str], first: str) -> None:
     assert steps_left(taken)[0] == first
 
 
-def test_a_stack_without_an_authority_is_told_so(
+def test_a_stack_without_a_ca_is_refused(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     stack = FakeStack()

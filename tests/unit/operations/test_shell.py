@@ -8,7 +8,7 @@ from operations.errors import OperationError
 from operations.shell.logs import parse_since
 from operations.shell.sql import run_sql
 from operations.shell.ssh import run_ssh
-from tests.unit.operations.fake_galera import OUTPUTS, FakeServer, said
+from tests.unit.operations.fake_galera import OUTPUTS, FakeServer, completed
 
 SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
 
@@ -24,7 +24,7 @@ def fake_ssh(tmp_path, monkeypatch):
 
 
 def test_a_statement_is_in_no_argument_list(reach, fake_ssh):
-    reach(FakeServer(said(SYNCED)))
+    reach(FakeServer(completed(SYNCED)))
     statement = "ALTER USER a IDENTIFIED BY 'hunter2'"
     assert run_sql(OUTPUTS, statement=statement, member="", database="my db; x") == 5
     arguments = (fake_ssh / "arguments").read_text()
@@ -38,7 +38,7 @@ def test_a_statement_is_in_no_argument_list(reach, fake_ssh):
     [("", r"no member accepts queries \(galera-1: parked"), ("x", "members are galera-1")],
 )
 def test_without_a_member_to_talk_to_nothing_is_sent(reach, fake_ssh, member, problem):
-    reach(FakeServer(said("phase=parked")))
+    reach(FakeServer(completed("phase=parked")))
     with pytest.raises(OperationError, match=problem):
         run_sql(OUTPUTS, statement="SELECT 1", member=member, database="")
     assert not (fake_ssh / "arguments").exists()

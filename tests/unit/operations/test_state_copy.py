@@ -141,8 +141,8 @@ def test_recovery_overwrites_only_an_older_state(alice, bob, monkeypatch, capsys
         recover._apply(stack, recover.Found(bundle_of(copied, version), version, "db-1"), lambda _: True)
     except ToolError as exc:
         print(exc)
-    said = capsys.readouterr().out
-    assert (outcome in said, "rebuilt" in said) == (True, outcome == "rebuilt")
+    output = capsys.readouterr().out
+    assert (outcome in output, "rebuilt" in output) == (True, outcome == "rebuilt")
 
 
 def apply(monkeypatch: pytest.MonkeyPatch, local: LocalState, bundle: Bundle) -> None:

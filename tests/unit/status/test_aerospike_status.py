@@ -39,14 +39,14 @@ class FakeChannel(io.BytesIO):
     """The channel to that node."""
 
     def __init__(self, statistics: str) -> None:
-        said = {
+        answers = {
             "node": "A01",
             "build": "8.1.2.3",
             "edition": "Aerospike Community Edition",
             "statistics": statistics,
             "get-config:context=network": "",
         }
-        super().__init__(framed("".join(f"{key}\t{value}\n" for key, value in said.items()).encode()))
+        super().__init__(framed("".join(f"{key}\t{value}\n" for key, value in answers.items()).encode()))
 
     def settimeout(self, seconds: float) -> None:
         assert seconds > 0

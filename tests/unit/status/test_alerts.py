@@ -23,13 +23,13 @@ def lines(rows: list[AlertsNow]) -> list[list[str]]:
     return [[str(cell) for cell in row] for row in zip(*(one.cells for one in table.columns), strict=True)]
 
 
-def test_the_longest_is_first_and_says_of_whom_it_is() -> None:
-    said = answer(
+def test_the_longest_firing_alert_is_first_with_its_subject() -> None:
+    reply = answer(
         ({"alertname": "CertificateEnds", "certificate": "authority"}, "61.9"),
         ({"alertname": "MemberDown", "instance": "galera-3", "server": "db-3"}, "3600"),
         ({"alertname": "NoPrimary"}, "61"),
     )
-    assert read_alerts(said) == (
+    assert read_alerts(reply) == (
         Alert(name="MemberDown", of="galera-3", lasts=timedelta(hours=1)),
         Alert(name="CertificateEnds", of="authority", lasts=timedelta(seconds=61)),
         Alert(name="NoPrimary", of="-", lasts=timedelta(seconds=61)),
@@ -37,7 +37,7 @@ def test_the_longest_is_first_and_says_of_whom_it_is() -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "row"),
+    ("reply", "row"),
     [
         (Completed(exit_status=0, stdout="[]\n", stderr=""), ["no alert", "-", "-"]),
         (
@@ -52,13 +52,13 @@ def test_the_longest_is_first_and_says_of_whom_it_is() -> None:
         ),
     ],
 )
-def test_silence_is_not_taken_for_a_good_word(said: Completed, row: list[str]) -> None:
-    (shown,) = lines([ask_alerts(FakeServer("10.0.0.2", said), "db-2")])
+def test_no_answer_is_not_taken_for_no_alerts(reply: Completed, row: list[str]) -> None:
+    (shown,) = lines([ask_alerts(FakeServer("10.0.0.2", reply), "db-2")])
     assert all(part in whole for part, whole in zip(row, shown, strict=True))
 
 
 @pytest.mark.parametrize(("alert", "fails"), [("NoPrimary", False), ("AlertsUnsent", True)])
-def test_it_fails_where_nobody_is_told(alert: str, fails: bool) -> None:
+def test_status_fails_if_alerts_cannot_be_delivered(alert: str, fails: bool) -> None:
     of = {"integration": "email", "server": "db-2"}
     found = read_alerts(answer(({"alertname": alert, **of}, "60")))
     assert found[0].of == "email"
@@ -66,8 +66,8 @@ def test_it_fails_where_nobody_is_told(alert: str, fails: bool) -> None:
     assert VIEW.fails([AlertsNow(server="db-2", fault="unreachable")])
 
 
-def test_a_question_without_an_answer_leaves_nothing_running(tmp_path: Path) -> None:
-    """`docker` here runs the program as the engine does: whoever ends the client does not end it."""
+def test_a_query_without_an_answer_leaves_nothing_running(tmp_path: Path) -> None:
+    """As with real Docker, killing this fake client does not stop the program."""
     programs = {
         "docker": """[ "$1" = exec ] || { echo container; exit; }
             shift 3; setsid "$@" & wait $!""",

@@ -6,15 +6,15 @@ import pytest
 
 from status.backup import VIEW, AgentNow, Health, read_health, summary
 
-SAID = "backup\t1798000000\tgood\t\nproof\t0\tnone\t\n"
+HEALTH = "backup\t1798000000\tgood\t\nproof\t0\tnone\t\n"
 LOG = "log\t1798000000\tgood\t\n"
 
 
-def test_what_agents_know_together_is_told_once() -> None:
+def test_the_agents_reports_are_merged() -> None:
     rows = [
         AgentNow(server="db-1", fault="unreachable"),
-        AgentNow(server="db-2", health=read_health(SAID)),
-        AgentNow(server="db-3", health=read_health(SAID + LOG)),
+        AgentNow(server="db-2", health=read_health(HEALTH)),
+        AgentNow(server="db-3", health=read_health(HEALTH + LOG)),
         AgentNow(server="db-4", health=read_health("log\t0\tnone\t\n")),
         AgentNow(server="db-5", health=read_health("log\t1797999000\tlate\tit was its turn before\n")),
     ]
@@ -31,8 +31,8 @@ def test_what_agents_know_together_is_told_once() -> None:
     ("rows", "trouble"),
     [
         ([AgentNow(server="db-1", fault="unreachable")], "db-1: unreachable"),
-        ([AgentNow(server="db-1", health=read_health(SAID))], "no agent reports it"),
-        ([AgentNow(server="db-1", health=read_health(SAID + "log\t5\tlate\tthe store is away\n"))], "away"),
+        ([AgentNow(server="db-1", health=read_health(HEALTH))], "no agent reports it"),
+        ([AgentNow(server="db-1", health=read_health(HEALTH + "log\t5\tlate\tthe store is away\n"))], "away"),
         ([AgentNow(server="db-1", health=read_health("proof\t5\tlate\tdamaged\n" + LOG))], "damaged"),
     ],
 )
@@ -42,7 +42,7 @@ def test_what_is_overdue_fails(rows: list[AgentNow], trouble: str) -> None:
 
 
 def test_a_reason_may_have_tabs_in_it() -> None:
-    """A program that broke down says where, in lines that begin with one."""
+    """A crashed program prints a stack trace, whose lines begin with a tab."""
     (log,) = read_health("log\t5\tlate\tthe store said: main.main() \tmain.go:12\n")
     assert log.trouble == "the store said: main.main() \tmain.go:12"
 
@@ -55,6 +55,8 @@ def test_a_server_whose_clock_is_ahead_has_nothing_from_tomorrow() -> None:
 
 
 def test_a_restore_test_that_failed_fails() -> None:
-    said = "backup\t9\tgood\t\nproof\t5\t{}\t\nlog\t9\tgood\t\n"
-    rows = [[AgentNow(server="db-1", health=read_health(said.format(state)))] for state in ("good", "failed")]
+    message = "backup\t9\tgood\t\nproof\t5\t{}\t\nlog\t9\tgood\t\n"
+    rows = [
+        [AgentNow(server="db-1", health=read_health(message.format(state)))] for state in ("good", "failed")
+    ]
     assert [VIEW.fails(one) for one in rows] == [False, True]

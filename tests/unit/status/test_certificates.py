@@ -1,4 +1,4 @@
-"""How long certificates live, on the screen: what servers show, what the outputs hold, what is to be done."""
+"""Certificate expiry on the screen: what servers present, what the outputs hold, and the remedy."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -51,35 +51,35 @@ def lines(*parts: Any) -> list[str]:
     return [" ".join(line.split()) for line in printed.get().splitlines() if line.strip()]
 
 
-def test_each_server_is_asked_at_its_own_doors(monkeypatch: pytest.MonkeyPatch) -> None:
-    doors = tls_endpoints(outputs())
-    assert doors == {
+def test_each_server_is_queried_at_its_own_endpoints(monkeypatch: pytest.MonkeyPatch) -> None:
+    endpoints = tls_endpoints(outputs())
+    assert endpoints == {
         "db-1": [("etcd", "10.0.0.1", 2380), ("consul", "10.0.0.1", 8501)],
         "db-2": [("etcd", "10.0.0.2", 2379)],
     }
     monkeypatch.setattr(module, "served_until", lambda _, host, port: end(port))
-    shown = ask_certificates(object.__new__(Session), "db-1", doors["db-1"])
+    shown = ask_certificates(object.__new__(Session), "db-1", endpoints["db-1"])
     assert shown == (
         ShownNow(service="etcd", server="db-1", until=end(2380)),
         ShownNow(service="consul", server="db-1", until=end(8501)),
     )
 
 
-def test_members_are_asked_where_they_show_the_stacks_own(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without TLS a member of 11.4 and newer shows one of its own making, which nobody renews."""
+def test_members_are_queried_only_if_they_use_the_stacks_certificate(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without TLS, a member of 11.4 or newer presents a self-generated one, which nobody renews."""
     member = {"member": "galera-1", "host": "10.0.0.1", "port": 3306.0}
     hosts = [{"hostname": "db-1", "members": [{"member": "galera-1", "service": "galera-1"}]}]
     there = {"database": {"endpoints": [member]}, "access": {"hosts": hosts}}
     assert tls_endpoints(there) == {}
     there["database"]["authority"] = outputs()["etcd"]["authority"]  # type: ignore[call-overload]
-    doors = tls_endpoints(there)
-    assert doors == {"db-1": [("database", "10.0.0.1", 3306)]}
+    endpoints = tls_endpoints(there)
+    assert endpoints == {"db-1": [("database", "10.0.0.1", 3306)]}
     monkeypatch.setattr(module, "sql_served_until", lambda _, host, port: end(port))
-    shown = ask_certificates(object.__new__(Session), "db-1", doors["db-1"])
+    shown = ask_certificates(object.__new__(Session), "db-1", endpoints["db-1"])
     assert [one.service for one in certificates(there, shown)] == ["database", "authority"]
 
 
-def test_the_one_that_ends_first_speaks_for_its_service() -> None:
+def test_the_first_to_expire_represents_its_service() -> None:
     shown = [
         ShownNow(service="etcd", server="db-1", until=end(700)),
         ShownNow(service="etcd", server="db-2", until=end(300)),
@@ -130,7 +130,7 @@ def test_what_is_due_is_yellow_and_what_has_expired_is_red() -> None:
 
 
 @pytest.mark.parametrize(
-    ("trusted", "services", "said"),
+    ("trusted", "services", "expected"),
     [
         (["old"], ["etcd"], []),
         (["old", "new"], ["database"], ["step 1 of 3 is done: give clients the `authority`"]),
@@ -144,18 +144,18 @@ def test_what_is_due_is_yellow_and_what_has_expired_is_red() -> None:
         ([], [], []),
     ],
 )
-def test_between_two_authorities_it_tells_what_clients_need(
-    trusted: list[str], services: list[str], said: list[str]
+def test_during_a_ca_rotation_it_shows_what_clients_need(
+    trusted: list[str], services: list[str], expected: list[str]
 ) -> None:
-    """Also after a `make up` that has finished a step for somebody who was interrupted."""
+    """Also after a plain `up` has finished an interrupted step."""
     made = {
         name: self_signed(new_key(), "a", begins=NOW - timedelta(days=ago), ends=end(900))
         for name, ago in (("old", 500), ("new", 400))
     }
     shown = {name: {"authority": "".join(made[one] for one in trusted)} for name in services}
-    told = list(succession(shown))
-    assert len(told) == len(said)
-    assert all(words in one.plain for words, one in zip(said, told, strict=True))
+    notes = list(succession(shown))
+    assert len(notes) == len(expected)
+    assert all(words in one.plain for words, one in zip(expected, notes, strict=True))
 
 
 def test_a_stack_without_certificates_has_no_lines() -> None:

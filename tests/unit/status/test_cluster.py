@@ -1,4 +1,4 @@
-"""When the members of a stack are one whole cluster, and what is said when they are not."""
+"""When a stack's members are one healthy cluster, and the faults that are reported otherwise."""
 
 import pytest
 
@@ -10,13 +10,13 @@ RECORDED = {"clusterUuid": UUID}
 
 
 def member(number: int, **facts: str) -> MemberNow:
-    """One of three members that are well, but for what is said here."""
+    """One of three healthy members, apart from these facts."""
     well = {"state": "Synced", "status": "Primary", "size": "3", "uuid": UUID}
     return MemberNow(member=f"galera-{number}", server=f"db-{number}", **{**well, **facts})
 
 
 def three(*facts: dict[str, str]) -> list[MemberNow]:
-    """Three members; the last ones are as said here."""
+    """Three members; the last ones have these facts."""
     return [member(n, **one) for n, one in enumerate(({}, {}, {})[len(facts) :] + facts, 1)]
 
 
@@ -36,7 +36,7 @@ def test_whole(members: list[MemberNow], recorded: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("members", "said"),
+    ("members", "expected"),
     [
         ([], ["no member is known"]),
         (three({"state": "Donor/Desynced"}), []),
@@ -52,9 +52,9 @@ def test_whole(members: list[MemberNow], recorded: dict[str, str]) -> None:
         (three(*[{"uuid": OTHER}] * 3), [f"in cluster {OTHER}, while the stack recorded {UUID}"]),
     ],
 )
-def test_not_whole(members: list[MemberNow], said: list[str]) -> None:
+def test_not_whole(members: list[MemberNow], expected: list[str]) -> None:
     assert not is_whole(RECORDED, members)
-    assert list(faults(RECORDED, members)) == said
+    assert list(faults(RECORDED, members)) == expected
 
 
 def test_two_that_hold_together_without_the_third_are_no_fault_of_theirs() -> None:

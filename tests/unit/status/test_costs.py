@@ -1,4 +1,4 @@
-"""What `make status` says of money."""
+"""The costs on the status screen."""
 
 from decimal import Decimal
 
@@ -43,10 +43,10 @@ def test_the_line_below_the_servers(now: CostsNow, line: str) -> None:
 def test_each_server_has_its_price_where_one_is_known(now: CostsNow | None, row: str) -> None:
     console = Console(width=200)
     seen = StackNow(answering=frozenset(), nodes=(), services=(), members=(), costs=now)
-    with console.capture() as said:
+    with console.capture() as captured:
         for part in screen("dev", {"servers": SERVERS, "access": {"hosts": []}}, seen):
             console.print(part)
-    lines = [" ".join(line.split()) for line in said.get().splitlines()]
+    lines = [" ".join(line.split()) for line in captured.get().splitlines()]
     assert row in lines
     assert any(line.startswith("costs ") for line in lines) == (now is not None)
 

@@ -10,8 +10,8 @@ from status.site import SiteNow, site_ports, site_table
 
 OUTPUTS: dict[str, Any] = {
     "loadBalancer": {
-        door: [{"server": f"db-{n}", "host": f"10.0.0.{n}", "port": port} for n in (1, 2)]
-        for door, port in (("writer", 6446.0), ("reader", 6447.0), ("stats", 8404.0))
+        proxy: [{"server": f"db-{n}", "host": f"10.0.0.{n}", "port": port} for n in (1, 2)]
+        for proxy, port in (("writer", 6446.0), ("reader", 6447.0), ("stats", 8404.0))
     },
     "wordpress": {
         "url": None,
@@ -52,7 +52,7 @@ def test_readers_in_other_datacenters_are_shown_only_while_they_get_clients(near
     assert read_statistics("db-1", text).readers == readers
 
 
-def test_nobody_behind_a_port_is_said_so() -> None:
+def test_a_port_without_a_member_shows_none() -> None:
     text = HEAD + "writer,FRONTEND,0,OPEN,,\nwriter,member1,0,DOWN,172.16.100.7:3306,\n---\n"
     assert read_statistics("db-1", text).writer == "none"
 

@@ -23,7 +23,7 @@ OUTPUTS = cast(
 
 
 def stack(**third: dict[str, Any]) -> StackNow:
-    """Healthy, apart from what is said of the third server."""
+    """A healthy stack, apart from these overrides for the third server."""
 
     def rows(kind: str, make: Any, **healthy: Any) -> tuple[Any, ...]:
         return tuple(
@@ -52,7 +52,7 @@ def stack(**third: dict[str, Any]) -> StackNow:
 
 
 @pytest.mark.parametrize(
-    ("third", "said"),
+    ("third", "expected"),
     [
         ({"member": {"state": "Joined"}}, "db-3 is Joined"),
         ({"member": {"size": "1"}}, "component of 1"),
@@ -66,12 +66,14 @@ def stack(**third: dict[str, Any]) -> StackNow:
         ({"service": {"Replicas": "1/2"}}, "site runs 1 of 2"),
     ],
 )
-def test_every_quorum_counts_unless_its_server_is_the_drained_one(third: dict[str, Any], said: str) -> None:
+def test_every_quorum_counts_unless_its_server_is_the_drained_one(
+    third: dict[str, Any], expected: str
+) -> None:
     watch = Watch(OUTPUTS)
     healthy = watch.judge(stack(), None)
     assert (healthy.obstacles, healthy.writer, healthy.virtual_ip) == ([], "db-2", "db-1")
     (obstacle,) = watch.judge(stack(**third), None).obstacles
-    assert said in obstacle
+    assert expected in obstacle
     assert watch.judge(stack(**third), "db-3").obstacles == []
 
 

@@ -18,7 +18,7 @@ FULL = "its disk is full [v1 disk-full]"
 
 
 class FakeServer:
-    """Answers the member's query with this text, or has no container; and tells its free disk space."""
+    """Answers the member's query with this text, or has no container; also reports its free disk space."""
 
     def __init__(self, answer: str | None, free_kib: int = 10**6) -> None:
         self._answer, self._free_kib = answer, free_kib

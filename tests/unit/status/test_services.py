@@ -16,12 +16,12 @@ from status.screen import screen
 HOSTS = {"10.0.0.1": "db-1", "10.0.0.2": "db-2"}
 
 
-def doors(port: float) -> list[dict[str, Any]]:
+def endpoints(port: float) -> list[dict[str, Any]]:
     return [{"server": host, "host": address, "port": port} for address, host in HOSTS.items()]
 
 
 SERVICES: dict[str, Any] = {
-    "loadBalancer": {"writer": doors(6446.0), "reader": doors(6447.0), "stats": doors(8404.0)},
+    "loadBalancer": {"writer": endpoints(6446.0), "reader": endpoints(6447.0), "stats": endpoints(8404.0)},
     "etcd": {
         "members": [{"name": f"etcd-{n}", "server": host} for n, host in enumerate(HOSTS.values(), 1)],
         "endpoints": [f"https://{address}:2379" for address in HOSTS],
@@ -30,8 +30,8 @@ SERVICES: dict[str, Any] = {
         "nodes": [{"node": f"as-{n}", "server": host} for n, host in enumerate(HOSTS.values(), 1)],
         "endpoints": [{"node": f"as-{n}", "host": "10.0.0.9", "port": 3000.0} for n in (1, 2)],
     },
-    "wordpress": {"url": None, "endpoints": doors(8080.0)},
-    "consul": {"servers": ["db-1"], "endpoints": doors(8501.0), "httpPort": 8500.0},
+    "wordpress": {"url": None, "endpoints": endpoints(8080.0)},
+    "consul": {"servers": ["db-1"], "endpoints": endpoints(8501.0), "httpPort": 8500.0},
 }
 ACCESS = {
     "keyFile": __file__,

@@ -27,9 +27,9 @@ __all__ = ["servers"]  # the fixture
     ],
 )
 def test_a_number_and_the_first_few(lines: list[str], begins: list[str]) -> None:
-    said = list(table_warnings(tables_now(lines)))
-    assert [text[: len(begin)] for text, begin in zip(said, begins, strict=True)] == begins
-    assert all("docs/how-to/" in text for text in said)
+    warnings = list(table_warnings(tables_now(lines)))
+    assert [text[: len(begin)] for text, begin in zip(warnings, begins, strict=True)] == begins
+    assert all("docs/how-to/" in text for text in warnings)
 
 
 def test_they_are_on_the_screen_and_the_cluster_is_whole(servers: dict[str, Any], tmp_path: Any) -> None:
@@ -40,6 +40,6 @@ def test_they_are_on_the_screen_and_the_cluster_is_whole(servers: dict[str, Any]
     assert is_whole(outputs()["database"], now.members)
 
 
-def test_a_member_without_any_says_nothing() -> None:
+def test_a_member_without_such_tables_has_no_warning() -> None:
     assert MemberNow(member="a", server="b").tables == ()
     assert tables_now(["key\t1\tx.y\t-"]) == (TablesNow(kind="key", count=1, first=("x.y",)),)

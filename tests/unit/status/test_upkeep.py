@@ -1,4 +1,4 @@
-"""What `make status` says of ages: one sentence for each thing to do, and nothing when all is well."""
+"""The maintenance advice of `status`: one sentence for each concern, and nothing when all is well."""
 
 from dataclasses import replace
 from datetime import date
@@ -11,11 +11,11 @@ from status.upkeep import upkeep
 
 NOW = date(2026, 12, 22)
 REAL = {"cloud": {"endpoint": "https://api.softlayer.com/xmlrpc/v3.1"}}
-STAND_IN = {"cloud": {"endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}}
+SANDBOX = {"cloud": {"endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}}
 
 
 def called(image: str) -> str:
-    """What the stack's own services with such an image are called by."""
+    """The name of the stack's own services with such an image."""
     names = {"haproxy": "load-balancer", "etcd": "etcd", "consul": "consul", "wordpress": "wordpress"}
     return next((name for part, name in names.items() if part in image), "galera")
 
@@ -23,7 +23,8 @@ def called(image: str) -> str:
 def stack(*images: str, versions: tuple[str, ...] = ("11.8.9-MariaDB-ubu2404",) * 3) -> StackNow:
     services = [{"Name": f"{called(image)}-1", "Image": image} for image in images]
     members = [
-        MemberNow(member=f"galera-{n}", server=f"db-{n}", version=said) for n, said in enumerate(versions)
+        MemberNow(member=f"galera-{n}", server=f"db-{n}", version=version)
+        for n, version in enumerate(versions)
     ]
     return StackNow(
         answering=frozenset(), nodes=(), services=({"Name": "mine"}, *services), members=tuple(members)
@@ -78,21 +79,23 @@ def test_each_thing_to_do_is_one_sentence(now: StackNow, words: str) -> None:
     assert words in text
 
 
-@pytest.mark.parametrize(("database", "said"), [({}, 1), ({"image": "mariadb:10.11"}, 0)])
-def test_an_old_stack_hears_once_of_the_line_that_new_ones_get(database: dict[str, Any], said: int) -> None:
+@pytest.mark.parametrize(("database", "expected"), [({}, 1), ({"image": "mariadb:10.11"}, 0)])
+def test_an_old_stack_gets_one_note_about_the_release_series_of_new_ones(
+    database: dict[str, Any], expected: int
+) -> None:
     now = stack("mariadb:10.11", "hashicorp/consul:2.1", versions=("10.11.19-MariaDB",) * 3)
-    texts = upkeep({**STAND_IN, "database": database}, now, NOW, {})
-    assert len(texts) == said
+    texts = upkeep({**SANDBOX, "database": database}, now, NOW, {})
+    assert len(texts) == expected
     assert all("new stacks get mariadb:11.8; set database.image: " in text for text in texts)
 
 
-def test_a_stand_in_cloud_hears_of_what_is_older_than_the_newest_that_it_can_have() -> None:
+def test_the_sandbox_is_warned_only_about_releases_older_than_its_newest() -> None:
     now = stack("wordpress:6.1-apache", "hashicorp/consul:2.1", versions=("10.11.6-MariaDB",) * 3)
     chosen = {
         "wordpress": {"enabled": True, "image": "ours"},
         "database": {"image": "ours", "flavor": "mariadb"},
     }
-    site, members = upkeep({**STAND_IN, **chosen}, now, NOW, {})
+    site, members = upkeep({**SANDBOX, **chosen}, now, NOW, {})
     assert site.startswith("wordpress.image: WordPress 6.1 reached end-of-life")
     assert members.startswith("database.image: MariaDB 10.11.6 is vulnerable")
 

@@ -1,4 +1,4 @@
-"""The screen of `make status` as a whole: who answers, who is parked and why, and what nobody answers for."""
+"""The whole status screen: reachable servers, parked members with their reasons, and the exit status."""
 
 import json
 from collections.abc import Iterator
@@ -37,7 +37,7 @@ def ok(stdout: str) -> Completed:
 
 
 class FakeServer(Session):
-    """A server that says of its member what the test wants; the first one is a manager."""
+    """A server that returns the given answer for its member; the first one is a manager."""
 
     def __init__(self, name: str, member: Completed) -> None:
         self.name, self._member = name, member
@@ -57,24 +57,24 @@ class FakeServer(Session):
 
 @pytest.fixture(autouse=True)
 def config(monkeypatch: pytest.MonkeyPatch) -> None:
-    """No engine is asked for the stack's config, which names no cloud."""
+    """Pulumi is not asked for the stack's config, which names no cloud."""
     monkeypatch.setattr(DeployedStack, "config", lambda *_: {})
 
 
 @pytest.fixture
 def servers(monkeypatch: pytest.MonkeyPatch) -> dict[str, Completed | Exception]:
-    """What each server's member says, by address."""
-    told: dict[str, Completed | Exception] = {}
+    """Each server's answer for its member, by address."""
+    replies: dict[str, Completed | Exception] = {}
 
     @contextmanager
     def connect(target: Target, *, deadline_seconds: float) -> Iterator[Session]:
-        said = told[target.host]
-        if isinstance(said, Exception):
-            raise said
-        yield FakeServer(target.host, said)
+        reply = replies[target.host]
+        if isinstance(reply, Exception):
+            raise reply
+        yield FakeServer(target.host, reply)
 
     monkeypatch.setattr(live, "connect", connect)
-    return told
+    return replies
 
 
 def outputs(**more: Any) -> dict[str, Any]:
@@ -205,13 +205,13 @@ def test_a_member_without_a_container_is_not_running(servers: dict[str, Any], tm
     assert {member.state for member in now.members} == {"not running"}
 
 
-def test_a_synced_member_keeps_its_past_to_itself(servers: dict[str, Any], tmp_path: Path) -> None:
+def test_a_synced_members_log_is_not_shown(servers: dict[str, Any], tmp_path: Path) -> None:
     servers |= {f"10.0.0.{n}": ok(SYNCED) for n in (1, 2, 3)}
     assert not any("last logged" in line for line in shown(outputs(), asked(tmp_path, outputs())))
 
 
 @pytest.mark.parametrize(
-    ("said", "code"),
+    ("reply", "code"),
     [
         ([SYNCED] * 3, 0),
         ([SYNCED, SYNCED, PARKED], 2),
@@ -221,9 +221,9 @@ def test_a_synced_member_keeps_its_past_to_itself(servers: dict[str, Any], tmp_p
     ],
 )
 def test_its_exit_status_is_whether_the_cluster_is_whole(
-    servers: dict[str, Any], said: list[str], code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    servers: dict[str, Any], reply: list[str], code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    servers |= {f"10.0.0.{n}": ok(text) for n, text in enumerate(said, 1)}
+    servers |= {f"10.0.0.{n}": ok(text) for n, text in enumerate(reply, 1)}
     monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: outputs())
     assert status_of(["--stack", "dev"]) == code
     assert status_of(["--members"]) == code
@@ -237,8 +237,8 @@ def test_scripts_learn_that_nobody_sends_alerts(
     monkeypatch.setattr(
         DeployedStack, "all_outputs", lambda _stack, **_: outputs(monitoring={"server": "db-2"})
     )
-    said = FakeServer("10.0.0.2", Completed(exit_status=status, stdout="[]", stderr=""))
-    now = alerts.ask_alerts(said, "db-2")
+    reply = FakeServer("10.0.0.2", Completed(exit_status=status, stdout="[]", stderr=""))
+    now = alerts.ask_alerts(reply, "db-2")
     monkeypatch.setattr(alerts, "ask_alerts", lambda *_: now)
     assert status_of([]) == code
     assert status_of(["--members"]) == 0, "the members are well"
@@ -248,7 +248,7 @@ def test_scripts_learn_that_nobody_sends_alerts(
     ("words", "ends", "code"), [(["--members"], True, 0), (["--members"], False, 2), ([], True, 2)]
 )
 @pytest.mark.parametrize("state", ["Donor/Desynced", "Joining: receiving State Transfer"])
-def test_the_check_that_ends_up_waits_for_a_donor_or_joiner(
+def test_the_final_check_of_up_waits_for_a_donor_or_joiner(
     servers: dict[str, Any],
     state: str,
     words: list[str],
@@ -288,7 +288,7 @@ def test_a_stack_without_members_is_not_well(
     assert "0 of 0 members Synced, but no member is known; 0 servers reachable" in capsys.readouterr().out
 
 
-def test_watched_it_is_looked_at_again_until_somebody_ends_it(
+def test_watch_refreshes_until_ctrl_c(
     servers: dict[str, Any],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -309,7 +309,7 @@ def test_watched_it_is_looked_at_again_until_somebody_ends_it(
 
 
 @pytest.mark.parametrize("fault", [ToolError("the state is locked")])
-def test_watched_the_last_screen_stays_while_there_is_no_answer(
+def test_watch_keeps_the_last_screen_while_there_is_no_answer(
     fault: Exception, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     empty = {"access": {"keyFile": "key", "hosts": []}}
@@ -330,7 +330,7 @@ def test_watched_the_last_screen_stays_while_there_is_no_answer(
     assert not seen.err
 
 
-def test_watched_what_never_answers_is_told_once(
+def test_watch_reports_a_first_failure_once_and_exits(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     fault = ToolError("no passphrase")
@@ -352,7 +352,7 @@ def test_a_split_cluster_is_named_with_its_parts(servers: dict[str, Any], tmp_pa
     assert lines[-3:] == ["clusters by UUID:", f"{UUID}: galera-1, galera-2", f"{OTHER}: galera-3"]
 
 
-def test_another_cluster_than_the_recorded_one_is_said_so(servers: dict[str, Any], tmp_path: Path) -> None:
+def test_another_cluster_than_the_recorded_one_is_reported(servers: dict[str, Any], tmp_path: Path) -> None:
     servers |= {f"10.0.0.{n}": ok(SYNCED.replace(UUID, OTHER)) for n in (1, 2, 3)}
     lines = shown(outputs(), asked(tmp_path, outputs()))
     assert f"but in cluster {OTHER}, while the stack recorded {UUID};" in lines[0]
