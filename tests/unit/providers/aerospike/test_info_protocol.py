@@ -1,4 +1,4 @@
-"""The info protocol: what is written can be read, and what is broken is said, never guessed or waited for."""
+"""The info protocol: round trips, and errors instead of guesses or hangs for broken input."""
 
 import pytest
 from hypothesis import given

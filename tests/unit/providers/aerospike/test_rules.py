@@ -1,4 +1,4 @@
-"""When nodes are one cluster, and what a change of the inputs means."""
+"""When Aerospike nodes count as one cluster, and which input changes cause an update."""
 
 from dataclasses import replace
 from typing import Any

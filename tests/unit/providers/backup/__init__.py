@@ -1,1 +1,1 @@
-"""What servers need for backups."""
+"""Unit tests of providers/backup."""

@@ -1,4 +1,4 @@
-"""A server's own directories stay as they are."""
+"""Installing the backup tools leaves a server's existing directories unchanged."""
 
 import subprocess
 from contextlib import nullcontext
@@ -20,7 +20,7 @@ class FakeServer:
         return ""
 
 
-def test_a_directory_is_made_for_root_alone_and_one_that_is_there_left_as_it_is(
+def test_a_new_directory_is_private_and_an_existing_one_is_unchanged(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "connect", lambda *_, **__: nullcontext(FakeServer()))

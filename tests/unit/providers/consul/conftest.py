@@ -1,4 +1,4 @@
-"""Three servers of Consul, and a clock that nobody has to wait for."""
+"""Fixtures: three fake Consul servers and a fake clock."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A Consul for tests: an HTTP server for each agent, one state behind them, and SSH that leads there."""
+"""A fake Consul: an HTTP server for each agent, one shared state, and fake SSH sessions to them."""
 
 import json
 import socket
@@ -14,7 +14,7 @@ from tests.unit.providers.plain_shell import run_here
 
 RPC_PORT = 8300
 MANAGEMENT = "11111111-1111-4111-8111-111111111111"
-#: What agents since 1.15 say in front of it until somebody has set the ACL system up.
+#: The error prefix of agents since 1.15 until the ACL system is bootstrapped.
 NOT_SET_UP = "ACL system must be bootstrapped before making any requests that require authorization: "
 
 _DOCKER = """#!/bin/sh
@@ -31,7 +31,7 @@ esac
 
 
 class FakeConsul:
-    """What all agents know. `peers` are names of servers; `acl` is None before it was set up."""
+    """The state that all agents share. `peers` are server names; `management` is None before bootstrap."""
 
     def __init__(self, *names: str) -> None:
         self.names = list(names)
@@ -157,8 +157,8 @@ class FakeServer(Session):
 
     def open_channel(self, host: str, port: int) -> Any:
         if not self.has_agent:
-            said = f"no channel from {self.name} to {host}:{port}: Connection refused"
-            raise UnreachableError(said)
+            message = f"no channel from {self.name} to {host}:{port}: Connection refused"
+            raise UnreachableError(message)
         return socket.create_connection(("127.0.0.1", self.port))
 
     def volume_file(self, name: str) -> Path:
@@ -170,24 +170,24 @@ class FakeSites:
 
     def __init__(self, root: Path, consul: FakeConsul) -> None:
         self.consul = consul
-        self.doors = [_door(consul, name) for name in consul.names]
+        self.http_servers = [_http_server(consul, name) for name in consul.names]
         self.servers = {
-            name: FakeServer(root / name, name, door.server_address[1])
-            for name, door in zip(consul.names, self.doors, strict=True)
+            name: FakeServer(root / name, name, http_server.server_address[1])
+            for name, http_server in zip(consul.names, self.http_servers, strict=True)
         }
 
     @contextmanager
     def connect(self, target: Target, *, deadline_seconds: float) -> Iterator[FakeServer]:
         server = self.servers[target.host]
         if not server.is_up:
-            said = f"no SSH session to {target}"
-            raise UnreachableError(said)
+            message = f"no SSH session to {target}"
+            raise UnreachableError(message)
         yield server
 
     def close(self) -> None:
-        for door in self.doors:
-            door.shutdown()
-            door.server_close()
+        for http_server in self.http_servers:
+            http_server.shutdown()
+            http_server.server_close()
 
 
 def ssh(name: str) -> dict[str, Any]:
@@ -213,7 +213,7 @@ def volume_props(name: str = "db-3", **changes: Any) -> dict[str, Any]:
     }
 
 
-def _door(consul: FakeConsul, name: str) -> ThreadingHTTPServer:
+def _http_server(consul: FakeConsul, name: str) -> ThreadingHTTPServer:
     class Handler(BaseHTTPRequestHandler):
         def _answer(self) -> None:
             length = int(self.headers.get("Content-Length") or 0)

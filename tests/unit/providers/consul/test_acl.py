@@ -1,4 +1,4 @@
-"""The ACL system: set up once, found again after a kill, and kept as declared."""
+"""The ACL system: bootstrapped once, resumed after a kill, and kept as declared."""
 
 import copy
 from typing import Any
@@ -24,7 +24,7 @@ def props(**changes: Any) -> dict[str, Any]:
     }
 
 
-def test_it_is_set_up_with_the_token_that_the_program_made(sites: FakeSites) -> None:
+def test_it_is_bootstrapped_with_the_programs_token(sites: FakeSites) -> None:
     sites.consul.management = None
     AclSystemProvider().create(props())
     assert sites.consul.management == MANAGEMENT
@@ -41,7 +41,7 @@ def test_an_older_consul_makes_a_token_of_its_own_and_is_given_ours(sites: FakeS
 
 
 def test_the_only_token_is_not_lost_while_a_leader_is_elected(sites: FakeSites, clock: FakeClock) -> None:
-    """Nobody could open such a Consul again."""
+    """Losing it would lock the ACL system permanently."""
     sites.consul.management, sites.consul.makes_its_own_token = None, True
     sites.consul.refusal = (500, "No cluster leader")
     clock.on_sleep = lambda: setattr(sites.consul, "refusal", None)
@@ -50,8 +50,8 @@ def test_the_only_token_is_not_lost_while_a_leader_is_elected(sites: FakeSites, 
 
 
 @pytest.mark.parametrize("kept", [0, 1, 2])
-def test_killed_on_the_way_it_goes_on_and_makes_nothing_twice(sites: FakeSites, kept: int) -> None:
-    """After the setting-up, after a policy, after everything."""
+def test_after_a_kill_it_resumes_and_creates_nothing_twice(sites: FakeSites, kept: int) -> None:
+    """Killed after the bootstrap, after one policy, or after everything."""
     sites.consul.management = None
     AclSystemProvider().create(props(tokens=[DNS, AGENT][:kept]))
     AclSystemProvider().create(props())
@@ -66,7 +66,7 @@ def test_a_leader_that_is_not_ready_is_waited_for(sites: FakeSites) -> None:
     assert sites.consul.management == MANAGEMENT
 
 
-def test_without_a_leader_the_wait_ends_and_says_who_was_asked(sites: FakeSites) -> None:
+def test_without_a_leader_the_error_names_every_server(sites: FakeSites) -> None:
     sites.consul.leader = None
     with pytest.raises(ConsulError, match=r"db-1: no leader; db-2: no leader; db-3: no leader"):
         AclSystemProvider().create(props())
@@ -99,13 +99,13 @@ def test_a_refresh_forgets_it_only_when_a_leader_does_not_know_the_token(
     assert (found.id, found.outs) == (("acl", props()) if stays else ("", {}))
 
 
-def test_a_refresh_of_one_that_nobody_can_be_asked_for_keeps_it(sites: FakeSites) -> None:
+def test_a_refresh_keeps_it_if_no_server_answers(sites: FakeSites) -> None:
     for server in sites.servers.values():
         server.is_up = False
     assert AclSystemProvider().read("acl", props()).outs == props()
 
 
-def test_what_was_lost_with_all_volumes_is_set_up_again_when_the_volumes_are_others(sites: FakeSites) -> None:
+def test_new_volumes_cause_a_new_bootstrap(sites: FakeSites) -> None:
     provider = AclSystemProvider()
     olds = provider.create(props(triggers=["db-1-1a"])).outs or {}
     sites.consul.management, sites.consul.tokens, sites.consul.policies = None, {}, {}
@@ -116,13 +116,13 @@ def test_what_was_lost_with_all_volumes_is_set_up_again_when_the_volumes_are_oth
     assert set(sites.consul.tokens) == {"a-dns", "a-1"}
 
 
-def test_the_first_server_may_be_silent(sites: FakeSites) -> None:
+def test_the_first_server_may_be_unreachable(sites: FakeSites) -> None:
     sites.servers["db-1"].is_up = False
     AclSystemProvider().create(props())
     assert "a-1" in sites.consul.tokens
 
 
-def test_changed_rules_change_the_policy_and_what_is_declared_no_more_goes(sites: FakeSites) -> None:
+def test_changed_rules_update_the_policy_and_undeclared_tokens_are_deleted(sites: FakeSites) -> None:
     provider = AclSystemProvider()
     olds = provider.create(props()).outs
     provider.update("acl", dict(olds), props(tokens=[{**DNS, "rules": "new"}]))

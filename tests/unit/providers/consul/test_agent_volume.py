@@ -1,4 +1,4 @@
-"""A refresh looks into the agent's volume: what is lost is made anew by the next `up`."""
+"""A refresh inspects the agent's volume, so that the next `up` recreates what was lost."""
 
 import shutil
 from typing import Any
@@ -19,7 +19,7 @@ def made(sites: FakeSites) -> FakeSites:
 
 
 def refreshed(**changes: Any) -> dict[str, Any] | None:
-    """What a refresh of db-3's volume leaves in the state; None if it takes it out."""
+    """What a refresh of db-3's volume leaves in the state; None if it removes the resource."""
     found = AgentVolumeProvider().read("db-3-1a2b", volume_props(**changes))
     return found.outs if found.id else None
 
@@ -37,7 +37,7 @@ def empty_peers(server: FakeServer) -> None:
 
 
 def remake_volume(server: FakeServer) -> None:
-    """As the engine does when the container is started without it."""
+    """As Docker does when the container starts without the volume."""
     lose_volume(server)
     (server.root / "volumes" / "consul-data").mkdir()
 
@@ -49,20 +49,20 @@ def neighbour(server: FakeServer) -> None:
 
 
 @pytest.mark.parametrize("loss", [lose_volume, lose_peers, empty_peers, remake_volume, neighbour])
-def test_one_whose_peers_are_lost_is_gone_and_made_anew(made: FakeSites, loss: Any) -> None:
+def test_a_volume_without_its_peers_file_is_gone_and_recreated(made: FakeSites, loss: Any) -> None:
     loss(made.servers["db-3"])
     assert refreshed() is None
     AgentVolumeProvider().create(volume_props())
     assert refreshed() == volume_props()
 
 
-def test_one_that_is_made_anew_is_another_one(made: FakeSites) -> None:
+def test_a_recreated_volume_has_a_new_id(made: FakeSites) -> None:
     ids = {AgentVolumeProvider().create(volume_props()).id for _ in "12"}
     assert len(ids) == 2
     assert all(id_.startswith("db-3-") for id_ in ids)
 
 
-def test_one_that_is_whole_stays_and_plans_nothing(made: FakeSites) -> None:
+def test_an_intact_volume_stays_and_plans_nothing(made: FakeSites) -> None:
     found = refreshed()
     assert found is not None
     assert AgentVolumeProvider().diff("db-3-1a2b", found, volume_props()).changes is False
@@ -78,10 +78,10 @@ def test_one_that_is_whole_stays_and_plans_nothing(made: FakeSites) -> None:
         ("server", None, False),
     ],
 )
-def test_one_that_left_in_its_own_role_is_taken_back_after_a_refresh(
+def test_an_agent_that_left_in_its_declared_role_returns_after_a_refresh(
     made: FakeSites, role: str, mark: str | None, is_taken_back: bool
 ) -> None:
-    """The run that made it leave was killed before it could record anything, and is taken back."""
+    """The run that made it leave was killed before recording anything, and its change was reverted."""
     left = made.servers["db-3"].volume_file(MARK)
     if mark:
         left.write_text(f"{mark}\n")
@@ -94,8 +94,8 @@ def test_one_that_left_in_its_own_role_is_taken_back_after_a_refresh(
     assert refreshed(role=role) == volume_props(role=role)
 
 
-def test_a_voter_that_left_for_nothing_is_wanted_again(made: FakeSites) -> None:
-    """5 → 3, recorded, killed before the service was changed, and taken back to 5."""
+def test_a_voter_returns_if_its_demotion_is_reverted(made: FakeSites) -> None:
+    """Scaled from 5 to 3 voters, killed before the service changed, and reverted to 5."""
     left = made.servers["db-3"].volume_file(MARK)
     AgentVolumeProvider().update("db-3", volume_props(), volume_props(role="client"))
     assert left.read_text() == "server\n"
@@ -103,8 +103,8 @@ def test_a_voter_that_left_for_nothing_is_wanted_again(made: FakeSites) -> None:
     assert not left.exists()
 
 
-def test_a_voter_that_left_stays_away_until_its_service_is_a_clients(made: FakeSites) -> None:
-    """5 → 3, recorded, killed, and gone on with while another peer has another address."""
+def test_a_demoted_voter_stays_parked_until_its_service_is_a_client(made: FakeSites) -> None:
+    """Scaled from 5 to 3 voters, killed, and resumed while a peer's address has changed."""
     AgentVolumeProvider().update("db-3", volume_props(), volume_props(role="client"))
     AgentVolumeProvider().update(
         "db-3", volume_props(role="client"), volume_props(role="client", peer_addresses=["10.141.0.10"])
@@ -112,8 +112,8 @@ def test_a_voter_that_left_stays_away_until_its_service_is_a_clients(made: FakeS
     assert made.servers["db-3"].volume_file(MARK).read_text() == "server\n"
 
 
-def test_one_that_was_to_leave_and_is_refreshed_on_the_way_leaves_all_the_same(made: FakeSites) -> None:
-    """Killed between the mark and the leaving."""
+def test_a_refresh_during_a_demotion_does_not_cancel_it(made: FakeSites) -> None:
+    """Killed after writing the marker and before leaving."""
     made.servers["db-3"].volume_file(MARK).write_text("server\n")
     found = refreshed()
     assert found is not None
@@ -122,7 +122,7 @@ def test_one_that_was_to_leave_and_is_refreshed_on_the_way_leaves_all_the_same(m
 
 
 @pytest.mark.parametrize("trouble", ["no SSH", "no Docker"])
-def test_where_nobody_can_tell_what_was_recorded_stands(
+def test_an_unreadable_volume_keeps_its_recorded_state(
     made: FakeSites, capsys: pytest.CaptureFixture[str], trouble: str
 ) -> None:
     server = made.servers["db-3"]

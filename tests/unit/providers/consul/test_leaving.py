@@ -1,4 +1,4 @@
-"""An agent leaves in order, is put out by the others where it cannot, and its volume goes last."""
+"""An agent leaves gracefully or is removed by the others, and its volume is deleted last."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def made(sites: FakeSites) -> FakeSites:
     return sites
 
 
-def test_the_peers_lie_in_the_volume(made: FakeSites) -> None:
+def test_the_volume_holds_the_peers(made: FakeSites) -> None:
     peers = made.servers["db-1"].volume_file(PEERS_FILE)
     assert peers.read_text() == "10.141.0.10\n10.141.0.11\n10.141.0.12\n"
 
@@ -31,7 +31,7 @@ def test_a_server_leaves_by_itself_and_stays_parked(made: FakeSites) -> None:
 
 
 @pytest.mark.parametrize("lost", ["server", "agent"])
-def test_one_that_cannot_leave_is_put_out_by_the_others(made: FakeSites, lost: str) -> None:
+def test_an_agent_that_cannot_leave_is_removed_by_the_others(made: FakeSites, lost: str) -> None:
     if lost == "server":
         made.servers["db-3"].is_up = False
     else:
@@ -41,39 +41,37 @@ def test_one_that_cannot_leave_is_put_out_by_the_others(made: FakeSites, lost: s
     assert "PUT /v1/agent/force-leave/db-3?prune=true" in made.consul.calls
 
 
-def test_where_nobody_is_left_the_farewell_ends_all_the_same(
-    made: FakeSites, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_leaving_only_warns_if_no_server_is_left(made: FakeSites, capsys: pytest.CaptureFixture[str]) -> None:
     for server in made.servers.values():
         server.is_up = False
     leave(props())
     assert "cannot leave Consul by itself" in capsys.readouterr().err
 
 
-def test_a_server_that_shall_be_a_client_leaves_first(made: FakeSites) -> None:
+def test_a_server_that_becomes_a_client_leaves_first(made: FakeSites) -> None:
     AgentVolumeProvider().update("db-3", props(), props(role="client", peers=[ssh("db-1"), ssh("db-2")]))
     assert made.consul.peers == ["db-1", "db-2"]
 
 
-def test_other_peers_are_written_and_nobody_leaves(made: FakeSites) -> None:
+def test_changed_peers_are_written_and_no_agent_leaves(made: FakeSites) -> None:
     AgentVolumeProvider().update("db-3", props(), props(peer_addresses=["10.141.0.10"]))
     assert made.servers["db-3"].volume_file(PEERS_FILE).read_text() == "10.141.0.10\n"
     assert "PUT /v1/agent/leave" not in made.consul.calls
 
 
-def test_a_volume_that_is_gone_can_go_again(made: FakeSites) -> None:
+def test_deleting_a_volume_is_idempotent(made: FakeSites) -> None:
     AgentVolumeProvider().delete("db-3", props())
     AgentVolumeProvider().delete("db-3", props())
     assert not made.servers["db-3"].volume_file(PEERS_FILE).exists()
 
 
-def test_a_volume_in_use_is_named_with_the_way_to_who_uses_it(made: FakeSites) -> None:
+def test_a_volume_in_use_is_reported_with_a_way_to_find_its_user(made: FakeSites) -> None:
     (made.servers["db-3"].root / "in-use").touch()
     with pytest.raises(ConsulError, match=r"docker ps -a --filter volume=consul-data"):
         AgentVolumeProvider().delete("db-3", props())
 
 
-def test_a_server_that_is_gone_has_taken_its_volume_along(
+def test_an_unreachable_server_keeps_its_volume_with_a_warning(
     made: FakeSites, capsys: pytest.CaptureFixture[str]
 ) -> None:
     made.servers["db-3"].is_up = False

@@ -1,4 +1,4 @@
-"""What a Consul server tells about who can do without it."""
+"""The restart check of Consul servers."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ def change(name: str, *, ended: bool = False) -> dict[str, Any]:
     return dict(ServerRestartCheckProvider().update(name, old, new).outs or {})
 
 
-def test_a_server_is_not_restarted_beside_one_that_is_away(sites: FakeSites, clock: FakeClock) -> None:
+def test_a_server_is_not_restarted_while_another_is_down(sites: FakeSites, clock: FakeClock) -> None:
     assert change("db-1")["triggers"] == ["new"]
     sites.consul.unhealthy = {"db-3"}
     with pytest.raises(ConsulError, match="db-1 is not restarted for this change: db-3 is already down"):
@@ -27,7 +27,7 @@ def test_a_server_is_not_restarted_beside_one_that_is_away(sites: FakeSites, clo
     assert change("db-3")["triggers"] == ["new"], "the one that is away is to be repaired"
 
 
-def test_one_that_autopilot_took_from_the_list_is_away(sites: FakeSites, clock: FakeClock) -> None:
+def test_a_server_that_autopilot_has_dropped_counts_as_down(sites: FakeSites, clock: FakeClock) -> None:
     sites.consul.peers = ["db-1", "db-2"]
     with pytest.raises(ConsulError, match="db-3 is already down"):
         change("db-1")
@@ -41,6 +41,6 @@ def test_without_a_leader_or_an_acl_system_a_repair_goes_on(sites: FakeSites, cl
     assert change("db-1")["triggers"] == ["new"]
 
 
-def test_it_is_given_no_certificate_that_does_not_hold_by_its_servers_clock(sites: FakeSites) -> None:
+def test_a_certificate_that_is_invalid_by_the_servers_clock_is_refused(sites: FakeSites) -> None:
     with pytest.raises(ConsulError, match=r"the certificate of db-1 is valid from .*: correct the clock"):
         change("db-1", ended=True)

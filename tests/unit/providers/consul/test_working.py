@@ -1,4 +1,4 @@
-"""The proofs: one agent's, on which the next one waits, and that of Consul as a whole."""
+"""The readiness checks of one Consul agent and of the whole cluster."""
 
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
@@ -89,7 +89,7 @@ def test_a_server_works_when_all_who_vote_are_healthy(sites: FakeSites, manager:
         ({"leader": None}, "no leader"),
     ],
 )
-def test_the_next_one_is_not_touched_while(
+def test_the_check_fails_while_the_cluster_is_unhealthy(
     sites: FakeSites, manager: FakeManager, trouble: dict[str, Any], words: str
 ) -> None:
     vars(sites.consul).update(trouble)
@@ -98,7 +98,7 @@ def test_the_next_one_is_not_touched_while(
     assert "last words of the agent" in str(refused.value)
 
 
-def test_an_agent_that_is_made_anew_again_and_again_is_named(
+def test_an_agent_in_a_restart_loop_is_reported(
     sites: FakeSites, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tasks = (SimpleNamespace(task=n, is_current=False, phase=f"{n}: port in use") for n in range(99))
@@ -107,24 +107,24 @@ def test_an_agent_that_is_made_anew_again_and_again_is_named(
         WorkingAgentProvider().create(agent())
 
 
-def test_the_first_servers_of_all_wait_for_nobody(sites: FakeSites, manager: FakeManager) -> None:
+def test_the_first_servers_do_not_wait_for_a_leader(sites: FakeSites, manager: FakeManager) -> None:
     sites.consul.leader, sites.consul.peers, sites.consul.management = None, [], None
     manager.services = 2
     assert WorkingAgentProvider().create(agent()).outs["state"] == "waits for its peers"
 
 
-def test_one_that_has_lost_its_leader_is_no_first_start(sites: FakeSites, manager: FakeManager) -> None:
+def test_a_lost_leader_is_not_taken_for_a_first_start(sites: FakeSites, manager: FakeManager) -> None:
     sites.consul.leader, manager.services = None, 2
     with pytest.raises(ConsulError, match="no leader"):
         WorkingAgentProvider().create(agent())
 
 
-def test_before_the_acl_system_a_leader_has_to_do(sites: FakeSites, manager: FakeManager) -> None:
+def test_before_the_acl_bootstrap_a_leader_is_enough(sites: FakeSites, manager: FakeManager) -> None:
     sites.consul.management = None
     assert WorkingAgentProvider().create(agent()).outs["state"] == "follower"
 
 
-def test_one_whose_service_is_taken_away_is_told_at_once(
+def test_a_removed_service_is_reported_at_once(
     sites: FakeSites, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(agent_provider, "task_view", _raises(NoServiceError("no such service: consul-2")))
@@ -141,7 +141,7 @@ def test_a_refresh_of_a_server_that_is_down_is_no_error(sites: FakeSites, manage
     assert WorkingAgentProvider().read("db-2", agent(state="follower")).outs["state"] == "unreachable"
 
 
-def test_another_server_replaces_the_proof_and_another_door_of_others_does_not() -> None:
+def test_a_new_server_replaces_the_check_and_changed_peers_do_not() -> None:
     provider = WorkingAgentProvider()
     old = agent(state="follower")
     assert provider.diff("x", old, agent(server_id="8")).replaces == ["server_id"]
@@ -186,7 +186,7 @@ def test_what_is_missing_is_named(sites: FakeSites, trouble: dict[str, Any], wor
         WorkingConsulProvider().create(whole())
 
 
-def test_a_server_that_is_to_go_may_be_ill(sites: FakeSites) -> None:
+def test_a_server_that_is_being_removed_may_be_unhealthy(sites: FakeSites) -> None:
     sites.consul.instances, sites.consul.unhealthy = {"galera-1", "galera-2"}, {"db-3"}
     outs = WorkingConsulProvider().create(whole(server_names=["db-1", "db-2"])).outs
     assert outs["leader"] == "db-1"
@@ -230,7 +230,7 @@ def test_servers_whose_certificates_have_expired_are_not_waited_for(
         assert state == ("leader" if leader else "waits for its peers")
 
 
-def test_one_that_does_not_vote_yet_is_waited_for_whatever_has_expired(
+def test_a_non_voter_is_waited_for_despite_expired_certificates(
     sites: FakeSites, manager: FakeManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ends = {"10.141.0.12": ENDED}

@@ -1,4 +1,4 @@
-"""What the program does with a member, one step after another: added, started, proven."""
+"""The program's steps for one etcd member: add it, start it, check its readiness."""
 
 from collections.abc import Callable
 from typing import Any
@@ -30,7 +30,7 @@ def add(server: FakeEtcdServer, count: int) -> dict[str, Any]:
     return dict(AddedMemberProvider().create(adding(server, count)).outs or {})
 
 
-def prove(server: FakeEtcdServer, count: int) -> dict[str, Any]:
+def check_ready(server: FakeEtcdServer, count: int) -> dict[str, Any]:
     made = EtcdMemberProvider().create(props(server, count, triggers=["s"], timeout_seconds=60.0))
     return dict(made.outs or {})
 
@@ -39,4 +39,4 @@ def up(cluster: FakeEtcd, count: int, start: int = 0) -> None:
     for server in cluster.servers[start:count]:
         add(server, count)
         server.start()
-        assert prove(server, count)["state"] == "Voter"
+        assert check_ready(server, count)["state"] == "Voter"

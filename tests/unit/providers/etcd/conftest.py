@@ -1,4 +1,4 @@
-"""Servers that answer SSH from a model, and a clock that nobody has to wait for."""
+"""Fixtures: a fake etcd cluster behind fake SSH, and a fake clock."""
 
 from collections.abc import Callable
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""An etcd cluster for tests: servers whose volumes are directories, and one model of who is a member."""
+"""A fake etcd cluster: servers whose volumes are directories, and one shared member list."""
 
 import json
 import re
@@ -57,7 +57,7 @@ class FakeEtcdServer(Session):
         self.is_up, self.is_running = True, False
         self.version = "3.6.6"
         self.storage = ""
-        """The line that its data are of; empty for that of its version."""
+        """The storage version of its data; empty for that of its own release series."""
         (root / "volumes").mkdir(parents=True)
         (root / "docker").write_text(_DOCKER)
         (root / "docker").chmod(0o755)
@@ -71,7 +71,7 @@ class FakeEtcdServer(Session):
         return dict(json.loads((self.volume / "etcd.yaml").read_text()))
 
     def start(self) -> None:
-        """What the container does: reads its configuration, makes data, takes its place by its peer URL."""
+        """Like the container: read the configuration, create data, and claim the entry with its peer URL."""
         config = self.config
         if config["initial-cluster-state"] == "new" and not self.has_data:
             self.cluster.add(self.member, self.url)
@@ -86,7 +86,7 @@ class FakeEtcdServer(Session):
         return (self.volume / "data" / "member").exists()
 
     def leave_data_of(self, line: str) -> None:
-        """Its container is gone, and the data are of such a line, as `3.6.0`."""
+        """Stop the container, and leave data of this storage version, such as `3.6.0`."""
         (self.volume / "data" / "member").mkdir(parents=True, exist_ok=True)
         (self.root / "data_line").write_text(line)
         self.is_running = False
@@ -107,19 +107,19 @@ class FakeEtcd:
         self.servers = [FakeEtcdServer(self, root / f"db{n}", n) for n in range(1, count + 1)]
         self.entries: list[Entry] = []
         self.refusals = 0
-        """How often the leader still finds a learner too far behind."""
+        """How many more promotions the leader refuses because the learner is behind."""
         self.unsettled = 0
-        """How often a change of the members still comes too early."""
+        """How many more membership changes are refused as too early."""
         self.leaderless = 0
-        """How many questions that need a leader still meet none."""
+        """How many more requests find no leader."""
         self.unheard = 0
-        """How many changes of the members still come about without an answer."""
+        """How many more membership changes succeed but report a timeout."""
         self.growth = 0
         """Bytes by which the data grow from one answer to the next."""
         self.alarms: list[str] = []
-        """Alarms that stand; under any of them etcdctl calls every member unhealthy."""
+        """The active alarms. With any of them, etcdctl reports every member as unhealthy."""
         self.needs_an_entry: FakeEtcdServer | None = None
-        """A member with a snapshot of a long log, which answers nobody before the next entry."""
+        """A member that has received a snapshot of a long log, and serves no client until the next entry."""
         self.expired: set[FakeEtcdServer] = set()
         """Members whose certificate has expired: no member and no client connects to them."""
         self._bytes = 20480
@@ -154,12 +154,12 @@ class FakeEtcd:
     def connect(self, target: Target, *, deadline_seconds: float) -> Iterator[FakeEtcdServer]:
         server = next(server for server in self.servers if server.name == target.host)
         if not server.is_up:
-            said = f"no SSH session to {target}"
-            raise UnreachableError(said)
+            message = f"no SSH session to {target}"
+            raise UnreachableError(message)
         yield server
 
     def served_until(self, server: FakeEtcdServer, host: str, port: int) -> datetime | None:
-        """What the door for the peers shows: open as soon as the member runs."""
+        """The certificate at the peer port, which is open as soon as the member runs."""
         shows = next(one for one in self.servers if one.url == f"https://{host}:{port}")
         if not (shows.is_running and shows.is_up):
             return None
@@ -180,7 +180,11 @@ class FakeEtcd:
             return _failed("context deadline exceeded")
         mine = next((entry for entry in self.entries if entry.url == server.url), None)
         if words[:2] == ["endpoint", "status"]:
-            return _said([{"Status": self._status(server, mine)}]) if mine else _failed("member was removed")
+            return (
+                _succeeded([{"Status": self._status(server, mine)}])
+                if mine
+                else _failed("member was removed")
+            )
         if self.leaderless:
             self.leaderless -= 1
             return _failed("etcdserver: no leader")
@@ -194,12 +198,12 @@ class FakeEtcd:
             return _failed("etcdserver: unhealthy cluster")
         if words[:2] == ["lease", "grant"]:
             self.needs_an_entry = None
-            return _said("granted")
+            return _succeeded("granted")
         if words[:2] == ["member", "add"]:
             added = self.add("", words[3].removeprefix("--peer-urls="), is_learner="--learner" in words)
-            return _said({"member": {"ID": added.member_id}, **self._list()})
+            return _succeeded({"member": {"ID": added.member_id}, **self._list()})
         if words[:2] == ["member", "list"]:
-            return _said(self._list())
+            return _succeeded(self._list())
         entry = next(one for one in self.entries if f"{one.member_id:x}" == words[2])
         if words[1] == "remove":
             self.entries.remove(entry)
@@ -213,11 +217,11 @@ class FakeEtcd:
             return _failed("can only promote a learner member which is in sync with leader")
         else:
             entry.is_learner = False
-        return _said("done")
+        return _succeeded("done")
 
     def _health(self, asked: list[Entry]) -> Completed:
         """The JSON on stdout, and status 1 if any endpoint has an error, as of 3.6.6."""
-        told: list[dict[str, Any]] = []
+        health: list[dict[str, Any]] = []
         for entry in asked:
             error = "".join(f"{alarm} " for alarm in self.alarms)
             error = f"Active Alarm(s): {error}" if error else ""
@@ -225,13 +229,13 @@ class FakeEtcd:
                 error = "context deadline exceeded"
             elif entry.is_learner:
                 error = "etcdserver: rpc not supported for learner"
-            told.append({"endpoint": entry.client_url, "health": not error, "took": "1ms"})
+            health.append({"endpoint": entry.client_url, "health": not error, "took": "1ms"})
             if error:
-                told[-1]["error"] = error
-        is_sick = any("error" in one for one in told)
+                health[-1]["error"] = error
+        is_sick = any("error" in one for one in health)
         return Completed(
             exit_status=int(is_sick),
-            stdout=json.dumps(told),
+            stdout=json.dumps(health),
             stderr="Error: unhealthy cluster" if is_sick else "",
         )
 
@@ -262,7 +266,7 @@ class FakeEtcd:
         }
 
 
-def _said(answer: Any) -> Completed:
+def _succeeded(answer: Any) -> Completed:
     return Completed(exit_status=0, stdout=json.dumps(answer), stderr="")
 
 

@@ -1,4 +1,4 @@
-"""What etcdctl prints, read back, and what it may print instead."""
+"""Parsing etcdctl's output, valid and invalid."""
 
 import contextlib
 import json
@@ -70,7 +70,7 @@ def test_wrong_shapes(text: str) -> None:
         ("Unable to fetch the alarm list", Health(sick={"e": "Unable to fetch the alarm list"})),
     ],
 )
-def test_the_alarm_of_a_full_database_is_told_from_sickness(error: str, health: Health) -> None:
+def test_the_alarm_of_a_full_database_is_distinguished_from_unhealthiness(error: str, health: Health) -> None:
     entry: dict[str, object] = {"endpoint": "e", "health": not error, "took": "1ms"}
     assert parse_health(json.dumps([{**entry, **({"error": error} if error else {})}])) == health
 

@@ -1,17 +1,17 @@
-"""Members go in order, and nothing of one that never came stays in the list."""
+"""Members leave gracefully, and one that never joined leaves no entry in the member list."""
 
 from typing import Any
 
 import pytest
 
 from providers.etcd import AddedMemberProvider, EtcdError, EtcdMemberProvider
-from tests.unit.providers.etcd.chain import Make, add, adding, props, prove, up
+from tests.unit.providers.etcd.chain import Make, add, adding, check_ready, props, up
 from tests.unit.providers.etcd.fake_etcd import FakeEtcd
 from tests.unit.providers.galera.fake_server import FakeClock
 
 
-class TestGoing:
-    def test_from_five_to_nothing_in_order(self, etcd: Make, clock: FakeClock) -> None:
+class TestLeaving:
+    def test_from_five_members_to_none(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(5)
         up(cluster, 5)
         for server in reversed(cluster.servers):
@@ -21,7 +21,7 @@ class TestGoing:
             assert len(cluster.entries) == max(1, int(server.member[-1]) - 1)
             assert cluster.has_majority or server is cluster.servers[0]
 
-    def test_nobody_to_ask_is_no_error(
+    def test_no_reachable_member_is_no_error(
         self, etcd: Make, clock: FakeClock, capsys: pytest.CaptureFixture[str]
     ) -> None:
         cluster = etcd(3)
@@ -34,7 +34,7 @@ class TestGoing:
         assert capsys.readouterr().err == ""
 
     @pytest.mark.parametrize("provider", [EtcdMemberProvider, AddedMemberProvider])
-    def test_nobody_is_waited_for_when_all_goes(
+    def test_destroying_the_cluster_waits_for_no_member(
         self, etcd: Make, clock: FakeClock, provider: type[EtcdMemberProvider | AddedMemberProvider]
     ) -> None:
         cluster = etcd(3)
@@ -47,7 +47,7 @@ class TestGoing:
 
     @pytest.mark.parametrize("is_learner", [True, False])
     @pytest.mark.parametrize("has_started", [True, False])
-    def test_a_growth_that_was_taken_back_leaves_no_entry(
+    def test_a_reverted_scale_up_leaves_no_entry(
         self, etcd: Make, clock: FakeClock, has_started: bool, is_learner: bool
     ) -> None:
         cluster = etcd(5)
@@ -119,11 +119,11 @@ class TestWithoutALeader:
         assert clock.now == 0
 
 
-class TestShrinkThatIsTakenBack:
+class TestRevertedShrink:
     @pytest.mark.parametrize(
         ("down", "is_kept"), [((), False), ((0,), False), ((0, 1, 3), True), ((0, 1, 2, 3), True)]
     )
-    def test_a_refresh_believes_a_majority_and_nobody_else(
+    def test_a_refresh_believes_only_a_majority(
         self, etcd: Make, clock: FakeClock, down: tuple[int, ...], is_kept: bool
     ) -> None:
         cluster, added = _shrunk(etcd)
@@ -132,13 +132,13 @@ class TestShrinkThatIsTakenBack:
         assert AddedMemberProvider().read("id", added[2]).id == "id"
         assert AddedMemberProvider().read("id", added[4]).id == ("id" if is_kept else "")
 
-    def test_the_proof_names_the_way_back_at_once_and_a_refresh_opens_it(
+    def test_the_check_names_the_remedy_at_once_and_a_refresh_applies_it(
         self, etcd: Make, clock: FakeClock
     ) -> None:
         cluster, added = _shrunk(etcd)
         fifth = cluster.servers[4]
         with pytest.raises(EtcdError, match=r"etcd-5: the cluster has removed it.*`galera-swarm refresh`"):
-            prove(fifth, 5)
+            check_ready(fifth, 5)
         assert clock.now < 20
         assert AddedMemberProvider().read("id", added[4]).id == ""
         up(cluster, 5, start=4)
@@ -147,7 +147,7 @@ class TestShrinkThatIsTakenBack:
 
 
 def _shrunk(etcd: Make) -> tuple[FakeEtcd, list[dict[str, Any]]]:
-    """Five members and their added; the fifth was removed, and then the run was interrupted."""
+    """Five members and their `AddedMember` inputs; the run was interrupted after removing the fifth."""
     cluster = etcd(5)
     up(cluster, 5)
     added = [adding(server, 5) for server in cluster.servers]

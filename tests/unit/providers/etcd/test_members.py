@@ -1,4 +1,4 @@
-"""Members come and are replaced, one at a time, and never as an empty cluster beside data."""
+"""Members are added and replaced one at a time, and never start an empty cluster beside existing data."""
 
 import shutil
 from typing import Any
@@ -7,13 +7,13 @@ import pytest
 from pulumi.runtime.rpc import UNKNOWN
 
 from providers.etcd import AddedMemberProvider, EtcdError, EtcdMemberProvider
-from tests.unit.providers.etcd.chain import Make, add, adding, props, prove, up
+from tests.unit.providers.etcd.chain import Make, add, adding, check_ready, props, up
 from tests.unit.providers.etcd.fake_etcd import FakeEtcdServer
 from tests.unit.providers.galera.fake_server import FakeClock
 
 
-class TestComing:
-    def test_the_first_is_born_alone_and_the_others_join_it(self, etcd: Make, clock: FakeClock) -> None:
+class TestAdding:
+    def test_the_first_bootstraps_alone_and_the_others_join_it(self, etcd: Make, clock: FakeClock) -> None:
         cluster = etcd(3)
         up(cluster, 3)
         first, second, third = (server.config for server in cluster.servers)
@@ -32,7 +32,7 @@ class TestComing:
         add(cluster.servers[1], 3)
         cluster.servers[1].start()
         cluster.refusals = 4
-        assert prove(cluster.servers[1], 3)["state"] == "Voter"
+        assert check_ready(cluster.servers[1], 3)["state"] == "Voter"
         assert clock.now > 0.5
 
     def test_who_was_added_in_an_interrupted_run_is_added_again(self, etcd: Make, clock: FakeClock) -> None:
@@ -94,7 +94,7 @@ class TestReplaced:
         assert [entry.member_id for entry in cluster.entries] == ids
 
     @pytest.mark.parametrize("silent", [False, True])
-    def test_no_empty_cluster_beside_data_or_silence(
+    def test_no_empty_cluster_beside_data_or_unreachable_servers(
         self, etcd: Make, clock: FakeClock, silent: bool
     ) -> None:
         cluster = etcd(3)
@@ -109,7 +109,7 @@ class TestReplaced:
             add(cluster.servers[0], 3)
         assert not (cluster.servers[0].volume / "etcd.yaml").exists()
 
-    def test_after_a_lost_majority_it_begins_anew_once_what_is_left_is_taken_away(
+    def test_after_a_lost_majority_it_bootstraps_again_once_the_remaining_data_is_removed(
         self, etcd: Make, clock: FakeClock
     ) -> None:
         cluster = etcd(3)
@@ -156,7 +156,7 @@ class TestReplaced:
         ({"settings": UNKNOWN}, None, []),
     ],
 )
-def test_what_adds_a_member_anew(
+def test_which_changes_add_a_member_again(
     etcd: Make, change: dict[str, Any], changes: bool | None, replaces: list[str]
 ) -> None:
     server = etcd(3).servers[0]
@@ -178,7 +178,7 @@ def test_new_settings_are_written_under_the_old_decision(etcd: Make, clock: Fake
     assert server.has_data
 
 
-def test_another_peer_port_is_noted_by_the_cluster_first(etcd: Make, clock: FakeClock) -> None:
+def test_a_new_peer_port_is_registered_with_the_cluster_first(etcd: Make, clock: FakeClock) -> None:
     cluster = etcd(3)
     up(cluster, 3)
     server = cluster.servers[0]
@@ -196,4 +196,4 @@ def test_another_peer_port_is_noted_by_the_cluster_first(etcd: Make, clock: Fake
 def _again(server: FakeEtcdServer) -> None:
     add(server, 3)
     server.start()
-    assert prove(server, 3)["state"] == "Voter"
+    assert check_ready(server, 3)["state"] == "Voter"

@@ -1,4 +1,4 @@
-"""Which image of etcd may follow on what runs, or has run."""
+"""Which etcd image may follow the running members, or their data."""
 
 import re
 from collections.abc import Sequence
@@ -34,7 +34,7 @@ def given(cluster: FakeEtcd, version: str, before: str = "") -> dict[str, Any]:
         (["3.7.4", "3.6.10", "3.7.4"], "3.7.4", "etcd-2 (3.6.10)"),
     ],
 )
-def test_a_step_that_was_broken_off_is_ended_before_the_next(
+def test_an_interrupted_upgrade_step_must_finish_before_the_next(
     etcd: Make, run: Sequence[str], wanted: str, old: str
 ) -> None:
     cluster = etcd(3)
@@ -55,7 +55,7 @@ def test_a_step_that_was_broken_off_is_ended_before_the_next(
     ("data", "wanted", "is_taken"),
     [("3.6.0", "3.7.4", False), ("3.6.0", "3.6.17", True), ("3.7.0", "3.7.4", True), ("", "3.7.4", True)],
 )
-def test_turned_on_again_it_finds_what_its_data_are_of(
+def test_enabling_etcd_again_checks_the_version_of_its_data(
     etcd: Make, data: str, wanted: str, is_taken: bool
 ) -> None:
     cluster = etcd(3)
@@ -72,8 +72,8 @@ def test_turned_on_again_it_finds_what_its_data_are_of(
     [
         (["3.7.4"] * 3, "", "3.6.17", "etcd-1 (3.7.4), etcd-2 (3.7.4), etcd-3 (3.7.4)"),
         (["3.7.4"] * 3, "", "3.7.1", ""),
-        (["3.7.4"] * 3, "3.6.0", "3.6.17", ""),  # it was told to go back
-        (["3.6.17", "3.7.4", "3.7.4"], "3.6.0", "3.6.17", ""),  # and is on its way
+        (["3.7.4"] * 3, "3.6.0", "3.6.17", ""),  # its downgrade is enabled
+        (["3.6.17", "3.7.4", "3.7.4"], "3.6.0", "3.6.17", ""),  # and under way
         (["3.8.0"] * 3, "3.7.0", "3.6.17", "etcd-1 (3.8.0), etcd-2 (3.8.0), etcd-3 (3.8.0)"),
     ],
 )
@@ -93,14 +93,14 @@ def test_no_member_gets_an_image_that_cannot_read_its_data(
         assert given(cluster, wanted, before=run[-1])["image"] == IMAGE.format(wanted)
 
 
-def test_nor_does_one_that_is_stopped(etcd: Make) -> None:
+def test_a_stopped_member_gets_no_such_image_either(etcd: Make) -> None:
     cluster = etcd(3)
     cluster.servers[0].leave_data_of("3.7.0")
     with pytest.raises(EtcdError, match=r"etcd-1 \(stopped, with data of 3\.7\); no member was touched"):
         given(cluster, "3.6.17")
 
 
-def test_a_member_that_is_down_holds_up_only_the_begin_of_a_step(etcd: Make) -> None:
+def test_a_stopped_member_blocks_only_the_start_of_an_upgrade(etcd: Make) -> None:
     cluster = etcd(3)
     cluster.grow(3)
     for server in cluster.servers:
@@ -112,20 +112,20 @@ def test_a_member_that_is_down_holds_up_only_the_begin_of_a_step(etcd: Make) -> 
     assert given(cluster, "3.7.4", before="3.6.17")
 
 
-def test_whoever_is_silent_is_named_and_new_servers_have_nothing_to_tell(
+def test_unknown_versions_are_warned_about_except_on_new_servers(
     etcd: Make, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cluster = etcd(3)
     cluster.servers[1].leave_data_of("")
     cluster.servers[2].is_up = False
     assert given(cluster, "3.7.4")
-    told = capsys.readouterr().err
-    assert [f"cannot determine which etcd version etcd-{n} has run" in told for n in (1, 2, 3)] == [
+    stderr = capsys.readouterr().err
+    assert [f"cannot determine which etcd version etcd-{n} has run" in stderr for n in (1, 2, 3)] == [
         False,
         True,
         True,
     ]
 
 
-def test_the_release_to_go_through_is_the_one_that_the_configuration_is_told() -> None:
+def test_the_intermediate_release_matches_the_settings() -> None:
     assert lines.way(IMAGE.format("3.6.6"), IMAGE.format("3.7.4"))[0] == IMAGE.format(THROUGH)

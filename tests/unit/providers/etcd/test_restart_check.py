@@ -1,4 +1,4 @@
-"""What a member of etcd tells about who can do without it."""
+"""The restart check of etcd members."""
 
 from typing import Any
 
@@ -18,7 +18,7 @@ def change(server: FakeEtcdServer, *, ended: bool = False) -> dict[str, Any]:
     return dict(EtcdRestartCheckProvider().update(server.member, old, new).outs or {})
 
 
-def test_a_member_is_not_restarted_beside_one_that_is_away(etcd: Make, clock: FakeClock) -> None:
+def test_a_member_is_not_restarted_while_another_is_down(etcd: Make, clock: FakeClock) -> None:
     cluster = etcd(3)
     cluster.grow(3)
     assert change(cluster.servers[0])["triggers"] == ["new"]
@@ -40,8 +40,8 @@ def test_a_learner_and_a_full_database_hold_no_change_up(etcd: Make, clock: Fake
     assert change(cluster.servers[0])["triggers"] == ["new"]
 
 
-def test_it_is_given_no_certificate_that_does_not_hold_by_its_servers_clock(etcd: Make) -> None:
-    """The others would refuse it, and it them, before its first start, too."""
+def test_a_certificate_that_is_invalid_by_the_servers_clock_is_refused(etcd: Make) -> None:
+    """Its TLS connections to the others would fail. The check also runs before its first start."""
     cluster = etcd(3)
     cluster.grow(3)
     with pytest.raises(EtcdError, match=r"the certificate of etcd-1 is valid from .*: correct the clock"):

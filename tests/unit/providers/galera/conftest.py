@@ -1,4 +1,4 @@
-"""A clock that nobody has to wait for, and a member that lives by it."""
+"""Fixtures: a fake clock, and a fake member that follows it."""
 
 from pathlib import Path
 
@@ -25,7 +25,7 @@ def member(clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> FakeMember:
 
 @pytest.fixture
 def network(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeNetwork:
-    """Three servers that a birth reaches."""
+    """Three servers that the initial bootstrap can reach."""
     made = FakeNetwork(tmp_path, 3)
     monkeypatch.setattr(birth_provider, "connect", made.connect)
     return made

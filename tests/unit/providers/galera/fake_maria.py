@@ -1,4 +1,4 @@
-"""What MariaDB would keep of databases and accounts, for the statements that the providers use."""
+"""A fake MariaDB that keeps databases and accounts, for the statements that the providers use."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -15,16 +15,14 @@ from providers.galera.sql import SqlBusyError, SqlDeniedError
 
 @dataclass
 class FakeMaria:
-    """One cluster. `log` holds every statement with its values; `roots` are root's hosts and passwords, where
-    those are looked at.
-    """
+    """One cluster. `log` holds every statement with its values; `roots` are root's hosts and hashes."""
 
     databases: dict[str, tuple[str, str]] = field(default_factory=dict)
     passwords: dict[tuple[str, str], str] = field(default_factory=dict)
     grants: dict[tuple[str, str], dict[str, set[str]]] = field(default_factory=dict)
     roots: dict[str, str] = field(default_factory=dict)
     of_members: set[str] | None = None
-    """What the members' own account may do; None if there is none."""
+    """The privileges of the account `mysql`; None if it does not exist."""
     log: list[str] = field(default_factory=list)
     is_up: bool = True
     is_busy: bool = False
@@ -35,19 +33,19 @@ class FakeMaria:
     def any_member(self, props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator["FakeMaria"]:
         assert {"members", "port", "root_password"} <= set(props)
         if not self.is_up:
-            said = "no member of the cluster takes SQL"
-            raise GaleraError(said)
+            message = "no member of the cluster takes SQL"
+            raise GaleraError(message)
         password = str(props["root_password"])
         taken = or_its_own or any(accounts.is_password(password, one) for one in self.roots.values())
         if self.roots and not taken:
-            said = "the member refuses the password of root"
-            raise SqlDeniedError(said)
+            message = "the member refuses the password of root"
+            raise SqlDeniedError(message)
         yield self
 
     def rows(self, _connection: object, statement: str, *values: Any) -> list[tuple[Any, ...]]:
         if self.is_busy:
-            self.is_busy, said = False, "Lock wait timeout exceeded"
-            raise SqlBusyError(said)
+            self.is_busy, message = False, "Lock wait timeout exceeded"
+            raise SqlBusyError(message)
         self.log.append(f"{statement} {values}")
         text = statement.replace("%%", "%") if values else statement
         for pattern, answer in _STATEMENTS:
@@ -131,7 +129,7 @@ ALL_OF_MYSQL = (
 
 
 def _show_as_mysql(maria: FakeMaria, user: str, host: str) -> list[tuple[Any, ...]]:
-    """No password, and what components add on *.* in a line of its own."""
+    """MySQL's form: no password, and dynamic privileges on *.* in a separate line."""
     lines = [f"GRANT USAGE ON *.* TO `{user}`@`{host}`"]
     for on, privileges in maria.grants[user, host].items():
         option = " WITH GRANT OPTION" if "GRANT OPTION" in privileges else ""

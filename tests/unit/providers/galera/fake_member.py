@@ -1,4 +1,4 @@
-"""A member whose story is told by the clock, in place of its server, its manager and its SQL."""
+"""A fake member whose state follows a timeline. It replaces its server, its manager and its SQL."""
 
 import dataclasses
 from collections.abc import Iterator, Sequence
@@ -40,7 +40,7 @@ PROPS: dict[str, Any] = {
 
 
 class FakeRolledMember:
-    """Another one, which is changed meanwhile."""
+    """Another member, which the rolling update is restarting."""
 
     words = ""
 
@@ -54,7 +54,7 @@ class FakeRolledMember:
 
 
 class FakeMember:
-    """A member that changes with the clock: `story` is (from this second on, what is seen)."""
+    """A member that changes with the clock. Each timeline is a list of (from this second on, the value)."""
 
     def __init__(self, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> None:
         self.clock = clock
@@ -109,7 +109,7 @@ class FakeMember:
         yield Session(None, "10.140.0.2")  # type: ignore[arg-type]
 
     @contextmanager
-    def _any_manager(self, _doors: object, *, patience_seconds: float) -> Iterator[tuple[Session, None]]:
+    def _any_manager(self, _managers: object, *, patience_seconds: float) -> Iterator[tuple[Session, None]]:
         yield Session(None, "10.140.0.1"), None  # type: ignore[arg-type]
 
     @contextmanager

@@ -31,12 +31,12 @@ class FakeServer(Session):
         docker.write_text(_DOCKER)
         docker.chmod(0o755)
         self.commands: list[str] = []
-        #: The session breaks off after this many commands; whoever opens one again finds it whole.
+        #: The session breaks after this many commands; a new session works again.
         self.breaks_after: int | None = None
         self._is_broken = False
 
     def open(self) -> None:
-        """What a new session finds."""
+        """Start a new, working session."""
         self._is_broken = False
 
     def run(
@@ -45,8 +45,8 @@ class FakeServer(Session):
         if len(self.commands) == self.breaks_after:
             self.breaks_after, self._is_broken = None, True
         if self._is_broken:
-            said = f"the SSH session to {self.name} broke off before: {command}"
-            raise ConnectionLostError(said)
+            message = f"the SSH session to {self.name} broke off before: {command}"
+            raise ConnectionLostError(message)
         self.commands.append(command)
         return run_here(self.root, command, stdin=stdin, timeout_seconds=timeout_seconds)
 
@@ -71,14 +71,14 @@ class FakeNetwork:
     def connect(self, target: Target, *, deadline_seconds: float) -> Iterator[FakeServer]:
         server = next(server for server in self.servers if server.name == target.host)
         if not server.is_up:
-            said = f"no SSH session to {target}"
-            raise UnreachableError(said)
+            message = f"no SSH session to {target}"
+            raise UnreachableError(message)
         server.open()
         yield server
 
 
 class FakeClock:
-    """Time that passes only while somebody sleeps; `on_sleep` is what happens meanwhile."""
+    """Time that passes only in `sleep`; `on_sleep` is what happens meanwhile."""
 
     def __init__(self) -> None:
         self.now = 0.0

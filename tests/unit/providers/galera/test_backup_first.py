@@ -1,4 +1,4 @@
-"""Who upgrades to another line has a backup from before: a fresh one, or one that is taken now."""
+"""An upgrade to a newer release series needs a recent backup, or takes one."""
 
 import time
 from pathlib import Path
@@ -67,7 +67,7 @@ def test_the_member_whose_turn_it_is_is_backed_up_and_waited_for(network: FakeNe
     [("10.11.19", ()), ("11.4.9", ("10.11.14", "11.4.9", "10.11.14"))],
     ids=["the same line", "an upgrade that has begun"],
 )
-def test_who_is_not_asked(network: FakeNetwork, to: str, running: tuple[str, ...]) -> None:
+def test_no_agent_is_contacted(network: FakeNetwork, to: str, running: tuple[str, ...]) -> None:
     assert not any(upgraded(network, to, *running))
     assert not any(server.commands for server in network.servers)
 
@@ -78,7 +78,7 @@ def test_a_fresh_backup_is_enough(network: FakeNetwork) -> None:
     assert not any(upgraded(network))
 
 
-def test_a_stack_without_backups_goes_without(network: FakeNetwork) -> None:
+def test_a_stack_without_backups_is_upgraded_without_one(network: FakeNetwork) -> None:
     for server in network.servers:
         (server.root / "backups").unlink()
     assert not any(upgraded(network))
@@ -86,7 +86,7 @@ def test_a_stack_without_backups_goes_without(network: FakeNetwork) -> None:
         upgraded(network, has_agents=True)
 
 
-def test_no_member_is_touched_without_one(network: FakeNetwork) -> None:
+def test_no_member_is_touched_if_the_backup_fails(network: FakeNetwork) -> None:
     (network.servers[2].root / "fails").write_text("the store did not answer in time\n\n")
     with pytest.raises(GaleraError, match=r"failed: the store did not answer in time; no member was touched"):
         upgraded(network)

@@ -1,4 +1,4 @@
-"""Databases and users are what is declared, also after somebody else changed them."""
+"""Databases and users match their declaration, also after a change outside the program."""
 
 from typing import Any
 
@@ -185,7 +185,7 @@ class TestUser:
         self.provider.delete("app@%", dict(USER))
         assert maria.passwords == {}
 
-    def test_a_drop_that_cannot_be_done_is_told(self, maria: FakeMaria) -> None:
+    def test_a_failed_drop_is_reported(self, maria: FakeMaria) -> None:
         maria.is_up = False
         with pytest.raises(GaleraError, match="takes SQL"):
             self.provider.delete("app@%", dict(USER))

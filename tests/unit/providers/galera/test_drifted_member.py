@@ -1,4 +1,4 @@
-"""A member's service that was changed past the program: the next run proves the member again."""
+"""If a member's service was changed outside the program, the next run repeats its readiness check."""
 
 from typing import Any
 
@@ -29,7 +29,7 @@ def test_as_it_was_is_no_change(member: FakeMember) -> None:
     assert is_changed(state) is False
 
 
-def test_another_spec_asks_for_a_new_proof_and_the_proof_settles_it(member: FakeMember) -> None:
+def test_another_spec_repeats_the_check_which_clears_the_drift(member: FakeMember) -> None:
     before = created()
     member.spec = "by-hand"
     state = seen(before)
@@ -40,7 +40,7 @@ def test_another_spec_asks_for_a_new_proof_and_the_proof_settles_it(member: Fake
     assert is_changed(seen(after)) is False
 
 
-def test_taken_back_by_hand_is_no_change(member: FakeMember) -> None:
+def test_a_manual_change_that_was_reverted_is_no_change(member: FakeMember) -> None:
     before = created()
     member.spec = "by-hand"
     state = seen(before)

@@ -1,4 +1,4 @@
-"""Grants: the declared form, MariaDB's, and the way from one to the other."""
+"""Converting grants between the declared form and MariaDB's, and planning the statements."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""What a member says of itself, and how many of them there are."""
+"""A member's wsrep status, and the expected size of its cluster."""
 
 import pytest
 
@@ -34,8 +34,8 @@ def test_data_kilobytes(answer: str, kilobytes: int) -> None:
     assert data_kilobytes(FakeManager(answer), "c") == kilobytes
 
 
-def test_a_container_that_is_gone_does_not_say_that_its_tables_fit() -> None:
-    """Who tells nothing, as other flavors, is not waited for; who does not answer is asked again."""
+def test_a_missing_container_does_not_count_as_current_system_tables() -> None:
+    """A member that reports nothing, like other flavors, passes. One that does not answer is retried."""
     assert own_tables(FakeManager(""), "c") == ""
     with pytest.raises(CommandFailedError, match=r"system tables .* No such container"):
         own_tables(FakeManager("", exit_status=1, stderr="Error: No such container: c"), "c")
@@ -144,7 +144,7 @@ OLD, NEW = "mariadb:10.11", "mariadb:11.8"
         ([NEW, NEW, OLD], (1, 2, 3), []),
     ],
 )
-def test_who_is_missing_only_until_the_upgrade_reaches_it(
+def test_members_that_are_missing_only_until_the_upgrade_reaches_them(
     images: list[str], present: tuple[int, ...], later: list[str]
 ) -> None:
     manager = FakeManager("".join(f"galera-{n} {image}\n" for n, image in enumerate(images, 1)))

@@ -1,4 +1,4 @@
-"""What is heard of a member that the swarm changes on another server."""
+"""Following the log of a member that the swarm restarts on another server."""
 
 from pathlib import Path
 
@@ -30,7 +30,7 @@ def manager(tmp_path: Path) -> FakeServer:
     return made
 
 
-def test_its_state_transfer_is_progress_and_its_last_word_is_told(manager: FakeServer) -> None:
+def test_its_state_transfer_is_progress_and_its_last_line_is_reported(manager: FakeServer) -> None:
     one = RolledMember()
     manager.says("2026-01-01 [Note] WSREP: joins", "galera-swarm: SST: 5 KiB received")
     first = one.listen(manager, "galera")
@@ -40,7 +40,7 @@ def test_its_state_transfer_is_progress_and_its_last_word_is_told(manager: FakeS
     assert one.listen(manager, "galera") > first
 
 
-def test_the_code_tells_progress_whatever_the_text(manager: FakeServer) -> None:
+def test_the_code_decides_what_is_progress_whatever_the_text(manager: FakeServer) -> None:
     one = RolledMember()
     manager.says("galera-swarm: SST: failed [v1 server-exited]")
     assert one.listen(manager, "galera") == 0
@@ -48,7 +48,7 @@ def test_the_code_tells_progress_whatever_the_text(manager: FakeServer) -> None:
     assert (one.listen(manager, "galera"), one.words) == (2, "db-2: step 2")
 
 
-def test_one_that_is_parked_does_not_move(manager: FakeServer) -> None:
+def test_a_parked_member_makes_no_progress(manager: FakeServer) -> None:
     one = RolledMember()
     for seconds in (5, 9):
         manager.says(f"galera-swarm: parked for {seconds} s: db-1 is silent")
@@ -67,7 +67,7 @@ def test_one_that_starts_again_and_again_ends_the_wait(manager: FakeServer) -> N
         one.listen(manager, "galera")
 
 
-def test_nobody_is_heard_while_all_run(manager: FakeServer) -> None:
+def test_no_log_is_read_while_all_members_run(manager: FakeServer) -> None:
     (manager.root / "tasks").write_text("t1 db-1 Running 2 minutes ago\n")
     manager.says("galera-swarm: is Primary")
     one = RolledMember()

@@ -1,4 +1,4 @@
-"""root's password in the database follows the stack's, whatever became of the run that changed it."""
+"""The database's root password follows the stack's, even if the run that changed it was interrupted."""
 
 from typing import Any
 
@@ -23,7 +23,7 @@ def maria(monkeypatch: pytest.MonkeyPatch) -> FakeMaria:
     return made
 
 
-def test_before_the_birth_nobody_is_asked(maria: FakeMaria) -> None:
+def test_creating_it_contacts_no_member(maria: FakeMaria) -> None:
     maria.is_up = False
     assert provider.create(known("before")).outs == known("before")
 
@@ -44,7 +44,7 @@ def test_a_change_that_is_there_already_is_taken_as_done(maria: FakeMaria) -> No
 
 @pytest.mark.parametrize("password_now", ["before", "after"])
 @pytest.mark.parametrize("of_members", [None, {"RELOAD ON *.*", "PROCESS ON *.*"}])
-def test_members_of_an_earlier_birth_can_end_sessions_while_the_password_rolls(
+def test_older_clusters_get_the_privileges_to_kill_sessions_during_a_rotation(
     maria: FakeMaria, of_members: set[str] | None, password_now: str
 ) -> None:
     maria.roots = dict.fromkeys(maria.roots, password_hash(password_now))
@@ -54,14 +54,14 @@ def test_members_of_an_earlier_birth_can_end_sessions_while_the_password_rolls(
     assert maria.of_members == rights | (of_members or set())
 
 
-def test_a_cluster_that_takes_neither_is_left_alone(maria: FakeMaria) -> None:
+def test_a_cluster_that_accepts_neither_password_is_left_alone(maria: FakeMaria) -> None:
     maria.roots = {"%": password_hash("a third one")}
     with pytest.raises(GaleraError, match=r"neither the old nor the new one.*database\.rootPassword"):
         provider.update("root", known("before"), known("after"))
     assert maria.roots == {"%": password_hash("a third one")}
 
 
-def test_a_cluster_that_is_away_is_no_wrong_password(maria: FakeMaria) -> None:
+def test_an_unreachable_cluster_is_not_taken_for_a_wrong_password(maria: FakeMaria) -> None:
     maria.is_up = False
     with pytest.raises(GaleraError, match="takes SQL"):
         provider.update("root", known("before"), known("after"))

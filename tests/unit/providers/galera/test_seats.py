@@ -1,4 +1,4 @@
-"""Seats of a replicated service: who is seated, who goes, and who has to be there first."""
+"""Seats of a replicated service: the order in which members are added and removed."""
 
 import re
 from collections.abc import Iterator
@@ -164,14 +164,14 @@ def test_a_first_seat_that_is_made_again_unseats_nobody(fake: FakeSwarm) -> None
     assert fake.seated == ["n1", "n2", "n3"]
 
 
-def test_who_goes_is_chosen_by_its_seat_and_only_then_is_one_fewer_wanted(fake: FakeSwarm) -> None:
+def test_the_label_is_removed_before_the_service_is_scaled_down(fake: FakeSwarm) -> None:
     seat(fake, 3)
     fake.lag = 3
     MemberSeatProvider().delete("galera-on-db-3", props(3))
     assert fake.done == ["unseat n3", "scale 2"]
 
 
-def test_nobody_goes_while_the_others_are_not_primary(fake: FakeSwarm) -> None:
+def test_no_member_is_removed_while_the_others_are_not_primary(fake: FakeSwarm) -> None:
     seat(fake, 3)
     fake.primary = False
     with pytest.raises(GaleraError, match=r"the member on db-3 cannot be removed: .*bring them back first"):
@@ -179,7 +179,7 @@ def test_nobody_goes_while_the_others_are_not_primary(fake: FakeSwarm) -> None:
     assert fake.seated == ["n1", "n2", "n3"]
 
 
-def test_the_last_one_asks_nobody(fake: FakeSwarm) -> None:
+def test_the_last_member_is_removed_without_a_check(fake: FakeSwarm) -> None:
     seat(fake, 1)
     fake.primary = False
     MemberSeatProvider().delete("galera-on-db-1", props(1))

@@ -1,4 +1,4 @@
-"""MySQL 8's form of a password: what its own server made is recognised, what we make has its shape."""
+"""MySQL 8's password hashes: those of a real server are verified, and ours have the same format."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""SQL through SSH: which error means what, and which member is asked."""
+"""SQL through SSH: how errors are classified, and which member is used."""
 
 import struct
 from collections.abc import Iterator
@@ -31,10 +31,10 @@ class FakeServer(Session):
 
 
 class FakeChannel:
-    """A member that says nothing, or this."""
+    """A member that sends these bytes, by default none."""
 
-    def __init__(self, said: bytes = b"") -> None:
-        self._said = said
+    def __init__(self, data: bytes = b"") -> None:
+        self._data = data
 
     def settimeout(self, _seconds: float | None) -> None: ...
 
@@ -42,7 +42,7 @@ class FakeChannel:
         return self
 
     def read(self, count: int) -> bytes:
-        part, self._said = self._said[:count], self._said[count:]
+        part, self._data = self._data[:count], self._data[count:]
         return part
 
     def sendall(self, _data: bytes) -> None: ...
@@ -103,7 +103,7 @@ def test_a_member_that_demands_tls_is_given_it(
 
 @pytest.mark.parametrize(("laid", "given"), [("an authority", ""), ("", "an authority")])
 @pytest.mark.parametrize(("code", "kind"), [(2026, NoSqlError), (2003, NoSqlError), (1045, SqlDeniedError)])
-def test_who_has_to_be_verified_is_not_tried_in_a_weaker_way(
+def test_a_member_with_a_ca_is_never_retried_without_verification(
     laid: str, given: str, code: int, kind: type[GaleraError], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tried = []
@@ -136,9 +136,9 @@ def test_a_broken_session_is_not_taken_for_a_closed_port() -> None:
         pytest.fail("the block must not run")
 
 
-@pytest.mark.parametrize("said", [b"", b"\x0a\x00\x00\x00\x0a5.5.5", b"HTTP/1.1 400 Bad Request\r\n"])
-def test_whoever_is_not_mariadb_is_no_sql(said: bytes) -> None:
-    with pytest.raises(NoSqlError), sql.sql(FakeServer(channel=FakeChannel(said)), 3306, "p"):
+@pytest.mark.parametrize("data", [b"", b"\x0a\x00\x00\x00\x0a5.5.5", b"HTTP/1.1 400 Bad Request\r\n"])
+def test_a_server_that_is_not_mariadb_is_no_sql(data: bytes) -> None:
+    with pytest.raises(NoSqlError), sql.sql(FakeServer(channel=FakeChannel(data)), 3306, "p"):
         pytest.fail("the block must not run")
 
 
@@ -146,7 +146,7 @@ SALT = b"abcdefghijklmnopqrst"
 
 
 class FakeMaria(FakeChannel):
-    """A server that greets, and hears what the client answers."""
+    """A server that sends a greeting and records the client's answer."""
 
     def __init__(self) -> None:
         greeting = b"\x0a10.11.6-MariaDB\0" + struct.pack("<I", 7) + SALT[:8] + b"\0"
@@ -176,15 +176,15 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     def connect(target: Target, *, deadline_seconds: float) -> Iterator[Session]:
         log.append(target.host)
         if target.host == "one":
-            said = "one is gone"
-            raise UnreachableError(said)
+            message = "one is gone"
+            raise UnreachableError(message)
         yield FakeServer(target.host)
 
     @contextmanager
     def connection(server: Session, _port: int, _password: str) -> Iterator[str]:
         if server.name == "two":
-            said = "two has no SQL"
-            raise NoSqlError(said)
+            message = "two has no SQL"
+            raise NoSqlError(message)
         yield server.name
 
     monkeypatch.setattr(sql, "connect", connect)
@@ -209,7 +209,7 @@ def test_the_first_member_that_is_ready_is_used(asked: list[str]) -> None:
     assert asked == ["one", "two", "three", "four"]
 
 
-def test_nobody_ready_is_told_with_each_reason(asked: list[str]) -> None:
+def test_no_ready_member_is_reported_with_each_reason(asked: list[str]) -> None:
     with (
         pytest.raises(GaleraError, match="one is gone; two has no SQL; three: not ready"),
         any_member(way("one", "two", "three")),
@@ -225,7 +225,7 @@ def test_what_fails_in_the_block_is_not_tried_elsewhere(asked: list[str], troubl
 
 
 class FakeMember(Session):
-    """A member whose container tells its own password, or cannot."""
+    """A member whose container returns its own root password, or fails to."""
 
     def __init__(self, secret: Completed) -> None:
         self.name, self._secret = "10.140.0.1", secret
@@ -253,8 +253,8 @@ def test_a_password_that_is_refused_gives_way_to_the_members_own(
     @contextmanager
     def connection(_server: Session, _port: int, password: str) -> Iterator[str]:
         if password != taken:
-            said = "refused"
-            raise SqlDeniedError(said)
+            message = "refused"
+            raise SqlDeniedError(message)
         yield password
 
     monkeypatch.setattr(sql, "connect", lambda _target, deadline_seconds: nullcontext(member))
@@ -278,8 +278,8 @@ def test_identifiers_are_quoted(name: str, quoted: str) -> None:
     assert identifier(name) == quoted
 
 
-class TestSay:
-    """A cluster that has just come up, on a machine that is busy with much else."""
+class TestExecute:
+    """A cluster that has just started, on a busy machine."""
 
     PROPS: ClassVar = {"members": [], "port": 3306, "root_password": "p"}
 
@@ -288,7 +288,7 @@ class TestSay:
         monkeypatch.setattr(sql, "any_member", lambda _props, **_how: nullcontext("a member"))
         monkeypatch.setattr("providers.patience.time.sleep", lambda _seconds: None)
 
-    def test_what_passes_is_waited_for(self) -> None:
+    def test_transient_errors_are_retried(self) -> None:
         troubles = [SqlBusyError("Lock wait timeout exceeded"), NoSqlError("WSREP has not yet prepared node")]
 
         def statements(_connection: object) -> None:
@@ -298,7 +298,9 @@ class TestSay:
         execute(self.PROPS, "user shop", statements)
         assert troubles == []
 
-    def test_what_does_not_pass_is_told_in_its_own_words(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_an_error_that_persists_is_raised_with_its_own_text(
+        self, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.setattr(sql, "ANSWER_SECONDS", 0)
         trouble = SqlBusyError("Lock wait timeout exceeded")
 
@@ -308,13 +310,13 @@ class TestSay:
         with pytest.raises(GaleraError, match="Lock wait timeout exceeded"):
             execute(self.PROPS, "user shop", statements)
 
-    def test_what_fails_for_good_is_told_at_once(self) -> None:
-        said, trouble = [], GaleraError("You have an error in your SQL syntax")
+    def test_a_permanent_error_is_raised_at_once(self) -> None:
+        calls, trouble = [], GaleraError("You have an error in your SQL syntax")
 
         def statements(_connection: object) -> None:
-            said.append("once")
+            calls.append("once")
             raise trouble
 
         with pytest.raises(GaleraError, match="syntax"):
             execute(self.PROPS, "user shop", statements)
-        assert said == ["once"]
+        assert calls == ["once"]

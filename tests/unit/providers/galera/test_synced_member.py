@@ -1,4 +1,4 @@
-"""The wait for a member: what ends it, what prolongs it, and what it says when it fails."""
+"""The wait for a member: what ends it, what prolongs it, and its errors."""
 
 import dataclasses
 from typing import Any
@@ -122,7 +122,7 @@ def test_another_cluster_is_an_error_at_once(member: FakeMember, clock: FakeCloc
     assert clock.now == 0.0
 
 
-def test_a_refused_password_is_told_soon(member: FakeMember, clock: FakeClock) -> None:
+def test_a_refused_password_is_reported_soon(member: FakeMember, clock: FakeClock) -> None:
     member.sql = [(0, SqlDeniedError("the member on 10.140.0.2 refuses the password"))]
     with pytest.raises(GaleraError, match="refuses the password"):
         created()
@@ -144,7 +144,7 @@ def test_a_server_that_restarts_meanwhile_is_reached_again(
     assert 10.0 <= clock.now < 15.0
 
 
-def test_a_server_that_stays_away_is_told(member: FakeMember, clock: FakeClock) -> None:
+def test_a_server_that_stays_unreachable_is_reported(member: FakeMember, clock: FakeClock) -> None:
     member.ssh = [(0, UnreachableError("no SSH session to 10.140.0.2"))]
     with pytest.raises(GaleraError, match=r"last seen: no SSH session to 10\.140\.0\.2"):
         created()
@@ -157,7 +157,7 @@ def test_a_poll_costs_little(member: FakeMember, clock: FakeClock) -> None:
 
 
 class TestAService:
-    """What the managers say of the member's service."""
+    """What the managers report about the member's service."""
 
     def test_one_that_is_taken_away_meanwhile_is_not_waited_for(
         self, member: FakeMember, clock: FakeClock
@@ -176,7 +176,7 @@ class TestAService:
         assert created(if_there=if_there)["state"] == "Synced"
         assert 20.0 <= clock.now < 25.0
 
-    def test_managers_that_stay_without_a_leader_are_told(self, member: FakeMember) -> None:
+    def test_managers_that_stay_without_a_leader_are_reported(self, member: FakeMember) -> None:
         member.tasks = [(0, SwarmError("the swarm does not have a leader"))]
         with pytest.raises(GaleraError, match="does not have a leader"):
             created(if_there=True)
@@ -249,7 +249,7 @@ def test_an_upgrade_that_rebuilds_large_tables_is_not_cut_off(member: FakeMember
         created()
 
 
-def test_a_member_that_tells_nothing_of_its_tables_is_not_waited_for(
+def test_a_member_that_does_not_report_its_system_tables_is_not_waited_for(
     member: FakeMember, clock: FakeClock
 ) -> None:
     member.tables = [(0, "")]
@@ -257,7 +257,9 @@ def test_a_member_that_tells_nothing_of_its_tables_is_not_waited_for(
     assert clock.now == 0.0
 
 
-def test_an_upgrade_that_fails_stops_the_wave_with_its_reason(member: FakeMember, clock: FakeClock) -> None:
+def test_a_failing_upgrade_stops_the_rolling_restart_with_its_reason(
+    member: FakeMember, clock: FakeClock
+) -> None:
     failed = "ERROR 1114 (HY000): The table 'proc' is full"
     member.tables = [(0, "behind"), (5, f"failed 3 {failed}"), (40, f"failed 4 {failed}")]
     with pytest.raises(GaleraError, match=r"no further member is touched: ERROR 1114 .*'proc' is full"):
@@ -265,15 +267,17 @@ def test_an_upgrade_that_fails_stops_the_wave_with_its_reason(member: FakeMember
     assert 40.0 <= clock.now < 45.0
 
 
-def test_a_reason_that_is_gone_stops_nobody(member: FakeMember, clock: FakeClock) -> None:
+def test_a_stale_failure_does_not_stop_the_wait(member: FakeMember, clock: FakeClock) -> None:
     """However long the next try takes: with many tables it is more than half a minute."""
     member.tables = [(0, "failed 7 ERROR 1114 (HY000): The table 'proc' is full"), (50, "fit")]
     created()
     assert 50.0 <= clock.now < 55.0
 
 
-def test_who_gets_the_new_image_later_is_not_missed(member: FakeMember, clock: FakeClock) -> None:
-    """It cannot come back with the old one, and the next step brings it back."""
+def test_a_member_that_gets_the_new_image_later_is_not_waited_for(
+    member: FakeMember, clock: FakeClock
+) -> None:
+    """It cannot rejoin with the old image, and the next step brings it back."""
     member.sql = [(0, like(size=2))]
     member.to_be_upgraded = ["galera-3"]
     created()

@@ -42,27 +42,27 @@ def props(network: FakeNetwork, files: dict[str, str], server: int = 0) -> dict[
     return {"ssh": ssh(there), "server_id": there.name, "volume": "galera-tls", "files": files}
 
 
-def lying(network: FakeNetwork, server: int = 0) -> dict[str, tuple[str, int]]:
+def files_on(network: FakeNetwork, server: int = 0) -> dict[str, tuple[str, int]]:
     volume = network.servers[server].root / "volumes" / "galera-tls"
     return {one.name: (one.read_text(), one.stat().st_mode & 0o777) for one in volume.iterdir()}
 
 
 def test_files_come_and_change_and_all_go_at_the_end(network: FakeNetwork) -> None:
-    """A member that is still to be changed may start again, and waits for what it knows."""
+    """A member that is not updated yet may restart, and then waits for its old files."""
     provider = TlsFilesProvider()
     first = provider.create(props(network, {"clients.pem": "one\n", "old.pem": "old\n"})).outs
     assert first is not None
-    assert lying(network) == {"clients.pem": ("one\n", 0o600), "old.pem": ("old\n", 0o600)}
+    assert files_on(network) == {"clients.pem": ("one\n", 0o600), "old.pem": ("old\n", 0o600)}
     second = provider.update("id", first, props(network, {"clients.pem": "two\n"})).outs
     assert second is not None
-    assert lying(network) == {"clients.pem": ("two\n", 0o600), "old.pem": ("old\n", 0o600)}
+    assert files_on(network) == {"clients.pem": ("two\n", 0o600), "old.pem": ("old\n", 0o600)}
     assert not any("two" in command for command in network.servers[0].commands), "a key is no argument"
     provider.delete("id", second)
-    assert lying(network) == {}
+    assert files_on(network) == {}
 
 
-def test_half_a_file_takes_nothings_place(network: FakeNetwork, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A session that breaks off ends the text, and a member that starts then would have no key."""
+def test_a_partial_upload_replaces_nothing(network: FakeNetwork, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A broken session truncates the input, and a member that started then would have no key."""
     provider, server = TlsFilesProvider(), network.servers[0]
     first = provider.create(props(network, {"clients.pem": "one\n"})).outs
     assert first is not None
@@ -74,15 +74,15 @@ def test_half_a_file_takes_nothings_place(network: FakeNetwork, monkeypatch: pyt
     monkeypatch.setattr(server, "run", broken)
     with pytest.raises(SshError):
         provider.update("id", first, props(network, {"clients.pem": "another\n"}))
-    assert lying(network)["clients.pem"] == ("one\n", 0o600)
+    assert files_on(network)["clients.pem"] == ("one\n", 0o600)
     monkeypatch.undo()
     monkeypatch.setattr(tls_files, "connect", network.connect)
     provider.delete("id", first)
-    assert lying(network) == {}, "half a key is one, too"
+    assert files_on(network) == {}, "half a key is one, too"
 
 
-def test_a_new_server_gets_them_and_another_key_to_it_is_recorded(network: FakeNetwork) -> None:
-    """After `make rotate-key` the former one opens nothing, and the files could not be taken away."""
+def test_a_new_server_or_a_new_ssh_key_is_a_change(network: FakeNetwork) -> None:
+    """After `rotate-key` the old SSH key no longer works, so `delete` could not remove the files."""
     provider, files = TlsFilesProvider(), {"clients.pem": "one\n"}
     olds = props(network, files)
     assert provider.diff("id", olds, olds).changes is False
@@ -93,7 +93,7 @@ def test_a_new_server_gets_them_and_another_key_to_it_is_recorded(network: FakeN
 def test_a_server_that_is_down_gets_new_ones_later(
     network: FakeNetwork, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Another server that comes changes the certificate of all."""
+    """Adding a server changes the certificate of all members."""
     provider, olds = TlsFilesProvider(), props(network, {"clients.pem": "one\n"})
     provider.create(olds)
     network.servers[0].is_up = False
@@ -111,7 +111,7 @@ def test_a_server_that_is_down_gets_new_ones_later(
 def test_a_server_that_is_down_stops_a_change_of_what_clients_need(
     network: FakeNetwork, runs: str, wanted: str
 ) -> None:
-    """Its member would come back, and refuse the site that has gone back to clear text."""
+    """Its member would come back and refuse the site, which has returned to plain text."""
     provider, olds = TlsFilesProvider(), props(network, {"clients": f"{runs}\n"})
     provider.create(olds)
     network.servers[0].is_up = False
@@ -120,7 +120,7 @@ def test_a_server_that_is_down_stops_a_change_of_what_clients_need(
 
 
 def test_a_demand_that_could_not_be_taken_back_is_not_forgotten(network: FakeNetwork) -> None:
-    """With the next `required` its member would refuse clients that are still to be changed."""
+    """After the next `required`, its member would refuse clients that are not updated yet."""
     provider, demand = TlsDemandProvider(), props(network, {"demanded": ""})
     provider.create(demand)
     network.servers[0].is_up = False
@@ -128,13 +128,13 @@ def test_a_demand_that_could_not_be_taken_back_is_not_forgotten(network: FakeNet
         provider.delete("id", demand)
     network.servers[0].is_up = True
     provider.delete("id", demand)
-    assert lying(network) == {}
+    assert files_on(network) == {}
 
 
-def test_a_server_that_is_down_stops_a_change_of_authority(
+def test_a_server_that_is_down_stops_a_ca_rotation(
     network: FakeNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Two steps behind, its member would believe nobody."""
+    """Two steps behind, its member would trust no peer."""
     provider, olds = TlsFilesProvider(), props(network, {"clients.pem": "one\n"})
     provider.create(olds)
     network.servers[0].is_up = False
@@ -144,7 +144,7 @@ def test_a_server_that_is_down_stops_a_change_of_authority(
 
 
 def test_a_lost_volume_is_seen_by_a_refresh(network: FakeNetwork) -> None:
-    """The member that waits there would wait for ever."""
+    """A member that starts there would wait indefinitely."""
     provider, server = TlsFilesProvider(), network.servers[0]
     laid = provider.create(props(network, {"clients.pem": "one\n", "members.pem": "two\n"})).outs
     assert laid is not None
@@ -157,21 +157,21 @@ def test_a_lost_volume_is_seen_by_a_refresh(network: FakeNetwork) -> None:
     assert provider.read("id", laid).id == "id", "one that is down has not lost them"
 
 
-def test_a_server_that_is_gone_does_not_hold_up_the_end(
+def test_an_unreachable_server_does_not_block_the_deletion(
     network: FakeNetwork, capsys: pytest.CaptureFixture[str]
 ) -> None:
     network.servers[0].is_up = False
     TlsFilesProvider().delete("id", props(network, {"clients.pem": "secret"}))
-    said = capsys.readouterr().err
-    assert "galera-tls" in said
-    assert "secret" not in said
+    output = capsys.readouterr().err
+    assert "galera-tls" in output
+    assert "secret" not in output
 
 
 @pytest.mark.parametrize("year", [1999, 2100], ids=["behind", "ahead"])
-def test_members_are_given_nothing_that_does_not_hold_by_their_servers_clock(
+def test_certificates_that_are_invalid_by_the_servers_clock_are_refused(
     network: FakeNetwork, year: int
 ) -> None:
-    """They would take it up while they run, and lose each other."""
+    """Running members would load them, and lose their peers."""
     provider, server = TlsFilesProvider(), network.servers[0]
     first = provider.create(props(network, {"clients.pem": "one\n"})).outs
     assert first is not None
@@ -182,4 +182,4 @@ def test_members_are_given_nothing_that_does_not_hold_by_their_servers_clock(
         GaleraError, match=f"10.140.0.1 is {year}-06-01, .* clients.pem is valid from 2000-01-01"
     ):
         provider.update("id", first, props(network, {"clients.pem": "two\n"}))
-    assert lying(network)["clients.pem"] == ("one\n", 0o600)
+    assert files_on(network)["clients.pem"] == ("one\n", 0o600)

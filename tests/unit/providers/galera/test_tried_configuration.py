@@ -1,4 +1,4 @@
-"""What becomes of a trial's verdict: nothing, a refusal with its line, or the word that nobody could try."""
+"""The results of validating a configuration: accepted, refused with its line, or not validated at all."""
 
 from pathlib import Path
 from typing import Any
@@ -64,16 +64,16 @@ VIEW = (
 
 
 def run(server: FakeServer) -> str:
-    """The last trial."""
+    """The docker arguments of the last test start."""
     return next(call for call in reversed(calls(server)) if call.startswith("run "))
 
 
 def runs(server: FakeServer, version: str, state: str = "Synced") -> None:
-    """A member there, and what it says of itself."""
+    """Give the server a running member with this version and state."""
     (server.root / "running").write_text("member\n")
-    told = {"server": f"{version}-MariaDB", "wsrep_provider_version": "4.23(r1)"}
-    told |= {"wsrep_local_state_comment": state, "wsrep_cluster_status": "Primary", "view": VIEW}
-    (server.root / "member").write_text("".join(f"{key}\t{value}\n" for key, value in told.items()))
+    facts = {"server": f"{version}-MariaDB", "wsrep_provider_version": "4.23(r1)"}
+    facts |= {"wsrep_local_state_comment": state, "wsrep_cluster_status": "Primary", "view": VIEW}
+    (server.root / "member").write_text("".join(f"{key}\t{value}\n" for key, value in facts.items()))
 
 
 def props(network: FakeNetwork, **more: Any) -> dict[str, Any]:
@@ -92,7 +92,7 @@ def refused(network: FakeNetwork) -> str:
     return str(caught.value)
 
 
-def test_what_the_server_takes_is_tried_once_on_one_server(network: FakeNetwork) -> None:
+def test_an_accepted_configuration_is_validated_once_on_one_server(network: FakeNetwork) -> None:
     outs = TriedConfigurationProvider().create(props(network)).outs
     assert outs == {**props(network), "writer": None}
     first, *others = network.servers
@@ -118,7 +118,7 @@ def test_the_data_is_like_that_of_a_member_that_runs(network: FakeNetwork) -> No
     assert "GALERA_TRIAL_DATA=innodb_page_size=16384 lower_case_table_names=0" in run(first)
 
 
-def test_a_refusal_is_one_sentence_with_the_line_and_the_servers_words(network: FakeNetwork) -> None:
+def test_a_refusal_is_one_sentence_with_the_line_and_the_servers_message(network: FakeNetwork) -> None:
     says(network.servers[0], "refused 2", "Unknown suffix 'f'", "Error while setting value '1f'")
     assert refused(network) == (
         "the server of mariadb:10.11 refuses line 2 of database.myCnf, max_allowed_packet: Unknown suffix "
@@ -128,7 +128,7 @@ def test_a_refusal_is_one_sentence_with_the_line_and_the_servers_words(network: 
     assert calls(network.servers[1]) == [], "another server would say the same"
 
 
-def test_a_value_that_may_be_a_secret_is_not_told(network: FakeNetwork) -> None:
+def test_a_value_that_may_be_a_secret_is_masked(network: FakeNetwork) -> None:
     says(network.servers[0], "refused 3", "unknown variable 'ssl_passphrase=hush hush'")
     assert "line 3 of database.myCnf, ssl_passphrase: unknown variable 'ssl_passphrase=***'" in refused(
         network
@@ -137,14 +137,15 @@ def test_a_value_that_may_be_a_secret_is_not_told(network: FakeNetwork) -> None:
 
 def test_an_image_that_does_not_start_at_all_is_no_fault_of_the_file(network: FakeNetwork) -> None:
     says(network.servers[0], "refused 0", "this image has no Galera library")
-    said = refused(network)
+    message = refused(network)
     assert (
-        "does not start as a member, whatever database.myCnf says: this image has no Galera library" in said
+        "does not start as a member, whatever database.myCnf says: this image has no Galera library"
+        in message
     )
-    assert "line" not in said
+    assert "line" not in message
 
 
-def test_who_cannot_try_it_leaves_it_to_the_next(network: FakeNetwork) -> None:
+def test_a_server_that_cannot_validate_leaves_it_to_the_next(network: FakeNetwork) -> None:
     first, second, third = network.servers
     first.is_up = False
     says(second, "failed", "No space left on device")
@@ -154,23 +155,23 @@ def test_who_cannot_try_it_leaves_it_to_the_next(network: FakeNetwork) -> None:
     assert "line 1 of database.myCnf" in refused(network)
 
 
-def test_nobody_who_can_try_it_is_no_refusal(network: FakeNetwork) -> None:
+def test_no_result_from_any_server_is_not_reported_as_a_refusal(network: FakeNetwork) -> None:
     first, second, third = network.servers
     first.is_up = False
     says(second, "failed", "No space left on device")
     says(third)
     (third.root / "status").write_text("125")
-    said = refused(network)
-    assert "could not be validated, so no member was touched" in said
+    message = refused(network)
+    assert "could not be validated, so no member was touched" in message
     for reason in (
         "no SSH session to 10.140.0.1",
         "10.140.0.2: No space left on device",
         "10.140.0.3: exit status 125",
     ):
-        assert reason in said
+        assert reason in message
 
 
-def test_all_members_are_asked_what_they_run_before_they_are_given_another_server(
+def test_all_members_versions_are_checked_before_an_upgrade(
     network: FakeNetwork,
 ) -> None:
     for server in network.servers:
@@ -197,7 +198,7 @@ def test_a_member_that_is_yet_to_be_made_is_not_missed(network: FakeNetwork) -> 
 
 
 def test_a_first_member_that_is_down_is_missed_like_any_other(network: FakeNetwork) -> None:
-    """A stack of an earlier release has no note of what served its data, and the trial is new to it."""
+    """A stack of an earlier release has not recorded its data's version, and was never validated."""
     for server in network.servers:
         runs(server, "10.11.14")
         says(server, "good by 11.4.9-MariaDB 4.24(r2)")
@@ -207,7 +208,7 @@ def test_a_first_member_that_is_down_is_missed_like_any_other(network: FakeNetwo
 
 
 def test_an_upgrade_goes_on_when_a_member_of_either_server_is_down(network: FakeNetwork) -> None:
-    """Its volume tells by numbers alone what it was served by."""
+    """Its volume records the version as numbers only."""
     for server in network.servers:
         runs(server, "10.11.14")
         says(server, "good by 11.4.9-MariaDB 4.24(r2)")
@@ -248,10 +249,10 @@ def test_an_upgrade_waits_for_agents_that_have_been_there(
     ],
     ids=["server down", "no change", "not recorded", "gone for good", "member down alone"],
 )
-def test_no_member_changes_over_while_a_server_is_down(
+def test_no_tls_change_while_a_server_is_down(
     network: FakeNetwork, change: dict[str, Any], *, is_open: bool
 ) -> None:
-    """A member that is down on a server that answers may be down for what it speaks."""
+    """A member that is down on a reachable server may be down because of its TLS mode."""
     for server in network.servers:
         runs(server, "11.8.9")
         says(server, "good by 11.8.9-MariaDB 4.23(r1)")
@@ -267,22 +268,22 @@ def test_no_member_changes_over_while_a_server_is_down(
         return
     with pytest.raises(GaleraError) as caught:
         TriedConfigurationProvider().update("tried", olds, news)
-    said = str(caught.value)
-    assert said.startswith("database.tls.members optional instead of required needs a rolling restart")
-    assert "galera-3 cannot be queried (no SSH session" in said
-    assert "no member was touched: bring its server back first" in said
+    message = str(caught.value)
+    assert message.startswith("database.tls.members optional instead of required needs a rolling restart")
+    assert "galera-3 cannot be queried (no SSH session" in message
+    assert "no member was touched: bring its server back first" in message
 
 
-@pytest.mark.parametrize(("said", "is_open"), [("looked\tyes\n", True), ("", False)])
-def test_whether_tables_have_a_history_is_asked_before_the_release_that_ends_them_otherwise(
-    network: FakeNetwork, said: str, is_open: bool
+@pytest.mark.parametrize(("message", "is_open"), [("looked\tyes\n", True), ("", False)])
+def test_system_versioned_tables_are_checked_before_crossing_11_5(
+    network: FakeNetwork, message: str, is_open: bool
 ) -> None:
-    """As root, whose password may be another one by now."""
+    """The check runs as root, whose password may have changed by now."""
     for server in network.servers:
         runs(server, "11.4.9")
         says(server, "good by 11.8.6-MariaDB 4.24(r2)")
         with (server.root / "member").open("a") as answer:
-            answer.write(said)
+            answer.write(message)
     if is_open:
         assert TriedConfigurationProvider().create(props(network))
     else:
@@ -290,7 +291,7 @@ def test_whether_tables_have_a_history_is_asked_before_the_release_that_ends_the
 
 
 @pytest.mark.parametrize(("served", "is_open"), [("10.11.14", True), ("11.4.9", False)])
-def test_the_way_back_is_open_until_the_newer_server_has_had_the_data(
+def test_a_downgrade_is_allowed_until_the_newer_server_has_opened_the_data(
     network: FakeNetwork, served: str, is_open: bool
 ) -> None:
     """A server that was killed as it stopped may leave data that only its own release can recover."""
@@ -312,16 +313,14 @@ def test_the_version_counts_more_than_what_the_older_server_says_of_the_file(net
     assert "a downgrade is not possible" in refused(network)
 
 
-def test_an_option_that_the_new_server_no_longer_has_is_called_so(network: FakeNetwork) -> None:
+def test_an_option_that_the_new_server_has_removed_gets_a_hint(network: FakeNetwork) -> None:
     for server in network.servers:
         runs(server, "10.11.14")
     says(network.servers[0], "refused 2 by 11.4.9-MariaDB -", "unknown variable 'max_allowed_packet=64M'")
     assert "if the members accepted this option until now, 11.4 has removed it;" in refused(network)
 
 
-def test_what_the_server_complains_of_is_shown(
-    network: FakeNetwork, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_the_servers_warnings_are_shown(network: FakeNetwork, capsys: pytest.CaptureFixture[str]) -> None:
     says(network.servers[0], "good", "Could not use /x/slow.log for logging")
     TriedConfigurationProvider().create(props(network))
     assert "starts, but logs: Could not use /x/slow.log for logging" in capsys.readouterr().err
@@ -341,7 +340,7 @@ def test_what_the_server_complains_of_is_shown(
         ({"image": UNKNOWN}, None),
     ],
 )
-def test_only_a_change_of_what_goes_into_it_is_tried(
+def test_only_a_change_that_affects_the_configuration_is_validated(
     network: FakeNetwork, news: dict[str, Any], changes: bool | None
 ) -> None:
     result = TriedConfigurationProvider().diff("tried", props(network), {**props(network), **news})

@@ -1,4 +1,4 @@
-"""Which image the members may be given: none that is older, one release after another, and nobody is away."""
+"""Upgrade rules: no downgrade, no skipped long-term release, and no member down."""
 
 from dataclasses import replace
 
@@ -12,14 +12,14 @@ GALERA = "26.4.23(r1)"
 
 
 def release(text: str) -> Release:
-    """`10.11.14` or `10.11.14/26.4.22`; one of MySQL's kind has a `p` behind it."""
+    """`10.11.14` or `10.11.14/26.4.22`; a trailing `p` marks Percona's server."""
     server, _, galera = text.partition("/")
     kind = "-28.1" if server.endswith("p") else "-MariaDB-1:x"
     return Release(server=server.rstrip("p") + kind, galera=galera or GALERA)
 
 
 def members(*texts: str) -> list[MemberRun]:
-    """What each runs; `?` is one that cannot be asked, and `10.11.14 down` one that last ran that."""
+    """What each runs; `?` is an unreachable member, and `10.11.14 down` one that last ran that."""
     found = []
     for number, text in enumerate(texts, 1):
         version, _, lacks = text.partition(" ")
@@ -58,7 +58,7 @@ ALLOWED = [
 
 
 @pytest.mark.parametrize(("running", "to"), [case[1:] for case in ALLOWED], ids=[case[0] for case in ALLOWED])
-def test_a_way_that_is_open(running: list[str], to: str) -> None:
+def test_allowed_upgrades(running: list[str], to: str) -> None:
     assert refusal(members(*running), "mariadb:x", release(to)) == ""
 
 
@@ -107,28 +107,28 @@ REFUSED = [
 @pytest.mark.parametrize(
     ("running", "to", "words"), [case[1:] for case in REFUSED], ids=[case[0] for case in REFUSED]
 )
-def test_a_way_that_is_closed_and_the_step_to_take(running: list[str], to: str, words: str) -> None:
-    said = refusal(members(*running), "reg.io/mariadb:x", release(to))
-    assert words in said
-    assert "no member was touched" in said
+def test_refused_upgrades_name_the_remedy(running: list[str], to: str, words: str) -> None:
+    message = refusal(members(*running), "reg.io/mariadb:x", release(to))
+    assert words in message
+    assert "no member was touched" in message
 
 
-def test_whoever_says_so_goes_past_a_long_term_release() -> None:
+def test_upgrade_past_allows_skipping_a_long_term_release() -> None:
     running, to = members(*["10.6.20"] * 3), release("11.8.6")
-    said = refusal(running, "mariadb:11.8", to, past=["10.11"])
-    assert "mariadb:11.4 first" in said
-    assert "database.upgradePast: ['10.11', '11.4']" in said, "the whole value, as it has to be"
+    message = refusal(running, "mariadb:11.8", to, past=["10.11"])
+    assert "mariadb:11.4 first" in message
+    assert "database.upgradePast: ['10.11', '11.4']" in message, "the whole value, as it has to be"
     assert refusal(running, "mariadb:11.8", to, past=["11.4", "10.11"]) == ""
 
 
-def test_who_is_gone_for_good_is_neither_missed_nor_counted() -> None:
+def test_an_absent_member_is_neither_missed_nor_counted() -> None:
     running = members("10.11.14", "10.11.14", "11.8.6 down")
     assert refusal(running, "mariadb:11.4", release("11.4.9"), absent=["galera-3"]) == ""
 
 
 @given(*[st.tuples(st.integers(10, 13), st.integers(0, 12))] * 3)
 def test_steps_add_up_to_the_way(a: tuple[int, int], b: tuple[int, int], c: tuple[int, int]) -> None:
-    """Whoever goes step by step comes by each long-term release once."""
+    """A stepwise upgrade passes each long-term release once."""
     a, b, c = sorted((a, b, c))
     met = [b] if b in LONG_TERM and a < b < c else []
     assert skipped(a, b) + met + skipped(b, c) == skipped(a, c)
@@ -138,18 +138,16 @@ def test_steps_add_up_to_the_way(a: tuple[int, int], b: tuple[int, int], c: tupl
     ("running", "to", "is_open"),
     [("10.11.14", "11.4.9", True), ("11.4.9", "11.8.6", False), ("11.8.2", "11.8.6", True)],
 )
-def test_tables_with_a_history_do_not_pass_the_release_that_ends_them_otherwise(
-    running: str, to: str, is_open: bool
-) -> None:
+def test_system_versioned_tables_block_crossing_11_5(running: str, to: str, is_open: bool) -> None:
     ones = [replace(one, versioned="shop.prices") for one in members(*[running] * 3)]
-    said = refusal(ones, "mariadb:x", release(to))
-    assert (said == "") is is_open
-    assert is_open or said.startswith("shop.prices is a table WITH SYSTEM VERSIONING")
+    message = refusal(ones, "mariadb:x", release(to))
+    assert (message == "") is is_open
+    assert is_open or message.startswith("shop.prices is a table WITH SYSTEM VERSIONING")
 
 
-def test_that_nobody_could_look_for_such_tables_is_not_their_absence() -> None:
+def test_a_failed_check_for_such_tables_is_not_taken_for_their_absence() -> None:
     one, *others = (replace(one, versioned=None) for one in members(*["11.4.9"] * 3))
-    said = refusal([one, *others], "mariadb:11.8", release("11.8.6"))
-    assert "no member could be checked for them within 30 s; no member was touched" in said
+    message = refusal([one, *others], "mariadb:11.8", release("11.8.6"))
+    assert "no member could be checked for them within 30 s; no member was touched" in message
     assert refusal([replace(one, versioned=""), *others], "mariadb:11.8", release("11.8.6")) == ""
     assert refusal([one, *others], "mariadb:11.4", release("11.4.11")) == ""

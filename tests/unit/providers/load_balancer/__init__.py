@@ -1,1 +1,1 @@
-"""The load balancer as the program sees it."""
+"""Unit tests of providers/load_balancer."""

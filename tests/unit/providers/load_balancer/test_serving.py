@@ -1,4 +1,4 @@
-"""The wait for a load balancer: what ends it, and what it says when it fails."""
+"""The wait for a load balancer: what ends it, and its errors."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -26,7 +26,7 @@ PROPS: dict[str, Any] = {
 
 
 class FakeHost(Session):
-    """A server whose containers have said something."""
+    """A server whose containers have a log."""
 
     def __init__(self) -> None:
         self.name = "db-2"
@@ -108,15 +108,15 @@ def test_a_port_that_leads_nowhere_is_named_with_the_log(balancer: FakeBalancer)
     balancer.behind[6447] = [(0, NoSqlError("SQL on db-2:6447 does not answer"))]
     with pytest.raises(LoadBalancerError) as failure:
         ServingBalancerProvider().create(dict(PROPS))
-    said = str(failure.value)
-    assert said.startswith("load-balancer-2 does not forward connections to the database")
-    assert "db-2:6447" in said
-    assert "proxy writer has no server available!" in said
-    assert "secret" not in said
+    message = str(failure.value)
+    assert message.startswith("load-balancer-2 does not forward connections to the database")
+    assert "db-2:6447" in message
+    assert "proxy writer has no server available!" in message
+    assert "secret" not in message
 
 
-def test_one_that_is_made_anew_again_and_again_is_named(balancer: FakeBalancer) -> None:
-    """Docker's words on a port that is taken name another container each time, which is no progress."""
+def test_a_load_balancer_in_a_restart_loop_is_reported(balancer: FakeBalancer) -> None:
+    """Docker's error for a taken port names another container each time, which is no progress."""
     balancer.runs_from, balancer.task_lives = 1e9, 5.0
     with pytest.raises(LoadBalancerError, match="crash-loops: "):
         ServingBalancerProvider().create(dict(PROPS))
@@ -130,7 +130,7 @@ def test_a_refused_password_is_not_waited_for(balancer: FakeBalancer) -> None:
     assert balancer.clock.now < 5
 
 
-def test_a_refresh_takes_what_is_down_for_a_state(balancer: FakeBalancer) -> None:
+def test_a_refresh_of_a_load_balancer_that_is_down_is_no_error(balancer: FakeBalancer) -> None:
     balancer.ssh = UnreachableError("no way")
     found = ServingBalancerProvider().read("load-balancer-2", PROPS | {"writer": "galera-1"})
     assert found.outs is not None
@@ -138,7 +138,7 @@ def test_a_refresh_takes_what_is_down_for_a_state(balancer: FakeBalancer) -> Non
     assert found.inputs == PROPS
 
 
-def test_another_spec_is_looked_at_and_another_patience_is_not() -> None:
+def test_a_new_trigger_is_a_change_and_a_new_timeout_is_not() -> None:
     provider = ServingBalancerProvider()
     assert provider.diff("l", PROPS, PROPS | {"triggers": ["b"]}).changes
     assert not provider.diff("l", PROPS, PROPS | {"timeout_seconds": 9.0}).changes

@@ -1,4 +1,4 @@
-"""Ports of monitoring: a stranger who has one is named, and the swarm's own containers are none."""
+"""The monitoring's ports: a foreign owner is named, and the swarm's own containers do not count."""
 
 from contextlib import nullcontext
 from pathlib import Path
@@ -16,17 +16,17 @@ PROXY = 'users:(("docker-proxy",pid=71,fd=4))'
 
 
 class FakeServer:
-    """Its programs tell who listens, and which containers have a port."""
+    """Fakes `ss` and `docker`, which list the listeners and containers of a port."""
 
     name = "db-3"
 
     def __init__(self, programs: Path, listening: dict[int, str], containers: dict[int, str]) -> None:
         self._programs = programs
-        for program, said, asked in (
+        for program, lines, asked in (
             ("ss", {port: f"LISTEN 0 5 *:{port} *:* {who}" for port, who in listening.items()}, "sport = :"),
             ("docker", {port: f"has {port} {who}" for port, who in containers.items()}, "publish="),
         ):
-            cases = "\n".join(f"*'{asked}{port}'*) echo '{line}' ;;" for port, line in said.items())
+            cases = "\n".join(f"*'{asked}{port}'*) echo '{line}' ;;" for port, line in lines.items())
             (programs / program).write_text(f'#!/bin/sh\ncase "$*" in\n{cases}\n*) : ;;\nesac\n')
             (programs / program).chmod(0o755)
 
@@ -72,5 +72,5 @@ def test_who_has_a_port(
     ("changes", "is_due"),
     [({}, False), ({"ssh": {"host": "10.0.0.9"}}, False), ({"server": "db-1"}, True), ({"ports": {}}, True)],
 )
-def test_it_looks_again_where_it_has_not_looked(changes: dict[str, Any], is_due: bool) -> None:
+def test_only_another_server_or_other_ports_are_checked_again(changes: dict[str, Any], is_due: bool) -> None:
     assert TriedPortsProvider().diff("tried", PROPS, {**PROPS, **changes}).changes is is_due

@@ -1,4 +1,4 @@
-"""Receivers of alerts: real servers for mail and posts on the loopback address, and what is said of them."""
+"""Testing alert receivers, against real mail and HTTP servers on the loopback address."""
 
 import http.server
 import re
@@ -31,7 +31,7 @@ MAIL: dict[str, Any] = {
 }
 
 
-class Here:
+class FakeServer:
     """A server from which this machine's loopback address is seen."""
 
     name = "db-2"
@@ -40,12 +40,12 @@ class Here:
         try:
             return socket.create_connection((host, port), timeout=5)
         except OSError as exc:
-            said = f"no channel from db-2 to {host}:{port}: Connect failed"
-            raise UnreachableError(said) from exc
+            message = f"no channel from db-2 to {host}:{port}: Connect failed"
+            raise UnreachableError(message) from exc
 
 
-class Taking:
-    """Takes mail for one domain, and none in the tests."""
+class FakeMailHandler:
+    """Accepts recipients of one domain, and counts the mails, of which there must be none."""
 
     mails = 0
 
@@ -77,14 +77,16 @@ def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def taking(certificate: Path) -> Iterator[tuple[int, Taking]]:
+def taking(certificate: Path) -> Iterator[tuple[int, FakeMailHandler]]:
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(certificate)
 
-    def known(_server: object, _session: object, _envelope: object, _how: str, said: object) -> AuthResult:
-        return AuthResult(success=said == LoginPassword(b"galera", b"a-word"), handled=False)
+    def known(
+        _server: object, _session: object, _envelope: object, _how: str, reported: object
+    ) -> AuthResult:
+        return AuthResult(success=reported == LoginPassword(b"galera", b"a-word"), handled=False)
 
-    handler = Taking()
+    handler = FakeMailHandler()
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = int(free.getsockname()[1])
@@ -104,7 +106,7 @@ def taking(certificate: Path) -> Iterator[tuple[int, Taking]]:
 
 @pytest.fixture
 def tried(monkeypatch: pytest.MonkeyPatch, certificate: Path) -> TriedReceiversProvider:
-    monkeypatch.setattr(module, "connect", lambda *_, **__: nullcontext(Here()))
+    monkeypatch.setattr(module, "connect", lambda *_, **__: nullcontext(FakeServer()))
     monkeypatch.setattr(module.Target, "from_inputs", lambda _: None)
     monkeypatch.setenv("SSL_CERT_FILE", str(certificate.parent / "root.pem"))
     return TriedReceiversProvider()
@@ -124,52 +126,57 @@ def tried(monkeypatch: pytest.MonkeyPatch, certificate: Path) -> TriedReceiversP
     ],
 )
 def test_a_mail_server(
-    other: dict[str, Any], reason: str | None, tried: TriedReceiversProvider, taking: tuple[int, Taking]
+    other: dict[str, Any],
+    reason: str | None,
+    tried: TriedReceiversProvider,
+    taking: tuple[int, FakeMailHandler],
 ) -> None:
     port, handler = taking
     props = {"ssh": {}, **MAIL, **other, "mail_server": f"localhost:{port}"}
-    said = "\n".join(tried.create(props).outs["troubles"])
+    reported = "\n".join(tried.create(props).outs["troubles"])
     wanted = f"the mail server localhost:{port} does not accept alerts from db-2: {reason}" if reason else "$"
-    assert re.match(wanted, said), said
+    assert re.match(wanted, reported), reported
     assert handler.mails == 0
 
 
-def test_nobody_there(tried: TriedReceiversProvider, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unreachable_receivers_are_warned_about_without_secrets(
+    tried: TriedReceiversProvider, capsys: pytest.CaptureFixture[str]
+) -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        door = f"127.0.0.1:{closed.getsockname()[1]}"
-        props = {"ssh": {}, **MAIL, "mail_server": door, "webhook": f"http://{door}/a-key"}
+        endpoint = f"127.0.0.1:{closed.getsockname()[1]}"
+        props = {"ssh": {}, **MAIL, "mail_server": endpoint, "webhook": f"http://{endpoint}/a-key"}
         outs = tried.create(props).outs
     assert len(outs["troubles"]) == 2
-    said = capsys.readouterr().err
-    assert said.count("warning: ") == 2
-    assert "a-key" not in said
-    assert "a-word" not in said
+    output = capsys.readouterr().err
+    assert output.count("warning: ") == 2
+    assert "a-key" not in output
+    assert "a-word" not in output
     assert tried.diff("tried", outs, props).changes, "the next run tries them again"
 
 
-def test_a_mail_server_that_speaks_letter_by_letter_holds_nobody_up(
+def test_a_mail_server_that_answers_byte_by_byte_times_out(
     tried: TriedReceiversProvider, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, "WHOLE_SECONDS", 0.5)
 
     def stutter(listening: socket.socket) -> None:
-        with suppress(OSError), listening.accept()[0] as door:
+        with suppress(OSError), listening.accept()[0] as endpoint:
             for _ in range(100):
-                door.sendall(b"2")
+                endpoint.sendall(b"2")
                 time.sleep(0.05)
 
     with socket.create_server(("127.0.0.1", 0)) as listening:
         threading.Thread(target=stutter, args=(listening,), daemon=True).start()
         begun = time.monotonic()
         props = {"ssh": {}, **MAIL, "mail_server": f"127.0.0.1:{listening.getsockname()[1]}"}
-        (said,) = tried.create(props).outs["troubles"]
+        (reported,) = tried.create(props).outs["troubles"]
     assert time.monotonic() - begun < 3
-    assert "does not accept alerts from db-2: it was not done within" in said
+    assert "does not accept alerts from db-2: it was not done within" in reported
 
 
 @pytest.mark.parametrize("key", ["a-key", "a key", "clé"])
-def test_a_webhook_may_say_what_it_likes(tried: TriedReceiversProvider, key: str) -> None:
+def test_any_response_of_a_webhook_counts_as_an_answer(tried: TriedReceiversProvider, key: str) -> None:
     asked: list[str] = []
 
     class Refusing(http.server.BaseHTTPRequestHandler):

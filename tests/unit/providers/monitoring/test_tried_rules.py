@@ -1,4 +1,4 @@
-"""Rules of the user's own: what Prometheus says against them is told, and what says nothing is not."""
+"""The user's rules: promtool's refusal is reported, and distinguished from a failure of Docker."""
 
 from contextlib import nullcontext
 from typing import Any
@@ -14,7 +14,7 @@ PROPS = {"ssh": {}, "image": "prom/prometheus:v2.53.3", "rules": "groups: []\n"}
 
 
 class FakeServer:
-    """Its engine gives one answer, and keeps what it was asked."""
+    """Returns one answer to every command, and records its input."""
 
     name = "db-2"
 

@@ -1,4 +1,4 @@
-"""Who may be missing while certificates that have expired are renewed one by one."""
+"""Which members may be missing while expired certificates are renewed one by one."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -13,7 +13,7 @@ SHOWN = {"+": NOW + timedelta(days=700), "-": NOW - timedelta(days=1), ".": None
 @pytest.mark.parametrize(
     ("shown", "missing", "may"),
     [
-        # One character for each member, the first is asked for: + good, - expired, . shows none.
+        # One character for each member, the first being checked: + valid, - expired, . presents none.
         ("+--", None, True),
         ("++-", None, False),
         ("+-.", None, False),
@@ -43,7 +43,7 @@ def test_who_may_be_missing(shown: str, missing: str | None, may: bool) -> None:
     assert waits_for_renewal_only("1", until, missing=names, now=NOW) is may
 
 
-def test_one_that_ends_this_moment_has_expired() -> None:
+def test_a_certificate_that_expires_right_now_has_expired() -> None:
     until = {"1": NOW + timedelta(seconds=1), "2": NOW, "3": NOW}
     assert waits_for_renewal_only("1", until, missing=None, now=NOW)
 

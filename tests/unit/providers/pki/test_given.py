@@ -19,7 +19,7 @@ NOW = datetime(2026, 12, 22, 12, tzinfo=UTC)
 
 
 def root(name: str) -> tuple[str, str]:
-    """Certificate and key of an authority."""
+    """The certificate and key of a CA."""
     key = new_key()
     return self_signed(key, name, begins=NOW - timedelta(99), ends=NOW + timedelta(999)), key
 
@@ -86,7 +86,7 @@ def test_good_ones_pass(given: Given) -> None:
 
 
 @pytest.mark.parametrize(
-    ("given", "part", "told"),
+    ("given", "part", "expected"),
     [
         (replace(GOOD, certificate="db.pem"), "certificate", "not a certificate in PEM"),
         (replace(GOOD, certificate=leaf(ends=-1)), "certificate", "expired on 2026-12-21"),
@@ -105,11 +105,11 @@ def test_good_ones_pass(given: Given) -> None:
         (replace(GOOD, authority="ours"), "authority", "not a certificate in PEM"),
     ],
 )
-def test_bad_ones_are_told_by_their_part(given: Given, part: str, told: str) -> None:
-    ((found, said),) = faults(given.certificate, given.key, given.authority, NOW)
+def test_bad_ones_are_reported_with_the_faulty_part(given: Given, part: str, expected: str) -> None:
+    ((found, problem),) = faults(given.certificate, given.key, given.authority, NOW)
     assert found == part
-    assert told in said
-    assert "a-word" not in said
+    assert expected in problem
+    assert "a-word" not in problem
 
 
 SERVER = x509.DNSName("db.example.com")
@@ -135,7 +135,7 @@ def of_key(key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey, named: x509.Gene
     return Given(made.public_bytes(serialization.Encoding.PEM).decode(), key.private_bytes(*form).decode())
 
 
-#: No library signs so any more: made by `openssl x509 -sha1`.
+#: Made with `openssl x509 -sha1`, since the library no longer signs with SHA-1.
 WITH_SHA1 = Given(
     """\
 -----BEGIN CERTIFICATE-----
@@ -161,7 +161,7 @@ ijv8iqdAWYqccelw5t2bAG+/D0n8eVep2yX/1o756ADvQ/y4lXq7JG1J
 
 
 @pytest.mark.parametrize(
-    ("given", "told"),
+    ("given", "expected"),
     [
         (of_key(rsa.generate_private_key(65537, 2048)), ""),
         (
@@ -173,28 +173,28 @@ ijv8iqdAWYqccelw5t2bAG+/D0n8eVep2yX/1o756ADvQ/y4lXq7JG1J
     ],
     ids=["RSA", "short RSA", "short curve", "SHA-1"],
 )
-def test_what_openssl_would_not_load_is_refused(given: Given, told: str, tmp_path: Path) -> None:
+def test_what_openssl_would_not_load_is_refused(given: Given, expected: str, tmp_path: Path) -> None:
     both = tmp_path / "both.pem"
     both.write_text(given.certificate + given.key)
-    with pytest.raises(ssl.SSLError) if told else contextlib.nullcontext():
+    with pytest.raises(ssl.SSLError) if expected else contextlib.nullcontext():
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(both)
     found = list(faults(given.certificate, given.key, given.authority, NOW))
-    assert [part for part, _ in found] == ["certificate"] * bool(told)
-    assert all(told in said for _, said in found)
+    assert [part for part, _ in found] == ["certificate"] * bool(expected)
+    assert all(expected in problem for _, problem in found)
 
 
 def test_an_address_for_mail_names_no_server() -> None:
     given = of_key(ec.generate_private_key(ec.SECP256R1()), x509.RFC822Name("db@example.com"))
-    ((part, said),) = faults(given.certificate, given.key, given.authority, NOW)
+    ((part, problem),) = faults(given.certificate, given.key, given.authority, NOW)
     assert part == "certificate"
-    assert "names no server in its subjectAltName" in said
+    assert "names no server in its subjectAltName" in problem
 
 
-def test_whom_it_names() -> None:
+def test_the_names_it_is_valid_for() -> None:
     assert is_for(GOOD.certificate, "db.example.com")
     assert not is_for(GOOD.certificate, "load-balancer")
     assert not is_for(leaf(names=()), "db")
 
 
-def test_what_is_left_of_it() -> None:
+def test_days_left() -> None:
     assert days_left(GOOD.certificate, NOW) == 90

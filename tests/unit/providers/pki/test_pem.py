@@ -113,6 +113,6 @@ REFUSED = {
 def test_a_refusal_is_one_problem_with_its_cause(
     files: tuple[str, str, str | None], part: str, cause: str
 ) -> None:
-    ((found, said),) = given.faults(*files, NOW)
-    assert (found, cause in said) == (part, True), said
-    assert KEY.splitlines()[1] not in said
+    ((found, problem),) = given.faults(*files, NOW)
+    assert (found, cause in problem) == (part, True), problem
+    assert KEY.splitlines()[1] not in problem

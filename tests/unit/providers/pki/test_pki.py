@@ -1,4 +1,4 @@
-"""An authority and its certificates: what they are worth to a verifier, and when they are made anew."""
+"""A CA and its certificates: what a verifier accepts, and when they are reissued."""
 
 import inspect
 import ssl
@@ -66,7 +66,7 @@ def accepts(authority: Mapping[str, Any], leaf: Mapping[str, Any], host: str, wh
 
 
 class TestTrust:
-    """What a verifier that only has the authority's certificate makes of it."""
+    """What a verifier accepts that has only the CA certificate."""
 
     @pytest.mark.parametrize(
         ("host", "accepted"),
@@ -131,7 +131,7 @@ class TestTrust:
 
 
 class TestChanges:
-    """When something is made anew, and when nothing is."""
+    """What is reissued, and what is not."""
 
     def test_a_second_preview_is_clean(self) -> None:
         authority = made_authority()
@@ -140,7 +140,7 @@ class TestChanges:
         assert CertificateProvider().diff("id", leaf, request(authority)).changes is False
 
     def test_every_output_is_there_from_the_beginning(self) -> None:
-        """To a preview one that is missing is unknown, and all that is made of it is to be changed."""
+        """A missing output is unknown in a preview, which then shows everything that uses it as changed."""
         authority = made_authority()
         assert inspect.get_annotations(Authority).keys() <= authority.keys()
         assert inspect.get_annotations(Certificate).keys() <= made(request(authority)).keys()
@@ -197,10 +197,10 @@ class TestChanges:
         answer = AuthorityProvider().diff("id", made_authority(), {**AUTHORITY, "common_name": "other"})
         assert (answer.changes, answer.replaces) == (True, ["common_name"])
 
-    def test_what_a_clock_ahead_has_made_is_made_anew_by_a_right_one(
+    def test_certificates_issued_by_a_clock_that_was_ahead_are_reissued(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """It would be good for nobody before that day comes."""
+        """They would not be valid until that day."""
         ahead = datetime.now(UTC) + timedelta(days=800)
         with monkeypatch.context() as wrong:
             for module in (authority_module, certificate_module):
@@ -216,7 +216,7 @@ class TestChanges:
         assert AuthorityProvider().diff("id", authority, dict(AUTHORITY)).changes is False
 
     @pytest.mark.parametrize(("usages", "is_due"), [(["server"], True), (["server", "client"], False)])
-    def test_so_is_what_clients_are_shown_after_a_smaller_error(
+    def test_a_server_only_certificate_is_reissued_after_a_smaller_clock_error(
         self, monkeypatch: pytest.MonkeyPatch, usages: list[str], *, is_due: bool
     ) -> None:
         ahead, asked = datetime.now(UTC) + timedelta(days=365), request(made_authority(), usages=usages)
@@ -242,8 +242,8 @@ class TestChanges:
         assert validity.begins(began) < began < end
 
 
-def test_a_chain_holds_as_long_as_its_first_certificate() -> None:
-    """Many an authority hands out one behind it that has ended, for clients which are older still."""
+def test_a_chain_is_valid_as_long_as_its_first_certificate() -> None:
+    """Many CAs append an expired certificate for very old clients."""
     key, begins = new_key(), datetime(2020, 1, 1, tzinfo=UTC)
     first, old = (
         self_signed(key, "any", begins=begins, ends=datetime(year, 1, 1, tzinfo=UTC)) for year in (2040, 2021)
@@ -261,7 +261,7 @@ def test_a_chain_holds_as_long_as_its_first_certificate() -> None:
     ],
 )
 def test_a_clock_that_was_wrong(made: str, looked: int, *, holds: bool, is_due: bool) -> None:
-    """What holds stays, and what does not is made anew by the next run."""
+    """A valid certificate stays, and an invalid one is reissued by the next run."""
     validity, now = Validity(days=730, renew_days=240), datetime(2026, 3, 1, tzinfo=UTC)
     wrong = now + timedelta(days=looked)
     assert (validity.begins(wrong) <= now < validity.ends(wrong)) is holds, made
@@ -281,9 +281,7 @@ def test_a_clock_that_was_wrong(made: str, looked: int, *, holds: bool, is_due: 
         ({"valid_days": UNKNOWN}, None),
     ],
 )
-def test_what_cannot_be_is_refused_before_anything_is_made(
-    change: dict[str, Any], refused: str | None
-) -> None:
+def test_invalid_inputs_are_refused_by_check(change: dict[str, Any], refused: str | None) -> None:
     authority = {"authority_id": "a", "certificate": "c", "private_key": "k"}
     failures = CertificateProvider().check({}, request(authority, **change)).failures
     assert [one.property for one in failures] == ([refused] if refused else [])

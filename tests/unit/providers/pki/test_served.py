@@ -1,4 +1,4 @@
-"""The certificate that is shown at a door, whatever it is worth."""
+"""Reading the certificate that a port presents, valid or not."""
 
 import socket
 import ssl
@@ -19,7 +19,7 @@ Serve = Callable[[Callable[[socket.socket], None]], int]
 
 
 class FakeServer(Session):
-    """Sees doors on this machine."""
+    """Opens channels to ports of this machine."""
 
     def __init__(self, trouble: Exception | None = None) -> None:
         self.name, self.trouble = "db-1", trouble
@@ -32,7 +32,7 @@ class FakeServer(Session):
 
 @pytest.fixture
 def serve() -> Iterator[Serve]:
-    """A door that treats one visitor as it is told."""
+    """Starts a listener that handles one connection with the given function."""
     threads: list[threading.Thread] = []
 
     def made(treat: Callable[[socket.socket], None]) -> int:
@@ -52,7 +52,7 @@ def serve() -> Iterator[Serve]:
 
 
 def context(directory: Path, ends: datetime) -> ssl.SSLContext:
-    """A server that wants a certificate of its visitors too, as etcd and Consul do."""
+    """A server that requires client certificates, as etcd and Consul do."""
     root, key, begins = new_key(), new_key(), NOW - timedelta(days=900)
     authority = self_signed(root, "authority", begins=begins, ends=ends)
     names = Names(common_name="etcd-1", dns_names=("localhost",), addresses=(), usages=("server",))
@@ -67,7 +67,7 @@ def context(directory: Path, ends: datetime) -> ssl.SSLContext:
 
 
 @pytest.mark.parametrize("days", [-100, -1, 700])
-def test_its_end_is_told_also_once_it_has_expired(serve: Serve, tmp_path: Path, days: int) -> None:
+def test_its_expiry_is_read_even_after_it_has_expired(serve: Serve, tmp_path: Path, days: int) -> None:
     ends = NOW + timedelta(days=days)
     tls = context(tmp_path, ends)
 
@@ -103,7 +103,7 @@ def test_a_database_that_is_full_shows_none(serve: Serve) -> None:
 
 
 @pytest.mark.parametrize("words", [b"", b"HTTP/1.1 400 Bad Request\r\n\r\n"])
-def test_who_speaks_no_tls_shows_none(serve: Serve, words: bytes) -> None:
+def test_a_server_without_tls_shows_none(serve: Serve, words: bytes) -> None:
     def treat(visitor: socket.socket) -> None:
         with visitor:
             visitor.recv(4096)
@@ -113,5 +113,5 @@ def test_who_speaks_no_tls_shows_none(serve: Serve, words: bytes) -> None:
 
 
 @pytest.mark.parametrize("trouble", [UnreachableError("refused"), ConnectionLostError("broke off")])
-def test_where_nobody_can_be_asked_none_is_shown(trouble: Exception) -> None:
+def test_an_unreachable_port_shows_none(trouble: Exception) -> None:
     assert served_until(FakeServer(trouble), "127.0.0.1", 1) is None

@@ -1,4 +1,4 @@
-"""Another authority, step by step: whoever has taken a step and whoever has not yet believe each other."""
+"""CA rotation: members that are one step apart always trust each other."""
 
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
@@ -18,7 +18,7 @@ STEPS = ("trust", "use", "forget")
 def deployed(
     monkeypatch: pytest.MonkeyPatch, before: dict[str, Any] | None, step: str = ""
 ) -> dict[str, Any]:
-    """The authority and a certificate of it after a deployment that was asked for this step."""
+    """The CA and one of its certificates after a deployment that requested this step."""
     monkeypatch.setenv(STEP_VARIABLE, step)
     ours, theirs = AuthorityProvider(), CertificateProvider()
     if before is None:
@@ -56,7 +56,7 @@ def believes(one: dict[str, Any], other: dict[str, Any]) -> bool:
     return True
 
 
-def test_at_every_moment_all_believe_each_other_and_at_the_end_nobody_the_old_one(
+def test_neighbouring_steps_trust_each_other_and_the_old_ca_ends_up_untrusted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     states = [deployed(monkeypatch, None)]
@@ -101,7 +101,7 @@ def test_a_running_member_has_to_forget_exactly_once(monkeypatch: pytest.MonkeyP
         (STEPS, "trust", True),
     ],
 )
-def test_a_step_is_taken_after_the_one_before_it_alone(
+def test_a_step_is_taken_only_after_the_previous_one(
     monkeypatch: pytest.MonkeyPatch, taken: tuple[str, ...], asked_for: str, *, moves: bool
 ) -> None:
     state = deployed(monkeypatch, None)
@@ -111,14 +111,16 @@ def test_a_step_is_taken_after_the_one_before_it_alone(
     assert AuthorityProvider().diff("id", state["authority"], dict(INPUTS)).changes is moves
 
 
-def test_another_word_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unknown_step_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(STEP_VARIABLE, "next")
     (failure,) = AuthorityProvider().check({}, dict(INPUTS)).failures
     assert "'next' in the environment: use one of trust, use, forget" in failure.reason
 
 
 @pytest.mark.parametrize("taken", [("trust",), ("trust", "use")])
-def test_a_renewal_on_the_way_keeps_both(monkeypatch: pytest.MonkeyPatch, taken: tuple[str, ...]) -> None:
+def test_a_renewal_during_a_rotation_keeps_both_certificates(
+    monkeypatch: pytest.MonkeyPatch, taken: tuple[str, ...]
+) -> None:
     state = deployed(monkeypatch, None)
     for step in taken:
         state = deployed(monkeypatch, state, step)

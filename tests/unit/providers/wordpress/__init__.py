@@ -1,1 +1,1 @@
-"""A WordPress site as the program sees it."""
+"""Unit tests of providers/wordpress."""

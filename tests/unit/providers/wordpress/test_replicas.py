@@ -1,4 +1,4 @@
-"""What is seen of the replicas of a site, and what an installation is told and says."""
+"""Checking a site's replicas, and the installer's input and output."""
 
 import json
 from collections.abc import Iterator
@@ -21,13 +21,13 @@ class FakeHost(Session):
 
     def __init__(self, **answers: Completed) -> None:
         self.name, self.answers = "db-1", answers
-        self.told: list[tuple[str, str | None]] = []
+        self.received: list[tuple[str, str | None]] = []
         self.page: FakePage | Exception = UnreachableError("nothing listens")
 
     def run(
         self, command: str, *, stdin: str | None = None, timeout_seconds: float, close_stdin: bool = True
     ) -> Completed:
-        self.told.append((command, stdin))
+        self.received.append((command, stdin))
         return next(answer for word, answer in self.answers.items() if word in command)
 
     def open_channel(self, host: str, port: int) -> Any:
@@ -55,16 +55,16 @@ class FakePage:
     def close(self) -> None: ...
 
 
-def said(*documents: Any) -> Completed:
+def completed(*documents: Any) -> Completed:
     return Completed(exit_status=0, stdout="".join(f"{json.dumps(one)}\n" for one in documents), stderr="")
 
 
 def test_the_password_goes_over_stdin_alone() -> None:
-    done = said({"did": ["installed"], "version": "6.1.9"})
+    done = completed({"did": ["installed"], "version": "6.1.9"})
     host = FakeHost(ps=Completed(exit_status=0, stdout="abc\n", stderr=""), exec=done)
     found = install(host, {"wordpress": 2}, {"password": "geheim"})
     assert found == {"did": ["installed"], "version": "6.1.9"}
-    command, stdin = host.told[-1]
+    command, stdin = host.received[-1]
     assert "geheim" not in command
     assert json.loads(stdin or "") == {"password": "geheim"}
     assert "--user www-data abc php" in command

@@ -1,4 +1,4 @@
-"""Init scripts: handed to the first member, tried once, and told of at once if they fail."""
+"""Init scripts are uploaded to the first member and run once, and a failure is reported at once."""
 
 import os
 from pathlib import Path
@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from providers.galera import GaleraError, birth_offer
-from tests.unit.providers.galera.births import PERMIT, UUID, born, props, starts, volume
+from tests.unit.providers.galera.bootstraps import PERMIT, UUID, bootstrap, props, starts, volume
 from tests.unit.providers.galera.fake_server import FakeClock, FakeNetwork, FakeServer
 
 
@@ -20,7 +20,7 @@ def scripts(root: Path, **texts: bytes) -> dict[str, str]:
 
 
 def refuses(clock: FakeClock, server: FakeServer, reason: str) -> list[set[str]]:
-    """A member that tries each offer once, and keeps the reason beside the permit: what was in each offer."""
+    """Make the member refuse each offer for this reason. Returns the scripts of each offer."""
     tried: list[set[str]] = []
     keep = volume(server) / ".galera-swarm"
 
@@ -34,7 +34,7 @@ def refuses(clock: FakeClock, server: FakeServer, reason: str) -> list[set[str]]
     return tried
 
 
-def test_init_scripts_lie_there_before_the_permit_does(
+def test_init_scripts_arrive_before_the_permit(
     network: FakeNetwork, clock: FakeClock, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(birth_offer, "CHUNK_BYTES", 100)
@@ -45,18 +45,18 @@ def test_init_scripts_lie_there_before_the_permit_does(
     seen: dict[str, tuple[bytes, bool]] = {}
     notes: dict[str, str] = {}
     starts(clock, network.servers[0])
-    birth = volume(network.servers[0]) / ".galera-swarm" / "birth"
+    offer = volume(network.servers[0]) / ".galera-swarm" / "birth"
     live = clock.on_sleep
 
     def look() -> None:
-        if (birth / "permit").exists():
-            laid = (birth / "initdb.d").iterdir()
+        if (offer / "permit").exists():
+            laid = (offer / "initdb.d").iterdir()
             seen.update({one.name: (one.read_bytes(), os.access(one, os.X_OK)) for one in laid})
-            notes.update({name: (birth / name).read_text() for name in ("database", "accounts", "permit")})
+            notes.update({name: (offer / name).read_text() for name in ("database", "accounts", "permit")})
         live()
 
     clock.on_sleep = look
-    born(
+    bootstrap(
         network,
         init_scripts={name: str(tmp_path / name) for name in texts},
         init_database=["shop", "utf8mb4", "utf8mb4_bin"],
@@ -72,47 +72,47 @@ def test_init_scripts_lie_there_before_the_permit_does(
 def test_an_init_script_stays_in_its_place(network: FakeNetwork, clock: FakeClock, name: str) -> None:
     volume(network.servers[0])
     with pytest.raises(GaleraError, match="plain file name"):
-        born(network, init_scripts={name: ""})
+        bootstrap(network, init_scripts={name: ""})
 
 
-def test_a_refused_script_is_told_at_once(network: FakeNetwork, clock: FakeClock, tmp_path: Path) -> None:
-    said = "the init script 10.sql failed: ERROR 1046 (3D000) at line 16: No database selected"
-    tried = refuses(clock, network.servers[0], f"{said}\nand a second line\n")
+def test_a_refused_script_is_reported_at_once(network: FakeNetwork, clock: FakeClock, tmp_path: Path) -> None:
+    message = "the init script 10.sql failed: ERROR 1046 (3D000) at line 16: No database selected"
+    tried = refuses(clock, network.servers[0], f"{message}\nand a second line\n")
     with pytest.raises(GaleraError) as caught:
-        born(network, init_scripts=scripts(tmp_path, **{"10_sql": b"DROP TABLE t;"}))
-    assert str(caught.value).startswith(f"galera-1 cannot bootstrap the cluster: {said}; fix that and run")
+        bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": b"DROP TABLE t;"}))
+    assert str(caught.value).startswith(f"galera-1 cannot bootstrap the cluster: {message}; fix that and run")
     assert str(caught.value).endswith("\n  and a second line")
     assert clock.now < 5
     assert tried == [{"DROP TABLE t;"}]
 
 
-def test_after_a_refusal_the_next_run_offers_what_there_is_then(
+def test_after_a_refusal_the_next_run_uploads_the_current_scripts(
     network: FakeNetwork, clock: FakeClock, tmp_path: Path
 ) -> None:
     tried = refuses(clock, network.servers[0], "no\n")
     for text in (b"one", b"one", b"two"):
         with pytest.raises(GaleraError, match="cannot bootstrap the cluster: no;"):
-            born(network, init_scripts=scripts(tmp_path, **{"10_sql": text}))
+            bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": text}))
     assert tried == [{"one"}, {"one"}, {"two"}]
     starts(clock, network.servers[0], after_seconds=clock.now + 1)
-    assert born(network, init_scripts=scripts(tmp_path, **{"10_sql": b"three"})) == UUID
+    assert bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": b"three"})) == UUID
 
 
-def test_scripts_that_were_mended_after_an_interruption_take_the_place_of_the_old(
+def test_scripts_fixed_after_an_interruption_replace_the_old_ones(
     network: FakeNetwork, clock: FakeClock, tmp_path: Path
 ) -> None:
     """The old ones come from a run that was killed, or from an earlier release, which gave no digest."""
-    birth = volume(network.servers[0]) / ".galera-swarm" / "birth"
-    (birth / "initdb.d").mkdir(parents=True)
-    (birth / "permit").write_text(f"{PERMIT}\n")
-    (birth / "initdb.d" / "10.sql").write_text("old")
+    offer = volume(network.servers[0]) / ".galera-swarm" / "birth"
+    (offer / "initdb.d").mkdir(parents=True)
+    (offer / "permit").write_text(f"{PERMIT}\n")
+    (offer / "initdb.d" / "10.sql").write_text("old")
     tried = refuses(clock, network.servers[0], "no\n")
     with pytest.raises(GaleraError):
-        born(network, init_scripts=scripts(tmp_path, **{"10_sql": b"mended"}))
+        bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": b"mended"}))
     assert tried == [{"mended"}]
 
 
-def test_scripts_that_lie_there_already_are_not_sent_again(
+def test_scripts_that_are_already_there_are_not_sent_again(
     network: FakeNetwork, clock: FakeClock, tmp_path: Path
 ) -> None:
     given = {"init_scripts": scripts(tmp_path, **{"10_sql": b"select 1;"})}
@@ -120,16 +120,16 @@ def test_scripts_that_lie_there_already_are_not_sent_again(
     network.servers[0].breaks_after = 8
     clock.on_sleep = lambda: setattr(network.servers[0], "is_up", False)
     with pytest.raises(GaleraError, match="there was no progress"):
-        born(network, **given)
+        bootstrap(network, **given)
     assert (volume(network.servers[0]) / ".galera-swarm" / "birth" / "permit").exists()
     network.servers[0].is_up = True
     network.servers[0].commands.clear()
     starts(clock, network.servers[0], after_seconds=clock.now + 1)
-    assert born(network, **given) == UUID
+    assert bootstrap(network, **given) == UUID
     assert not any("birth.draft" in command for command in network.servers[0].commands)
 
 
-def test_handing_over_a_large_script_takes_as_long_as_it_takes(
+def test_a_slow_upload_of_a_large_script_does_not_time_out(
     network: FakeNetwork,
     clock: FakeClock,
     tmp_path: Path,
@@ -146,7 +146,7 @@ def test_handing_over_a_large_script_takes_as_long_as_it_takes(
         return run(command, **more)
 
     monkeypatch.setattr(server, "run", slowly)
-    assert born(network, init_scripts=scripts(tmp_path, **{"10_sql": b"x" * 95})) == UUID
+    assert bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": b"x" * 95})) == UUID
     assert clock.now > 200 > props(network)["timeout_seconds"]
     assert "of the init script 10.sql uploaded" in capsys.readouterr().err
 
@@ -162,12 +162,12 @@ def test_init_scripts_that_work_for_long_are_waited_for(network: FakeNetwork, cl
         live()
 
     clock.on_sleep = grow
-    assert born(network) == UUID
+    assert bootstrap(network) == UUID
     assert clock.now > 100.0 > props(network)["timeout_seconds"]
 
 
 def test_init_scripts_that_fail_again_and_again_are_given_up(network: FakeNetwork, clock: FakeClock) -> None:
-    """Each try fills the volume, fails, and begins anew."""
+    """Each attempt fills the volume, fails, and starts again."""
     at = volume(network.servers[0])
     turn = iter(range(10**6))
 
@@ -176,5 +176,5 @@ def test_init_scripts_that_fail_again_and_again_are_given_up(network: FakeNetwor
 
     clock.on_sleep = fill
     with pytest.raises(GaleraError, match="there was no progress for 60 s"):
-        born(network)
+        bootstrap(network)
     assert clock.now < 600.0

@@ -1,4 +1,4 @@
-"""Servers on which a cluster is to be born, and what lies on them by then."""
+"""Fake servers for the initial bootstrap, and the contents of their volumes."""
 
 import shutil
 from pathlib import Path
@@ -36,7 +36,7 @@ def has_data(server: FakeServer, uuid: str = UUID) -> None:
     (at / "grastate.dat").write_text(f"# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   -1\n")
 
 
-def was_born(server: FakeServer, permit: str = PERMIT, uuid: str = UUID) -> None:
+def was_bootstrapped(server: FakeServer, permit: str = PERMIT, uuid: str = UUID) -> None:
     has_data(server, uuid)
     keep = volume(server) / ".galera-swarm"
     keep.mkdir(exist_ok=True)
@@ -53,19 +53,19 @@ def starts(clock: FakeClock, server: FakeServer, after_seconds: float = 5.0) -> 
     """A member that uses its permit after a while, as services/galera does."""
 
     def live() -> None:
-        birth = volume(server) / ".galera-swarm" / "birth"
-        if clock.now < after_seconds or not (birth / "permit").exists():
+        offer = volume(server) / ".galera-swarm" / "birth"
+        if clock.now < after_seconds or not (offer / "permit").exists():
             return
-        was_born(server, (birth / "permit").read_text().strip())
-        for one in sorted(birth.rglob("*"), reverse=True):
+        was_bootstrapped(server, (offer / "permit").read_text().strip())
+        for one in sorted(offer.rglob("*"), reverse=True):
             one.rmdir() if one.is_dir() else one.unlink()
-        birth.rmdir()
+        offer.rmdir()
 
     volume(server)
     clock.on_sleep = live
 
 
-def born(network: FakeNetwork, **more: Any) -> str:
+def bootstrap(network: FakeNetwork, **more: Any) -> str:
     outs = ClusterBirthProvider().create(props(network, **more)).outs
     assert outs is not None
     return str(outs["cluster_uuid"])

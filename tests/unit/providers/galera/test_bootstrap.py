@@ -1,4 +1,4 @@
-"""Birth: once, only where nobody has data, and brought to its end after an interruption."""
+"""The initial bootstrap: it runs once, only if no member has data, and resumes after an interruption."""
 
 from typing import Any
 
@@ -6,15 +6,15 @@ import pytest
 from pulumi.runtime.rpc import UNKNOWN
 
 from providers.galera import ClusterBirthProvider, GaleraError
-from tests.unit.providers.galera.births import (
+from tests.unit.providers.galera.bootstraps import (
     PERMIT,
     UUID,
-    born,
+    bootstrap,
     has_data,
     props,
     starts,
     volume,
-    was_born,
+    was_bootstrapped,
     was_destroyed,
 )
 from tests.unit.providers.galera.fake_server import FakeClock, FakeNetwork
@@ -22,9 +22,11 @@ from tests.unit.providers.galera.fake_server import FakeClock, FakeNetwork
 OTHER = "19315fbe-e563-11f1-a62e-9a7048377e9b"
 
 
-def test_the_first_member_is_permitted_and_its_history_kept(network: FakeNetwork, clock: FakeClock) -> None:
+def test_the_first_member_bootstraps_and_its_cluster_uuid_is_recorded(
+    network: FakeNetwork, clock: FakeClock
+) -> None:
     starts(clock, network.servers[0])
-    assert born(network) == UUID
+    assert bootstrap(network) == UUID
     assert not (network.servers[1].root / "volumes" / "galera-data").exists()
 
 
@@ -34,15 +36,15 @@ def test_the_volume_may_appear_late(network: FakeNetwork, clock: FakeClock) -> N
             starts(clock, network.servers[0])
 
     clock.on_sleep = live
-    assert born(network) == UUID
+    assert bootstrap(network) == UUID
 
 
 @pytest.mark.parametrize("holder", [0, 1, 2])
-def test_data_anywhere_stops_the_birth(network: FakeNetwork, clock: FakeClock, holder: int) -> None:
+def test_data_anywhere_stops_the_bootstrap(network: FakeNetwork, clock: FakeClock, holder: int) -> None:
     volume(network.servers[0])
     has_data(network.servers[holder])
     with pytest.raises(GaleraError, match=rf"galera-{holder + 1}: \d+ KiB with tables, cluster UUID {UUID}"):
-        born(network)
+        bootstrap(network)
     assert not list(network.servers[0].root.rglob("permit"))
 
 
@@ -67,7 +69,7 @@ def test_any_trace_of_a_cluster_is_data(network: FakeNetwork, clock: FakeClock, 
     with pytest.raises(
         GaleraError, match=("the initial bootstrap is refused because a volume already holds data")
     ):
-        born(network)
+        bootstrap(network)
 
 
 def test_notes_and_a_null_state_are_not_data(network: FakeNetwork, clock: FakeClock) -> None:
@@ -76,63 +78,67 @@ def test_notes_and_a_null_state_are_not_data(network: FakeNetwork, clock: FakeCl
     (at / ".galera-swarm").mkdir()
     (at / ".galera-swarm" / "lock").write_text("")
     (at / "grastate.dat").write_text("uuid:    00000000-0000-0000-0000-000000000000\nseqno:   -1\n")
-    assert born(network) == UUID
+    assert bootstrap(network) == UUID
 
 
-def test_a_birth_that_was_completed_is_recognised(network: FakeNetwork, clock: FakeClock) -> None:
-    was_born(network.servers[0])
+def test_a_completed_bootstrap_is_recognised(network: FakeNetwork, clock: FakeClock) -> None:
+    was_bootstrapped(network.servers[0])
     has_data(network.servers[1])
-    assert born(network) == UUID
+    assert bootstrap(network) == UUID
     assert clock.now == 0.0
 
 
-def test_a_birth_that_was_interrupted_is_completed(network: FakeNetwork, clock: FakeClock) -> None:
+def test_an_interrupted_bootstrap_is_completed(network: FakeNetwork, clock: FakeClock) -> None:
     starts(clock, network.servers[0])
-    birth = volume(network.servers[0]) / ".galera-swarm" / "birth"
-    birth.mkdir(parents=True)
-    (birth / "permit").write_text(PERMIT + "\n")
-    assert born(network) == UUID
+    offer = volume(network.servers[0]) / ".galera-swarm" / "birth"
+    offer.mkdir(parents=True)
+    (offer / "permit").write_text(PERMIT + "\n")
+    assert bootstrap(network) == UUID
     assert not any("birth.draft" in command for command in network.servers[0].commands)
 
 
-def test_a_recognised_birth_beside_another_history_is_refused(network: FakeNetwork, clock: FakeClock) -> None:
-    was_born(network.servers[0])
+def test_a_recognised_bootstrap_beside_another_cluster_uuid_is_refused(
+    network: FakeNetwork, clock: FakeClock
+) -> None:
+    was_bootstrapped(network.servers[0])
     has_data(network.servers[2], OTHER)
     with pytest.raises(GaleraError, match=f"galera-3: .*{OTHER}"):
-        born(network)
+        bootstrap(network)
 
 
-def test_a_cluster_born_by_another_permit_is_not_taken(network: FakeNetwork, clock: FakeClock) -> None:
-    was_born(network.servers[0], permit="birth-of-another-stack")
+def test_a_cluster_bootstrapped_with_another_permit_is_refused(
+    network: FakeNetwork, clock: FakeClock
+) -> None:
+    was_bootstrapped(network.servers[0], permit="birth-of-another-stack")
     with pytest.raises(GaleraError, match="bootstrapped with permit birth-of-another-stack"):
-        born(network)
+        bootstrap(network)
 
 
-def test_a_server_that_does_not_answer_stops_the_birth(network: FakeNetwork, clock: FakeClock) -> None:
+def test_an_unreachable_server_stops_the_bootstrap(network: FakeNetwork, clock: FakeClock) -> None:
     volume(network.servers[0])
     network.servers[2].is_up = False
     with pytest.raises(Exception, match=r"no SSH session to 10\.140\.0\.3"):
-        born(network)
+        bootstrap(network)
     assert not list(network.servers[0].root.rglob("permit"))
 
 
 def test_a_docker_that_does_not_answer_is_not_an_empty_volume(network: FakeNetwork, clock: FakeClock) -> None:
     (network.servers[1].root / "docker").write_text("#!/bin/sh\necho no daemon >&2\nexit 1\n")
     with pytest.raises(Exception, match="no daemon"):
-        born(network)
+        bootstrap(network)
 
 
 def test_a_session_that_breaks_off_is_opened_again(network: FakeNetwork, clock: FakeClock) -> None:
     server = network.servers[0]
     starts(clock, server, after_seconds=1.0)
-    born(network)
+    bootstrap(network)
     taken, looked = len(server.commands), 1
     assert taken > looked + 3
     for breaks_after in range(looked, taken):
         was_destroyed(server)
         server.commands.clear()
         server.breaks_after, clock.now = breaks_after, 0.0
-        assert born(network) == UUID
+        assert bootstrap(network) == UUID
         assert server.breaks_after is None
 
 
@@ -145,7 +151,7 @@ def test_a_server_that_stays_away_is_named(network: FakeNetwork, clock: FakeCloc
     with pytest.raises(
         GaleraError, match=(r"there was no progress for 60 s.* no SSH session to 10\.140\.0\.1")
     ):
-        born(network)
+        bootstrap(network)
 
 
 def test_a_member_that_stays_parked_is_shown_with_its_evidence(
@@ -156,7 +162,7 @@ def test_a_member_that_stays_parked_is_shown_with_its_evidence(
         "noise", "galera-swarm: parked for 60 s: no Primary", "galera-swarm:   galera-2 silent"
     )
     with pytest.raises(GaleraError) as caught:
-        born(network)
+        bootstrap(network)
     assert "there was no progress for 60 s" in str(caught.value)
     assert str(caught.value).endswith(
         "\n  galera-swarm: parked for 60 s: no Primary\n  galera-swarm:   galera-2 silent"
@@ -167,12 +173,12 @@ def test_a_member_that_stays_parked_is_shown_with_its_evidence(
 @pytest.mark.parametrize(
     "news", [{}, {"cluster_name": "x"}, {"ssh_of_members": []}, {"init_scripts": UNKNOWN}, {"first": "y"}]
 )
-def test_nothing_is_ever_born_twice(network: FakeNetwork, news: dict[str, Any]) -> None:
+def test_the_bootstrap_never_runs_twice(network: FakeNetwork, news: dict[str, Any]) -> None:
     old = {**props(network), "cluster_uuid": UUID}
     result = ClusterBirthProvider().diff("b", old, {**props(network), **news})
     assert (result.changes, result.replaces) == (False, [])
 
 
-def test_refresh_keeps_the_fact(network: FakeNetwork) -> None:
+def test_refresh_keeps_the_recorded_state(network: FakeNetwork) -> None:
     old = {**props(network), "cluster_uuid": UUID}
     assert ClusterBirthProvider().read("b", old).outs == old
