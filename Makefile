@@ -38,7 +38,7 @@ CLI = $(PYTHON) $(HERE)tools/cli $@ --stack $(STACK)
 given = $(foreach name,$(1),$(name)="$$$(name)")
 typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call given,$(name))))
 .PHONY: recover-state test-alert top-queries report
-.PHONY: check doctor patch refresh watch rotate-authority discard consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
+.PHONY: check doctor patch refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
 
 up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
 	@$(CLI) $(call typed,YES VERBOSE)
@@ -91,8 +91,10 @@ promote: python ## after a loss of quorum, make the most advanced member Primary
 discard: python ## delete the data of a parked member, which then rejoins by SST (MEMBER=name, FORCE=name, YES=1)
 	@$(CLI) $(call given,MEMBER) $(call typed,FORCE YES)
 
-consent: python ## force a bootstrap from a parked member (MEMBER=name, FORCE=name, YES=1)
+force-bootstrap: python ## force a bootstrap from a parked member (MEMBER=name, FORCE=name, YES=1)
 	@$(CLI) $(call given,MEMBER) $(call typed,FORCE YES)
+
+consent: force-bootstrap # its former name
 
 check-consistency: python ## compare schemas, accounts and rows of all members while clients write (SOURCE=1: with the replication source)
 	@$(CLI) $(call typed,SOURCE)

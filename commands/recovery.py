@@ -32,7 +32,7 @@ def _discard(options: Namespace) -> None:
     )
 
 
-def _consent(options: Namespace) -> None:
+def _force_bootstrap(options: Namespace) -> None:
     from client.stack import DeployedStack
     from operations.galera.overrides import apply_override, bootstrap
 
@@ -68,10 +68,10 @@ COMMANDS = (
         run=_discard,
     ),
     Command(
-        name="consent",
+        name="force-bootstrap",
         summary="Force a bootstrap from a parked member",
-        details=f"Newer transactions on other members are lost.\n{_ASKS}",
+        details=f"Newer transactions on other members are lost.\n{_ASKS}\n`consent` is an alias.",
         options=_OPTIONS,
-        run=_consent,
+        run=_force_bootstrap,
     ),
 )

@@ -35,6 +35,8 @@ GROUPS: Mapping[str, Sequence[Command]] = {
     "etcd": etcd.COMMANDS,
 }
 COMMANDS = {command.name: command for group in GROUPS.values() for command in group}
+#: Former names of commands. The members' logs still advise `consent`.
+ALIASES = {"consent": "force-bootstrap"}
 STACK = option("-s", "--stack", metavar="NAME", variable="STACK", help="the stack (default: $STACK, or dev)")
 
 _ASSIGNMENT = re.compile(r"([A-Z][A-Z0-9_]*)=(.*)", re.DOTALL)
@@ -64,6 +66,7 @@ def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
     """The command and its options. Raises ToolError for a bad command line, SystemExit after `--help`."""
     before = 2 if words[0] in STACK.names else int(words[0].startswith("--stack="))
     name = words[before] if len(words) > before else ""
+    name = ALIASES.get(name, name)
     if name not in COMMANDS:
         message = f"there is no command {name}" if name else "a command is missing"
         raise ToolError(message, "galera-swarm --help")

@@ -44,7 +44,7 @@ def test_members_that_have_lost_their_last_view_begin_by_consent(stack: Stack, c
         cluster.start(*cluster.members)
         for member in cluster.members:
             await_parked(cluster, member, "[v1 no-last-view]")
-        done = stack.make("consent", "YES=1")
+        done = stack.make("force-bootstrap", "YES=1")
         assert done.returncode == 0, done.stdout + done.stderr
         cluster.await_synced()
     assert {cluster.status(one)["wsrep_cluster_state_uuid"] for one in cluster.members} == {cluster.uuid}

@@ -12,7 +12,7 @@ import pytest
 
 from commands import reference
 from commands.confirmation import agrees
-from commands.main import main
+from commands.main import LOCKING, main
 from commands.shims import with_file_option
 from commands.tree import COMMANDS, parse
 from galera_swarm.make_commands import commands as other_targets
@@ -86,6 +86,8 @@ def test_a_bad_command_line_exits_with_1_since_2_means_unhealthy(capsys, words, 
         (["down", "FORCE=1", "KEPT=yes"], {}, "force=True, kept=True"),
         (["down"], {"FORCE": "1", "KEPT": "1", "YES": "1"}, "yes=False, force=False, kept=False"),
         (["discard"], {"FORCE": "galera-1"}, "force=''"),
+        (["force-bootstrap", "FORCE=galera-2"], {}, "force='galera-2'"),
+        (["consent", "MEMBER=galera-2", "YES=1"], {"FORCE": "a"}, "member='galera-2', force='', yes=True"),
         (
             ["etcd-restore", "FILE=my file", "STACK=prod"],
             {},
@@ -101,6 +103,12 @@ def test_make_variables(tmp_path, words, shell, expected):
     command = ["make", *words, f"PYTHON={python}"]
     done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
     assert expected in done.stdout
+
+
+def test_consent_is_force_bootstrap_and_takes_the_lock():
+    command, options = parse(["--stack", "prod", "consent", "--member", "galera-2"])
+    assert (command.name, options.stack, options.member) == ("force-bootstrap", "prod", "galera-2")
+    assert command.name in LOCKING
 
 
 def test_every_command_that_says_so_has_a_make_target_that_is_a_shim():
@@ -133,7 +141,7 @@ def test_the_tree_and_up_need_only_the_standard_library():
         ("tools.rotate_key", [], "rotate-key"),
         ("tools.rotate_authority", [], "rotate-authority"),
         ("operations.backup", ["verify"], "verify-backup"),
-        ("operations.galera", ["consent"], "consent"),
+        ("operations.galera", ["consent"], "force-bootstrap"),
         ("operations.etcd", ["restore", "file"], "etcd-restore"),
     ],
 )

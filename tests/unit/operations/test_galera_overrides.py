@@ -175,8 +175,8 @@ def test_an_override_without_effect_is_an_error(
 ) -> None:
     reach(FakeServer(completed(ANSWER), completed(ANSWER), completed("", 1, "the word was taken back")))
     monkeypatch.setattr(DeployedStack, "outputs", lambda _: OUTPUTS)
-    assert main(["consent", "--yes"], enter=False) == 1
-    assert "consent: galera-1 did not act on it: the word was taken back" in capsys.readouterr().err
+    assert main(["force-bootstrap", "--yes"], enter=False) == 1
+    assert "force-bootstrap: galera-1 did not act on it: the word was taken back" in capsys.readouterr().err
     assert main(["consent", "--member", "a", "--force", "b"], enter=False) == 1
     assert "name the same member" in capsys.readouterr().err
 
