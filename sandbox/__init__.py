@@ -1,1 +1,1 @@
-"""The stand-in cloud: SoftLayer's API in front, whole servers behind. It imports nothing of the program."""
+"""A local imitation of SoftLayer's API, with containers as servers. It imports nothing of the program."""

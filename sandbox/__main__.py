@@ -1,4 +1,4 @@
-"""`python -m sandbox`: reads the command line and runs the command; `sandbox/cli` says what each does."""
+"""The entry point of `python -m sandbox`; the commands are in `sandbox/cli`."""
 
 import sys
 
@@ -8,9 +8,7 @@ from sandbox.cli.parser import build_parser
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Run one command and return its exit status; errors that a user can act on are one line on standard
-    error.
-    """
+    """Run one command and return its exit status. Expected errors become one line on standard error."""
     options = build_parser().parse_args(arguments)
     try:
         status: int = options.run(options)

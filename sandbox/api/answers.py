@@ -1,4 +1,4 @@
-"""From a request to its reply in any protocol: authenticate, let a fault script act, dispatch, record."""
+"""Handles a request in either protocol: authenticates, applies fault scripts, dispatches, and logs."""
 
 import logging
 import threading
@@ -21,8 +21,8 @@ _STALL_SECONDS = 3600.0
 
 
 @dataclass(frozen=True, kw_only=True)
-class Desk:
-    """What requests are answered with. `stopping` ends whatever a fault script lets wait."""
+class RequestContext:
+    """The state that request handlers share. `stopping` interrupts the delays of fault scripts."""
 
     cloud: Cloud
     faults: Faults
@@ -30,27 +30,29 @@ class Desk:
     stopping: threading.Event
 
 
-def answer(desk: Desk, protocol: Protocol, read: Callable[[], tuple[Credentials, Call]]) -> Reply:
-    """Answer the request that `read` makes a call of, and record it."""
+def answer(
+    context: RequestContext, protocol: Protocol, read: Callable[[], tuple[Credentials, Call]]
+) -> Reply:
+    """Answer the request that `read` decodes, and log it."""
     started = time.time()
     try:
         credentials, call = read()
     except ApiError as fault:
         return protocol.refuse(fault)
-    names = hostnames(desk.cloud, call)
+    names = hostnames(context.cloud, call)
     outcome = "ok"
     try:
-        _authenticate(desk.cloud, credentials)
-        script = desk.faults.take(call.service, call.method, names)
+        _authenticate(context.cloud, credentials)
+        script = context.faults.take(call.service, call.method, names)
         if script is None:
-            return _run(desk.cloud, call, protocol)
+            return _run(context.cloud, call, protocol)
         outcome = f"fault-script:{script.kind}:{script.when}"
-        return _run_faulty(desk, call, script, protocol)
+        return _run_faulty(context, call, script, protocol)
     except ApiError as fault:
         outcome = fault.code if outcome == "ok" else outcome
         return protocol.refuse(fault)
     finally:
-        desk.calls.add(started, call.service, call.method, call.object_id, names, outcome)
+        context.calls.add(started, call.service, call.method, call.object_id, names, outcome)
 
 
 def _authenticate(cloud: Cloud, given: Credentials) -> None:
@@ -63,7 +65,7 @@ def _authenticate(cloud: Cloud, given: Credentials) -> None:
 
 
 def _run(cloud: Cloud, call: Call, protocol: Protocol) -> Reply:
-    """Dispatch. A bug answers as the cloud's own internal error does, and is logged."""
+    """Dispatch the call. A bug in the sandbox is logged, and returned as the cloud's internal error."""
     try:
         found = dispatch(cloud, call)
         return Reply(200, protocol.encode(found.value), found.total)
@@ -74,16 +76,16 @@ def _run(cloud: Cloud, call: Call, protocol: Protocol) -> Reply:
         refuse_as("-32603", "Internal Error")
 
 
-def _run_faulty(desk: Desk, call: Call, script: FaultScript, protocol: Protocol) -> Reply:
+def _run_faulty(context: RequestContext, call: Call, script: FaultScript, protocol: Protocol) -> Reply:
     """What the client gets when a fault script fires."""
     if script.kind in ORDER_KINDS:
-        return _run(desk.cloud, replace(call, order_faults=script.order_faults()), protocol)
+        return _run(context.cloud, replace(call, order_faults=script.order_faults()), protocol)
     reply = Reply(200)
     if script.when == "after" or script.kind in ("slow", "truncate"):
-        reply = _run(desk.cloud, call, protocol)
+        reply = _run(context.cloud, call, protocol)
     wait = script.delay or (_STALL_SECONDS if script.kind == "stall" else 0)
     if wait:
-        desk.stopping.wait(wait)
+        context.stopping.wait(wait)
     error = script.error()
     if error is not None:
         raise error

@@ -1,4 +1,4 @@
-"""The log of calls: who was called how often, and how it ended; never the arguments, which hold secrets."""
+"""The call log: each method's count and outcomes. It omits the arguments, which hold secrets."""
 
 import threading
 import time
@@ -11,7 +11,7 @@ _KEPT = 5000
 
 @dataclass(frozen=True, kw_only=True)
 class CallRecord:
-    """One call. `outcome` is `ok`, a fault's code, or the kind of the fault script that answered."""
+    """One call. `outcome` is `ok`, a fault's code, or the kind of the fault script that fired."""
 
     time: float
     service: str
@@ -23,7 +23,7 @@ class CallRecord:
 
 
 class CallLog:
-    """The newest calls, and counters of all of them."""
+    """The most recent calls, and counters of all calls."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

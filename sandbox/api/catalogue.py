@@ -1,9 +1,8 @@
-"""What can be ordered: packages, items with their prices, and flavors (presets).
+"""The product catalogue: packages, items with their prices, and flavors (presets).
 
-Names, key names and sizes are those of the cloud (2025/2026); **every price and every id is invented**, and
-the packages say so in their names. Ids are given in a fixed order, so they are the same in every sandbox.
-Each price belongs to one category: a 25 GB disk has one price as the first disk and others as the second to
-the fifth.
+Names, key names and sizes are the cloud's (2025/2026). **Every price and every id is invented**, as the
+packages' names state. Ids are assigned in a fixed order, so they are the same in every sandbox. Each price
+belongs to one category: a 25 GB disk has one price as the first disk, and others as the second to the fifth.
 """
 
 from collections.abc import Iterable
@@ -33,7 +32,7 @@ DEDICATED_HOST = 813
 
 
 class _Builder:
-    """Gives the ids while the catalogue is made."""
+    """Builds the catalogue, and assigns its ids."""
 
     def __init__(self) -> None:
         self._item = 2000
@@ -160,7 +159,7 @@ class _Builder:
                     )
 
     def additions(self, package: Package, *, dedicated: bool) -> None:
-        """What came later. It stands last: orders of existing sandboxes name the ids of all before it."""
+        """Items added later. They come last, because existing sandboxes' orders refer to the earlier ids."""
         for key_name, description, category in (
             ("MONITORING_HOST_PING", "Host Ping", "monitoring"),
             ("AUTOMATED_NOTIFICATION", "Automated Notification", "response"),

@@ -17,7 +17,7 @@ GUEST_QUOTA = 20
 
 @dataclass(frozen=True)
 class Cloud:
-    """What every method of the API works on."""
+    """The state that every API method works on."""
 
     store: Store
     driver: NodeDriver
@@ -42,7 +42,7 @@ class Cloud:
         return found
 
     def idle_guest(self, guest_id: object, what: str) -> Guest:
-        """A guest on which nothing is under way."""
+        """A guest without an active transaction; refuses the call otherwise."""
         guest = self.guest(guest_id)
         busy = self.store.unfinished(guest.id)
         if busy:
@@ -65,5 +65,5 @@ class Cloud:
 
 
 def hidden(guest: Guest) -> bool:
-    """Whether a fault script keeps this guest out of sight for now."""
+    """Whether a fault script currently hides this guest."""
     return guest.visible_from is not None and guest.visible_from > now().isoformat()

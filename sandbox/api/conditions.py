@@ -1,6 +1,6 @@
-"""Conditions of object filters: `{operation, options}` made into a test of one value.
+"""Compiles the conditions of object filters, `{operation, options}`, into predicates.
 
-A condition that is badly formed raises BadFormError; whoever filters ignores it, as the cloud does.
+A malformed condition raises BadFormError; the caller then ignores it, as the cloud does.
 """
 
 import re
@@ -27,7 +27,7 @@ def options_of(condition: Mapping[str, Any]) -> dict[str, list[Any]]:
 
 
 def compile_condition(condition: Mapping[str, Any]) -> Test:
-    """The test that one `{operation, options}` stands for."""
+    """The predicate for one `{operation, options}`."""
     operation = condition["operation"]
     if not isinstance(operation, str):
         return _equals(operation)
@@ -51,7 +51,7 @@ def _compile_text(text: str) -> Test:
 
 
 def as_number(value: Any) -> float | None:
-    """The number that a value is or spells; None if it is none."""
+    """The value as a number; None if it is not numeric."""
     if isinstance(value, bool | int | float):
         return float(value)
     try:
@@ -126,7 +126,7 @@ _DATE_FORMS = ("%m/%d/%Y %H:%M:%S", "%m/%d/%Y", "%Y-%m-%d", "%Y-%m-%d %H:%M:%S")
 
 
 def _date(value: Any) -> datetime | None:
-    """A date in any form the API takes, in UTC when it names no zone; None when it is none."""
+    """A date in any form that the API accepts, in UTC if it has no zone; None if it is not a date."""
     text = str(value).strip()
     relative = _SYSDATE.match(text)
     if relative:

@@ -1,7 +1,7 @@
-"""From a call to its answer: which method, on which object, through which filter and mask.
+"""Dispatches a call to its method, and applies the filter, limit and mask to the result.
 
-A service's methods are functions registered with `@method`. A type's relations need no function: `getXyz`
-of a service returns the relation `xyz` of the object that the call names, as the real API does.
+A service's methods are functions registered with `@method`. A type's relations need no function: `getXyz` of
+a service returns the relation `xyz` of the object that the call names, as the real API does.
 """
 
 from collections.abc import Callable, Mapping
@@ -41,7 +41,7 @@ class Call:
 
 @dataclass(frozen=True)
 class Answer:
-    """What goes back; `total` counts a list before its limit was applied."""
+    """A call's result; `total` is the length of a list before its limit was applied."""
 
     value: Any
     total: int | None = None
@@ -132,9 +132,9 @@ def _named(call: Call) -> str:
 
 
 def _rooted(call: Call, root: str, kind: str) -> Mapping[str, Any]:
-    """The part of a filter that speaks of the listed objects.
+    """The part of a filter that applies to the listed objects.
 
-    Hourly and monthly guests are filtered by the root of all guests too, and the client's paging puts its
+    The root `virtualGuests` also filters hourly and monthly guests, and the client's paging puts its
     `orderBy` on `id` beside the root. Clients also send one filter with the roots of several lists.
     """
     if not root:

@@ -1,7 +1,7 @@
-"""What the API asks of whatever makes the servers behind it.
+"""The interface between the API and the driver that runs its servers.
 
-The API decides names, addresses and disks and keeps them in SQLite; a driver only turns a `NodeSpec` into a
-running server. It holds no state that the API depends on: after a crash of either side the API calls again.
+The API decides names, addresses and disks, and keeps them in SQLite; a driver only turns a `NodeSpec` into a
+running server. It holds no state that the API depends on: after a crash of either side, the API calls again.
 """
 
 from dataclasses import dataclass, field
@@ -12,10 +12,10 @@ PowerState = Literal["RUNNING", "HALTED", "PAUSED"]
 
 
 class NodeError(Exception):
-    """A driver could not do what was asked; its message is one sentence with guest, cause and remedy.
+    """A driver operation failed. The message names the guest, the cause and the remedy.
 
-    The API retries a transaction whose driver call raised this, and shows the message in `/control/health`.
-    Any other exception of a driver is treated the same way, but is logged with its traceback.
+    The API retries the transaction, and shows the message in `/control/health`. Any other exception of a
+    driver is treated the same way, but is logged with its traceback.
     """
 
 
@@ -38,18 +38,18 @@ class NodeSpec:
     user_data: str = field(repr=False)
     os_code: str
     image_id: int | None = None
-    """The captured image that it is made from, if any; further disks of the image are copied, too."""
+    """The captured image to create it from, if any. The image's data disks are copied too."""
     post_install_uri: str | None
 
 
 class NodeDriver(Protocol):
-    """Makes, changes and removes servers.
+    """Creates, changes and removes servers.
 
     Called from many threads, but never twice at once for one guest (except `power_state`).
     """
 
     def create(self, spec: NodeSpec) -> None:
-        """Make and start the server; returns when it answers.
+        """Create and start the server; returns when it answers.
 
         Idempotent: it is called again for the same guest after a crash of the API.
         """
@@ -58,10 +58,9 @@ class NodeDriver(Protocol):
         """Remove the server with its disks. Idempotent: a guest that is not there is a success."""
 
     def power(self, guest_id: int, action: PowerAction) -> None:
-        """Change the power state. An action that changes nothing (`on` when running) is a success.
+        """Change the power state. An action that changes nothing (`on` when running) succeeds.
 
-        `rescue` starts the server anew with SSH and nothing else of what is installed; the next start is a
-        common one.
+        `rescue` restarts the server with only SSH running; the next start is a normal one.
         """
 
     def switch_port(self, guest_id: int, *, public: bool, up: bool) -> None:
@@ -71,17 +70,17 @@ class NodeDriver(Protocol):
         """Read the power state now. Cheap: it is called for each guest of a listing."""
 
     def reload(self, spec: NodeSpec) -> None:
-        """Wipe disk 0 and install the OS anew, keeping the other disks. Idempotent like `create`."""
+        """Wipe disk 0 and reinstall the OS, keeping the other disks. Idempotent like `create`."""
 
     def capture(self, guest_id: int, image_id: int, devices: tuple[str, ...]) -> None:
-        """Make an image of the system and of these further disks, while the server is down. Idempotent."""
+        """Capture an image of the system and these data disks, while the server is down. Idempotent."""
 
     def drop_image(self, image_id: int) -> None:
         """Delete an image; servers made from it stay. Idempotent."""
 
     def add_disk(self, guest_id: int, device: str, size_gb: int) -> None:
-        """Attach a further disk, empty, as `device`, a full path such as /dev/xvdc.
+        """Attach an empty data disk as `device`, a full path such as /dev/xvdc.
 
-        One of another size that is there already gives way, with its content, and the server may be halted
-        for it: whoever calls reboots it afterwards. Idempotent for one device and size.
+        An existing disk of another size is replaced and its content lost. That may halt the server, so the
+        caller reboots it afterwards. Idempotent for one device and size.
         """

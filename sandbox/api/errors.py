@@ -1,6 +1,6 @@
-"""Faults the way SoftLayer names them; every refusal of the API is an `ApiError`.
+"""API faults, with SoftLayer's codes. Every refusal is an `ApiError`.
 
-The functions raise, so that a rule reads as one line: what is broken, and `refuse(...)`.
+The functions raise, so that a validation rule is just a condition and `refuse(...)`.
 """
 
 from typing import NoReturn
@@ -16,7 +16,7 @@ class ApiError(Exception):
 
 
 class AccessError(ApiError):
-    """A refusal for want of the right credentials."""
+    """The credentials are missing or wrong."""
 
 
 def refuse(message: str) -> NoReturn:
@@ -41,10 +41,10 @@ def refuse_missing(identifier: object) -> NoReturn:
 
 
 def refuse_unbuilt(what: str) -> NoReturn:
-    """Something that the stand-in does not have, whether or not the cloud has it."""
+    """A feature that the sandbox does not implement, whether or not the cloud has it."""
     refuse(unbuilt(what))
 
 
 def unbuilt(what: str) -> str:
-    """The sentence for it: the cloud's own words would say that the cloud lacks it, which nobody knows."""
+    """The message for such a feature. The cloud's own wording would imply that the real API lacks it."""
     return f"The sandbox does not implement {what}; see https://sldn.softlayer.com for the real API."

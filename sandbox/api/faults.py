@@ -1,6 +1,6 @@
-"""Fault scripts: what goes wrong, in which call, before or after its commit.
+"""Fault scripts, which make chosen API calls fail before or after their commit.
 
-Scripts live as long as the server process. Several may stand at once; the first that matches a call fires.
+Scripts last as long as the server process. Several may be active; the first that matches a call fires.
 """
 
 import fnmatch
@@ -40,11 +40,11 @@ class ScriptError(Exception):
 
 @dataclass(kw_only=True)
 class FaultScript:
-    """One script. Empty service, method and hostname match everything; hostname may hold `*` and `?`.
+    """One script. Empty service, method and hostname match everything; hostname may contain `*` and `?`.
 
-    It fires at the `nth` call that matches and at the ones after it, `times` in all (0: without end), and
-    lets `per_second` calls pass within any second. `delay` are seconds before it acts. `seconds` belong to
-    `provision-slow` (added to the transaction) and `hide` (the order exists, its guest is not seen).
+    It fires from the `nth` matching call on, `times` in all (0: forever), and lets `per_second` calls pass in
+    any second. `delay` is the seconds before it acts. `seconds` applies to `provision-slow` (added to the
+    transaction) and `hide` (the order exists, but its guest is invisible).
     """
 
     service: str = ""
@@ -66,7 +66,7 @@ class FaultScript:
     fired: int = 0
 
     def matches(self, service: str, method: str, hostnames: set[str]) -> bool:
-        """Whether a call is one that this script counts."""
+        """Whether the script applies to a call."""
         wanted = self.service.removeprefix("SoftLayer_")
         return (
             wanted in ("", "*", service)
@@ -75,7 +75,7 @@ class FaultScript:
         )
 
     def error(self) -> ApiError | None:
-        """The refusal that this script answers with, if its kind is one."""
+        """The fault that this script returns, if its kind has one."""
         if self.kind == "rate-limit":
             limit = self.per_second or 50
             message = f"Rate limit of {limit} requests for every 1 second(s) exceeded."
@@ -120,7 +120,7 @@ def read_script(raw: Any) -> FaultScript:
 
 
 class Faults:
-    """The scripts of one server."""
+    """The active scripts of one API server."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -129,14 +129,14 @@ class Faults:
         self._passed: defaultdict[int, deque[float]] = defaultdict(deque)
 
     def add(self, script: FaultScript) -> FaultScript:
-        """Put a script in force."""
+        """Activate a script."""
         with self._lock:
             script.id = next(self._ids)
             self._scripts.append(script)
         return script
 
     def clear(self, script_id: int | None = None) -> int:
-        """Remove one script or all; returns how many went."""
+        """Remove one script or all; returns how many were removed."""
         with self._lock:
             before = len(self._scripts)
             self._scripts = [each for each in self._scripts if script_id is not None and each.id != script_id]
@@ -162,7 +162,7 @@ class Faults:
         return fires
 
     def _may_pass(self, script: FaultScript) -> bool:
-        """Whether a call is one of those that a script lets pass within a second."""
+        """Whether a call is within the script's allowance per second."""
         if not script.per_second:
             return False
         passed, now = self._passed[script.id], time.monotonic()

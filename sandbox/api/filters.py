@@ -1,9 +1,9 @@
 """Object filters: which objects of a list a client wants, and in which order.
 
-`apply` is pure. A filter is a nest of property names down to conditions `{operation, options}`; an object
-matches when all conditions do, and a list relation matches when any of its elements does. As in the cloud,
-a condition that is badly formed is ignored. One on a property that the stand-in does not have is refused: to
-ignore it would show objects that nobody asked for.
+`apply` is pure. A filter nests property names down to conditions `{operation, options}`. An object matches
+when all conditions do, and a list relation matches when any of its elements does. As in the cloud, a
+malformed condition is ignored. A condition on a property that the sandbox lacks is refused, because ignoring
+it would return objects that were not asked for.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -41,7 +41,7 @@ def apply(items: Sequence[Object], wanted: Mapping[str, Any] | None, kind: str) 
 
 
 def _leaves(wanted: Mapping[str, Any], kind: str, path: Path) -> Iterator[tuple[Path, Mapping[str, Any]]]:
-    """Each condition with the way to it; refuses a property that the type does not have here."""
+    """Each condition with its property path; refuses a property that the sandbox's type lacks."""
     described = SCHEMA.get(kind)
     for name, below in wanted.items():
         if not isinstance(below, Mapping):
@@ -59,7 +59,7 @@ def _leaves(wanted: Mapping[str, Any], kind: str, path: Path) -> Iterator[tuple[
 
 
 def values(owner: Any, path: Path) -> Iterator[Any]:
-    """All values at the end of the way; an empty relation ends in one None."""
+    """All values at the end of the path; an empty relation yields one None."""
     if isinstance(owner, list | tuple):
         if not owner:
             yield None
@@ -82,7 +82,7 @@ def _first(item: Object, path: Path) -> Any:
 
 
 def _sort_key(value: Any) -> tuple[int, float, str]:
-    """Nothing before numbers before text."""
+    """Sorts None before numbers, and numbers before text."""
     if value is None:
         return (0, 0.0, "")
     number = as_number(value)

@@ -34,7 +34,7 @@ def verify_hosts(order: Any) -> dict[str, Any]:
 
 
 def place_hosts(cloud: Cloud, order: Any) -> dict[str, Any]:
-    """Order hosts, which are there at once, and return the receipt."""
+    """Order hosts, which are provisioned at once, and return the receipt."""
     container = _only(order)
     price, made = read_hosts(container)
     with cloud.store.write():

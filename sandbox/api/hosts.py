@@ -1,7 +1,7 @@
-"""Dedicated hosts: machines that an account rents whole, and what guests on them take up.
+"""Dedicated hosts, which an account rents whole, and the capacity that guests use on them.
 
-Cores, memory, local disks and uplinks of such a guest are in the host's price (vsi_dedicated_pricing of IBM's
-guide, as is the rule for billing by the hour).
+Cores, memory, local disks and uplinks of such a guest are included in the host's price. That, and the rule
+for hourly billing, are from IBM's guide (vsi_dedicated_pricing).
 """
 
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ _INCLUDED = ("guest_core", "ram", "port_speed")
 
 
 def all_hosts(cloud: Cloud) -> list[Host]:
-    """Every host there ever was, oldest first."""
+    """All hosts, including cancelled ones, oldest first."""
     found = []
     for document in cloud.store.objects(KIND):
         lines = [PriceLine(**line) for line in document["lines"]]
@@ -82,7 +82,7 @@ def check_host_room(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
 
 
 def on_host(price: Price) -> Price:
-    """What a price is for a guest on a dedicated host."""
+    """The price for a guest on a dedicated host."""
     is_included = price.category in _INCLUDED or price.item.local
     return replace(price, hourly=Decimal(0)) if is_included else price
 

@@ -29,7 +29,7 @@ def image_of(cloud: Cloud, identifier: object) -> Image:
 
 
 def former_image(cloud: Cloud, image_id: int | None) -> Image | None:
-    """The image that a guest was made from, be it deleted since."""
+    """The image that a guest was created from, even if it has been deleted since."""
     return next((image for image in _all(cloud) if image.id == image_id), None)
 
 
@@ -39,7 +39,7 @@ def put_image(cloud: Cloud, image: Image) -> None:
 
 
 def with_disks(cloud: Cloud, wanted: Wanted) -> Wanted:
-    """What is wanted of an image without a word on disks: those that it has."""
+    """Fills in the image's disks and operating system, for a request that names no disks."""
     if wanted.image is None:
         return wanted
     image = image_of(cloud, wanted.image)
@@ -52,7 +52,7 @@ def with_disks(cloud: Cloud, wanted: Wanted) -> Wanted:
 
 
 def with_system(cloud: Cloud, wanted: Wanted) -> Wanted:
-    """What is wanted of an image whose disks the order names; refuses disks that it does not fit on."""
+    """Fills in the image's operating system, for an order that names its disks; refuses too small ones."""
     if wanted.image is None:
         return wanted
     image = image_of(cloud, wanted.image)

@@ -35,16 +35,16 @@ class Selection:
         known.absorb(below)
 
     def absorb(self, other: "Selection") -> None:
-        """Take over everything that another selection names."""
+        """Merge another selection into this one."""
         for (name, cast), below in other.items.items():
             self.add(name, cast, below)
 
 
 @functools.lru_cache(maxsize=256)
 def parse(text: str) -> Selection:
-    """Read a mask in any form the API takes; raises `ApiError` when brackets or names are out of place.
+    """Parse a mask in any form that the API accepts; raises `ApiError` if it is malformed.
 
-    Clients send the same few masks again and again: the result is shared, and not to be changed.
+    Clients repeat the same few masks, so the result is cached and must not be modified.
     """
     return _Parser(text).parse()
 
@@ -133,7 +133,7 @@ def _without_roots(found: Selection) -> Selection:
 
 
 def check(selection: Selection, kind: str) -> None:
-    """Refuse any property that the type does not have here. Types we do not describe pass."""
+    """Refuse any property that the sandbox's type lacks. Types that are not in the schema pass."""
     described = SCHEMA.get(kind)
     if described is None:
         return
@@ -176,7 +176,7 @@ def project(value: Any, kind: str, selection: Selection) -> Any:
 def _project_relation(
     into: dict[str, Any], owner: Object, name: str, relation: Relation, cast: str | None, below: Selection
 ) -> None:
-    """A list is always there, if only empty; an object or a scalar that does not exist is left out."""
+    """A list is always included, even if empty; a missing object or scalar is left out."""
     found = read(owner, name)
     kind = relation.kind
     if cast is not None:

@@ -31,12 +31,12 @@ class MemoryNode:
 
 
 class MemoryDriver:
-    """Servers that exist only as entries; `nodes` and `fail` are for tests to look at and to break."""
+    """Servers that are only dictionary entries. Tests inspect `nodes`, and set `fail` to inject errors."""
 
     def __init__(self) -> None:
         self.nodes: dict[int, MemoryNode] = {}
         self.images: dict[int, tuple[int, tuple[str, ...]]] = {}
-        """By id, the server that an image was made of, and its further disks."""
+        """By image id: the captured server, and its data disks."""
         self.fail: str | None = None
         """While set, every change raises `NodeError` with this text."""
         self._lock = threading.Lock()
@@ -60,7 +60,7 @@ class MemoryDriver:
         return node
 
     def create(self, spec: NodeSpec) -> None:
-        """Make the server unless it is there."""
+        """Create the server unless it exists."""
         with self._lock:
             self._check()
             self._check_image(spec)
@@ -98,7 +98,7 @@ class MemoryDriver:
             return node.state if node else "HALTED"
 
     def reload(self, spec: NodeSpec) -> None:
-        """Install the OS anew; the further disks stay."""
+        """Reinstall the OS, keeping the data disks."""
         with self._lock:
             self._check()
             self._check_image(spec)
@@ -123,7 +123,7 @@ class MemoryDriver:
             self.images.pop(image_id, None)
 
     def add_disk(self, guest_id: int, device: str, size_gb: int) -> None:
-        """Attach a disk, empty also where there was one."""
+        """Attach an empty disk, replacing any existing one."""
         with self._lock:
             self._check()
             self._node(guest_id).disks[device] = size_gb

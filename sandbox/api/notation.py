@@ -1,8 +1,8 @@
-"""How a type of the API is described: its local properties, and its relations with the type they lead to.
+"""A compact notation for the API's types: local properties, and relations with their target types.
 
-In the notation of `described` a bare name is a scalar, `name:Type` leads to one object, `name:Type[]` to
-several, `name:Type!` to one that comes unasked, and the type `*` is one whose properties are not described
-(any name passes).
+In `described`, a bare name is a scalar, `name:Type` leads to one object, `name:Type[]` to a list, and
+`name:Type!` to an object that is returned even without a mask. The type `*` is undescribed and accepts any
+property.
 """
 
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Relation:
-    """Where a relational property leads. An empty kind is a scalar; an eager one comes unasked."""
+    """The target of a relation. An empty `kind` is a scalar; an eager one is returned without a mask."""
 
     kind: str
     many: bool
@@ -44,7 +44,7 @@ def _singular(name: str) -> str:
 
 
 def described(local: str, relational: str = "") -> Type:
-    """A type from its properties, given as words."""
+    """A type from whitespace-separated lists of its properties."""
     relations = {}
     for word in relational.split():
         name, _, kind = word.partition(":")

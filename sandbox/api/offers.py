@@ -44,7 +44,7 @@ CATEGORY_IDS = {
     "dedicated_host_ram": 850,
     "dedicated_host_disk": 851,
 }
-"""The cloud's own: an order says with them which disk a price is for."""
+"""The cloud's real ids, by which an order specifies which disk a price is for."""
 REQUIRED = ("guest_core", "ram", "os", "guest_disk0", "port_speed")
 DISK_CATEGORIES = ("guest_disk0", "guest_disk1", "guest_disk2", "guest_disk3", "guest_disk4")
 
@@ -71,10 +71,10 @@ SYSTEMS = (
     ("WIN_2022-STD_64", "Windows Server 2022 Standard Edition (64 bit)", "Microsoft", "0.04"),
 )
 
-# Of the same form; they came later, and orders of existing sandboxes name the ids of all before them.
+# Added later, and separate because existing sandboxes' orders refer to the ids of all earlier items.
 LATER_SYSTEMS = (("DEBIAN_13_64", "Debian GNU/Linux 13.x Trixie - Minimal Install (64 bit)", "Debian", "0"),)
 
-# What the client's help for `slcli order place` orders; `LATEST` never means it.
+# Ordered by the example in the help of `slcli order place`; `LATEST` never resolves to it.
 OLD_SYSTEMS = (
     (
         "DEBIAN_9-LAMP_64",
@@ -96,7 +96,7 @@ LOCAL_FAMILIES = ("BL1", "BL2")
 
 
 def resolve_system(code: str) -> str | None:
-    """The full reference code for what an order may say: version `LATEST`, bits left out. None if unknown."""
+    """The full reference code; `code` may use the version `LATEST` or omit the bits. None if unknown."""
     known = [system[0] for system in (*SYSTEMS, *LATER_SYSTEMS)]
     if code.upper() in {system[0] for system in OLD_SYSTEMS}:
         return code.upper()

@@ -1,7 +1,7 @@
-"""Orders: verified without a trace, or placed in one commit.
+"""Verifies and places orders. Verifying changes nothing.
 
-A placed order makes, in that one commit, the order, its guests with their addresses, and their
-transactions. Only then does the answer go out and the driver begin.
+Placing stores the order, its guests with their addresses, and their transactions in one commit. Only then is
+the response sent and the driver started.
 """
 
 import secrets
@@ -200,7 +200,7 @@ def create(cloud: Cloud, wanted: list[Wanted], faults: OrderFaults) -> list[Gues
 
 
 def price_line(cloud: Cloud, price: Price) -> PriceLine:
-    """A price as the order keeps it; part of its commit."""
+    """A price as it is stored with an order; call it inside the order's commit."""
     return PriceLine(
         price_id=price.id,
         item_id=price.item.id,

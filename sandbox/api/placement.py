@@ -1,4 +1,4 @@
-"""Placement groups as orders see them: which there are, who is in one, and who may still join."""
+"""Placement groups: their guests, and the check of whether ordered guests may join."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -22,12 +22,12 @@ def group_of(cloud: Cloud, group_id: object) -> dict[str, Any]:
 
 
 def guests_in(cloud: Cloud, group_id: int) -> list[Guest]:
-    """The guests of a group, a cancelled one until it is reclaimed."""
+    """The guests of a group, including cancelled ones until they are reclaimed."""
     return [guest for guest in cloud.store.guests() if guest.placement_group_id == group_id]
 
 
 def check_room(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
-    """Refuse guests for which their placement group has no room, or that would lie behind another router."""
+    """Refuse guests whose placement group is full, or is behind another router."""
     joining: dict[int, int] = {}
     for each in wanted:
         if each.placement_group_id is None:

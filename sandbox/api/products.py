@@ -1,4 +1,4 @@
-"""What can be ordered, as types: items with prices, flavors, and packages of them."""
+"""The types of the catalogue: items, prices, flavors and packages."""
 
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -11,7 +11,7 @@ HOURS_A_MONTH = Decimal("663.6")
 
 @dataclass(frozen=True, kw_only=True)
 class Item:
-    """Something that has prices."""
+    """A product, such as a disk size or an operating system."""
 
     id: int
     key_name: str
@@ -66,7 +66,7 @@ class Flavor:
 
 @dataclass(frozen=True, kw_only=True)
 class Package:
-    """A catalogue of its own."""
+    """A set of prices and flavors that can be ordered together."""
 
     id: int
     key_name: str
@@ -84,9 +84,8 @@ class Package:
         return None
 
     def cores(self, count: int, units: str) -> Price | None:
-        """The price of cores that are shared (`CORE`), of an account's own machine (`PRIVATE_CORE`) or of a
-        dedicated host that it rents (`DEDICATED_CORE`).
-        """
+        """The price of cores that are shared (`CORE`), single-tenant (`PRIVATE_CORE`), or on a dedicated host
+        (`DEDICATED_CORE`)."""
         for price in self.prices:
             if (price.category, price.item.capacity, price.item.units) == ("guest_core", count, units):
                 return price

@@ -1,4 +1,4 @@
-"""What the protocols of the API have in common: who asks, and how an answer or a refusal is said."""
+"""The types that XML-RPC and REST share: credentials, replies, and their encoding."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from sandbox.api.errors import ApiError
 
 @dataclass(frozen=True)
 class Credentials:
-    """What a request offers as its identity; both are None when it offers nothing."""
+    """A request's credentials; both are None if it has none."""
 
     username: str | None
     api_key: str | None
@@ -17,7 +17,7 @@ class Credentials:
 
 @dataclass(frozen=True)
 class Reply:
-    """What goes over the wire; no status means that the connection is dropped."""
+    """An HTTP response; without a status, the connection is dropped."""
 
     status: int | None
     body: bytes = b""
@@ -27,7 +27,7 @@ class Reply:
 
 @dataclass(frozen=True, kw_only=True)
 class Protocol:
-    """How a protocol says an answer, and a refusal."""
+    """How a protocol encodes a result and a fault."""
 
     content_type: str
     encode: Callable[[Any], bytes]

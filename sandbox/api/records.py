@@ -1,4 +1,4 @@
-"""What the sandbox remembers: guests, orders, transactions and keys, as plain values kept as JSON."""
+"""The sandbox's records (guests, orders, transactions and keys), as dataclasses that are stored as JSON."""
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -61,7 +61,7 @@ class PriceLine:
 
 @dataclass(kw_only=True)
 class Guest:
-    """A virtual guest from its order on; it is kept when it is gone, so that no id is given twice."""
+    """A virtual guest. The record is kept after it is gone, so that no id is reused."""
 
     id: int
     order_id: int
@@ -75,7 +75,7 @@ class Guest:
     cancel_date: str | None = None
     gone: bool = False
     visible_from: str | None = None
-    """Set by a fault script: until this moment there is the order, but no guest to be seen."""
+    """Set by a fault script: until this time the order is visible, but its guest is not."""
     datacenter: str
     package_id: int
     flavor: str | None
@@ -136,7 +136,7 @@ class Host:
 
     @property
     def hostname(self) -> str:
-        """Its name, as guests call theirs."""
+        """An alias of `name`, so that hosts and guests can be billed by the same code."""
         return self.name
 
 
@@ -172,7 +172,7 @@ class Order:
 
 @dataclass(kw_only=True)
 class Transaction:
-    """Work on a guest. `seconds` is the least it takes; a held one never ends by itself."""
+    """Work on a guest. `seconds` is its minimum duration; a held transaction waits to be released."""
 
     id: int
     guest_id: int

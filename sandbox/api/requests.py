@@ -1,7 +1,7 @@
-"""The two shapes in which a guest is ordered, both read into `Wanted`.
+"""Parses both forms of a guest order into `Wanted`.
 
-`from_create` reads what `createObject` and `generateOrderTemplate` get, where fields say what is wanted.
-`from_container` reads what `verifyOrder` and `placeOrder` get, where prices and a preset say it.
+`from_create` reads the argument of `createObject` and `generateOrderTemplate`, which has a field for each
+choice. `from_container` reads that of `verifyOrder` and `placeOrder`, which has prices and a preset instead.
 """
 
 from typing import Any
@@ -47,7 +47,7 @@ def from_create(create: dict[str, Any]) -> Wanted:
     check_fqdn(hostname, domain)
     options = as_dict("supplementalCreateObjectOptions", create.get("supplementalCreateObjectOptions"))
     flavor = check_flavor(options.get("flavorKeyName"))
-    _refuse_what_excludes(create, flavored=flavor is not None)
+    _refuse_conflicts(create, flavored=flavor is not None)
     image = named_image({}, create)
     cpus = flavor.cpus if flavor else check_cpus(create.get("startCpus"))
     memory = flavor.memory_gb * _MB_PER_GB if flavor else check_memory(create.get("maxMemory"))
@@ -93,8 +93,8 @@ def from_create(create: dict[str, Any]) -> Wanted:
     )
 
 
-def _refuse_what_excludes(create: dict[str, Any], *, flavored: bool) -> None:
-    """Fields that cannot stand together, and things that this account does not have."""
+def _refuse_conflicts(create: dict[str, Any], *, flavored: bool) -> None:
+    """Refuse missing fields, and fields that exclude each other."""
     if not isinstance(create.get("hourlyBillingFlag"), bool | int):
         refuse_value("hourlyBillingFlag", create.get("hourlyBillingFlag"), "It must be given.")
     if not flavored and create.get("localDiskFlag") is None:

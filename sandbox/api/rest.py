@@ -80,7 +80,7 @@ def _json(what: str, text: str) -> Any:
 
 
 def _refuse(fault: ApiError) -> Reply:
-    """A refusal: the stock client shows `error` and the status, and drops the code."""
+    """A fault. The stock client shows `error` and the status, and drops the code."""
     code = fault.code if not fault.code.startswith("-") else "SoftLayer_Exception_Public"
     body = json.dumps({"error": fault.message, "code": code}).encode()
     if isinstance(fault, AccessError):

@@ -1,7 +1,7 @@
-"""Security groups as records: their rules, who is bound to them, and the limits of both.
+"""Security groups: their rules, their bindings to network components, and the limits of both.
 
-Limits and refusals are those of IBM's guide (security-groups: sg_perf_limits, sg_guidelines) and of the API's
-reference; the cloud's words are not known.
+Limits and refusals follow IBM's guide (security-groups: sg_perf_limits, sg_guidelines) and the API's
+reference. The cloud's exact messages are not known.
 """
 
 import ipaddress
@@ -40,17 +40,17 @@ def security_group(cloud: Cloud, group_id: object) -> dict[str, Any]:
 def bindings(
     cloud: Cloud, *, group_id: int | None = None, component: int | None = None
 ) -> list[dict[str, Any]]:
-    """The bindings of a group or of a component, as far as its guest is still there."""
+    """The bindings of a group or of a component, without those of guests that are gone."""
     return [
         binding
         for binding in cloud.store.objects(BINDING)
         if group_id in (None, binding["securityGroupId"])
         and component in (None, binding["networkComponentId"])
-        and _is_there(cloud, binding["networkComponentId"])
+        and _guest_exists(cloud, binding["networkComponentId"])
     ]
 
 
-def _is_there(cloud: Cloud, component: int) -> bool:
+def _guest_exists(cloud: Cloud, component: int) -> bool:
     guest = cloud.store.guest(component // 2)
     return guest is not None and not guest.gone
 
@@ -58,7 +58,7 @@ def _is_there(cloud: Cloud, component: int) -> bool:
 def bind(cloud: Cloud, group_id: object, component: int, *, in_force: bool) -> None:
     """Bind a component to a group; part of the caller's commit.
 
-    in_force: whether the component had groups from its order on. Another one filters after a restart only.
+    in_force: the component was ordered with groups. Otherwise a group filters only after a restart.
     """
     group = security_group(cloud, group_id)
     there = bindings(cloud, component=component)
@@ -78,7 +78,7 @@ def bind(cloud: Cloud, group_id: object, component: int, *, in_force: bool) -> N
 
 
 def put_in_force(cloud: Cloud, guest_id: int) -> None:
-    """A restart of the guest lets all its groups filter."""
+    """Activate all of a guest's groups, as a restart does."""
     with cloud.store.write():
         for public in (False, True):
             for binding in bindings(cloud, component=component_id(guest_id, public=public)):

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from sandbox.api import rest, wire
-from sandbox.api.answers import Desk, answer
+from sandbox.api.answers import RequestContext, answer
 from sandbox.api.calls import CallLog
 from sandbox.api.cloud import GUEST_QUOTA, Cloud
 from sandbox.api.control import Control
@@ -120,8 +120,8 @@ class _HttpServer(ThreadingHTTPServer):
 
     def __init__(self, address: tuple[str, int], cloud: Cloud) -> None:
         self.stopping = threading.Event()
-        self.desk = Desk(cloud=cloud, faults=Faults(), calls=CallLog(), stopping=self.stopping)
-        self.control = Control(cloud, self.desk.faults, self.desk.calls)
+        self.context = RequestContext(cloud=cloud, faults=Faults(), calls=CallLog(), stopping=self.stopping)
+        self.control = Control(cloud, self.context.faults, self.context.calls)
         self._connections: set[socket.socket] = set()
         self._guard = threading.Lock()
         super().__init__(address, _Handler)
@@ -155,19 +155,15 @@ class _Handler(BaseHTTPRequestHandler):
     server: _HttpServer
 
     def do_POST(self) -> None:
-        """XML-RPC, or a control request."""
         self._handle()
 
     def do_PUT(self) -> None:
-        """Nothing that there is."""
         self._handle()
 
     def do_GET(self) -> None:
-        """A control request."""
         self._handle()
 
     def do_DELETE(self) -> None:
-        """A control request."""
         self._handle()
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - the name of the base class
@@ -189,8 +185,8 @@ class _Handler(BaseHTTPRequestHandler):
         elif path.startswith(f"{rest.ROOT}/"):
             self._answer(rest.REST, lambda: rest.decode(self.command, path, query, body, authorization))
         else:
-            said = unbuilt(f"the path {path}, but /xmlrpc/v3.1 and {rest.ROOT}")
-            self._send(404, json.dumps({"error": said}).encode(), "application/json")
+            message = unbuilt(f"the path {path}, but /xmlrpc/v3.1 and {rest.ROOT}")
+            self._send(404, json.dumps({"error": message}).encode(), "application/json")
 
     def _control(self, path: str, body: bytes) -> None:
         if not ip_address(self.client_address[0]).is_loopback:
@@ -204,7 +200,7 @@ class _Handler(BaseHTTPRequestHandler):
         self._send(status, json.dumps(value).encode(), "application/json")
 
     def _answer(self, protocol: Protocol, read: Callable[[], tuple[Credentials, Call]]) -> None:
-        reply = answer(self.server.desk, protocol, read)
+        reply = answer(self.server.context, protocol, read)
         if reply.status is None:
             self.close_connection = True
         elif reply.truncated:

@@ -1,10 +1,10 @@
-"""The sandbox's memory: SQLite in WAL mode, committed before any answer.
+"""The sandbox's database: SQLite in WAL mode, committed before any response.
 
-One connection serves all threads under a lock. Whatever changes state does so inside `write()`, which
-commits at its end or leaves no trace; killing the process at any moment loses no committed order.
+One connection serves all threads under a lock. Every change happens inside `write()`, which commits at its
+end or rolls back, so killing the process never loses a committed order.
 
-What lists hand out is decoded once and shared, since one page of servers asks for all of them a hundred times
-over: it is there to be looked at. To change a guest, read it with `guest`.
+Listed records are decoded once and shared, because one page of servers reads all of them a hundred times.
+Treat them as read-only; to change a guest, read it with `guest`.
 """
 
 import ipaddress
@@ -99,7 +99,7 @@ class Store:
                 self._db.execute("commit")
 
     def _rows(self, sql: str, *values: object) -> list[tuple[Any, ...]]:
-        """What a query finds; asked again before anything was written, it is not carried out again."""
+        """The rows of a query, cached until the next write."""
         with self._lock:
             if self._answers_of != self._version:
                 self._answers, self._answers_of = {}, self._version
@@ -108,7 +108,7 @@ class Store:
             return self._answers[sql, values]
 
     def _listed(self, sql: str, decode: Callable[[str], T]) -> list[T]:
-        """The documents that a query finds; what has not changed since the last time is not decoded again."""
+        """The decoded documents of a query; unchanged documents are not decoded again."""
         with self._lock:
             version, known = self._lists.get(sql, (-1, {}))
             if version != self._version:
@@ -122,7 +122,7 @@ class Store:
             self._db.execute(sql, values)
 
     def next_id(self, kind: str) -> int:
-        """A number that was never given before for this kind. Call it inside `write()`."""
+        """A new id for this kind, never used before. Call it inside `write()`."""
         with self.write():
             found = self._rows("select next from sequences where kind = ?", kind)
             given = int(found[0][0]) if found else _FIRST_IDS[kind]
@@ -167,7 +167,7 @@ class Store:
         return self._listed("select document from guests where gone = 0 order by id", _guest)
 
     def all_guests(self) -> list[Guest]:
-        """All guests there ever were, oldest first."""
+        """All guests, including those that are gone, oldest first."""
         return self._listed("select document from guests order by id", _guest)
 
     # Orders
@@ -177,7 +177,7 @@ class Store:
         self._change("insert or replace into orders values (?, ?)", order.id, json.dumps(asdict(order)))
 
     def orders(self) -> list[Order]:
-        """All orders there ever were, oldest first."""
+        """All orders, oldest first."""
         return self._listed("select document from orders order by id", _order)
 
     def order(self, order_id: int) -> Order | None:

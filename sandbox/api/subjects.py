@@ -1,4 +1,4 @@
-"""Which guests a call speaks of, for fault scripts and the call log."""
+"""Finds the guests that a call refers to, for fault scripts and the call log."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -8,7 +8,7 @@ from sandbox.api.dispatch import Call
 
 
 def hostnames(cloud: Cloud, call: Call) -> set[str]:
-    """The host names that a call speaks of: in its arguments, its filter, or by a guest's id."""
+    """The host names that a call refers to: in its arguments, in its filter, or by a guest's id."""
     names = set(_named(call.args)) | set(_named(call.filter))
     ids = set(_guest_ids(call.args))
     if call.service == "Virtual_Guest" and call.object_id is not None:

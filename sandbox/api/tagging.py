@@ -1,4 +1,4 @@
-"""Tags: which kinds of object can have some, and which have them."""
+"""Tags on guests, VLANs, subnets and images."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -13,7 +13,7 @@ IMAGE = "IMAGE_TEMPLATE"
 KINDS = {GUEST: "CCI", VLAN: "Vlan", SUBNET: "Subnet", IMAGE: "Image Template"}
 """The keys of the tag types, with their descriptions."""
 _TABLES = {VLAN: "vlan", SUBNET: "subnet", IMAGE: "image"}
-"""Where the store keeps what was changed of an object, its tags too; guests have theirs by themselves."""
+"""The kinds under which `Store.edit` keeps an object's tags. Guests keep theirs in their own record."""
 
 
 def read_tags(text: Any) -> list[str]:
@@ -26,7 +26,7 @@ def read_tags(text: Any) -> list[str]:
 
 
 def set_tags(cloud: Cloud, kind: str, owner: int, names: list[str]) -> None:
-    """Give an object these tags and no others. Whether there is such an object, the caller knows."""
+    """Replace an object's tags. The caller checks that the object exists."""
     with cloud.store.write():
         for name in names:
             cloud.store.tag_id(name)

@@ -1,4 +1,4 @@
-"""The order container of a guest, as `generateOrderTemplate` answers: sent back, it means the same guest."""
+"""Builds the order container that `generateOrderTemplate` returns; placing it orders the same guest."""
 
 from typing import Any
 
@@ -36,7 +36,7 @@ def needed_prices(wanted: Wanted) -> list[Price]:
 
 
 def _cores_of(wanted: Wanted) -> str:
-    """The units of the cores: of a shared machine, of one of the account's own, or of a dedicated host."""
+    """The units of the cores: shared, single-tenant, or on a dedicated host."""
     if wanted.dedicated_host_id:
         return "DEDICATED_CORE"
     return "PRIVATE_CORE" if wanted.dedicated else "CORE"

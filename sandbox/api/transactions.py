@@ -52,7 +52,7 @@ def current_status(transaction: Transaction) -> tuple[str, str]:
 
 
 def node_spec(guest: Guest) -> NodeSpec:
-    """What the driver is told of a guest."""
+    """The driver's description of a guest."""
     return NodeSpec(
         guest_id=guest.id,
         hostname=guest.hostname,
@@ -72,7 +72,7 @@ def node_spec(guest: Guest) -> NodeSpec:
 
 
 class Transactions:
-    """Begins transactions and carries them through."""
+    """Records transactions, and runs each in a thread."""
 
     def __init__(self, store: Store, driver: NodeDriver, seconds: float) -> None:
         self._store = store
@@ -126,7 +126,7 @@ class Transactions:
         return len(unfinished)
 
     def stop(self, timeout_seconds: float) -> None:
-        """Let no transaction finish any more, and wait for driver calls under way."""
+        """Stop finishing transactions, and wait for driver calls that are in progress."""
         self._stopping.set()
         deadline = time.monotonic() + timeout_seconds
         with self._guard:

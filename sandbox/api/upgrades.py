@@ -1,4 +1,4 @@
-"""Upgrade orders: what an existing guest becomes by the prices, or the preset, of an upgrade container."""
+"""Upgrade orders: a guest's new sizes, from the prices or the preset of an upgrade container."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -28,7 +28,7 @@ class Upgrade:
     nic_mbps: int
     disks_gb: tuple[int, ...]
     new_disks: tuple[int, ...]
-    """Positions of the disks that are new and empty, also those in the place of an old one."""
+    """Positions of the new, empty disks, including any that replace an old disk."""
 
 
 def plan_upgrade(cloud: Cloud, container: dict[str, Any]) -> Upgrade:
@@ -96,16 +96,15 @@ def _prices(guest: Guest, entries: list[Any]) -> list[tuple[str, Price]]:
 
 
 def _is_for(guest: Guest, price: Price) -> bool:
-    """Whether cores are of a dedicated host if the guest is on one, and only then."""
+    """Whether the kind of cores matches the guest: dedicated-host cores exactly for guests on such a host."""
     return (price.item.units == "DEDICATED_CORE") == (guest.dedicated_host_id is not None)
 
 
 def _disks(guest: Guest, chosen: list[tuple[str, Price]]) -> tuple[tuple[int, ...], tuple[int, ...]]:
-    """Sizes of all disks after the upgrade, and which are new.
+    """The sizes of all disks after the upgrade, and which are new.
 
-    An order for a disk that is there puts a new, empty one in its place; one of the other kind (local on a
-    guest with SAN disks) comes beside it, and nobody uses it (softlayer.github.io#127,
-    bosh-softlayer-cpi-release#294).
+    Ordering an existing disk replaces it with an empty one. A disk of the other kind (local on a guest with
+    SAN disks) is added beside it, unused (softlayer.github.io#127, bosh-softlayer-cpi-release#294).
     """
     disks, new = list(guest.disks_gb), []
     for category, price in chosen:

@@ -1,8 +1,8 @@
-"""What the account's orders have cost: for each billing item what it was, from when to when.
+"""Computes what each billing item has cost in each month.
 
-Nothing of it is stored. An upgrade's order names the billing items that it changes, so orders are the
-history. Hours that have begun count. What is billed by the month is paid ahead: the first one with the order,
-each following one with the invoice of the month before.
+Nothing is stored: an upgrade's order names the billing items that it changes, so the orders are the history.
+Every started hour counts. Monthly items are paid in advance: the first month with the order, and each later
+one with the previous month's invoice.
 """
 
 import math
@@ -45,7 +45,7 @@ def month_of(moment: datetime) -> Month:
 
 @dataclass(frozen=True, kw_only=True)
 class Charge:
-    """What one billing item cost in one month. No hours: it is billed by the month."""
+    """What one billing item cost in one month. `hours` is None with monthly billing."""
 
     line: PriceLine
     hours: int | None
@@ -77,7 +77,7 @@ def months(cloud: Cloud) -> list[Month]:
 
 
 def _history(cloud: Cloud) -> dict[int, list[tuple[datetime, PriceLine]]]:
-    """What each billing item was, with the moment from which on."""
+    """The versions of each billing item, each with the time from which it applied."""
     found = defaultdict(list)
     for order in cloud.store.orders():
         for line in order.lines:
@@ -86,7 +86,7 @@ def _history(cloud: Cloud) -> dict[int, list[tuple[datetime, PriceLine]]]:
 
 
 def _charge(guest: Guest | Host, history: list[tuple[datetime, PriceLine]], month: Month) -> Charge | None:
-    """What one billing item cost, by what it was last in that month."""
+    """What one billing item cost in a month, described by its last version in that month."""
     if not history:
         return None
     end = datetime.fromisoformat(guest.cancel_date) if guest.cancel_date else now()

@@ -1,4 +1,4 @@
-"""One guest as a client wants it, checked by the rules of the cloud, whichever way it was ordered."""
+"""`Wanted`, a validated request for one guest in either form of order, and the cloud's validation rules."""
 
 import re
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ _MB_PER_GB = 1024
 
 @dataclass(frozen=True, kw_only=True)
 class Wanted:
-    """A guest that breaks no rule. Sizes are in the unit of the field's name."""
+    """A validated request for a guest. Sizes are in the unit of the field's name."""
 
     hostname: str
     domain: str
@@ -48,7 +48,7 @@ class Wanted:
     post_install_uri: str | None
     boot_mode: str | None
     image: str | None = None
-    """The image that it is made from, by id or global identifier; the system is then the image's."""
+    """The image to create it from, by id or global identifier; it then decides the operating system."""
     dedicated_host_id: int | None = None
     placement_group_id: int | None = None
     public_groups: tuple[int, ...] = ()
@@ -70,7 +70,7 @@ def as_flag(value: Any) -> bool:
 
 
 def as_dict(name: str, value: Any) -> dict[str, Any]:
-    """A structure; nothing counts as an empty one."""
+    """A structure; a missing value counts as empty."""
     if value in (None, ""):
         return {}
     if not isinstance(value, dict):
@@ -79,7 +79,7 @@ def as_dict(name: str, value: Any) -> dict[str, Any]:
 
 
 def as_list(name: str, value: Any) -> list[Any]:
-    """A list; nothing counts as an empty one."""
+    """A list; a missing value counts as empty."""
     if value in (None, ""):
         return []
     if not isinstance(value, list):

@@ -55,7 +55,7 @@ def _mask(headers: Mapping[str, Any], service: str) -> str:
 
 
 def _legacy(mask: Mapping[str, Any]) -> str:
-    """A mask given as nested structures, as text."""
+    """Converts a legacy mask of nested structures to text."""
     return ",".join(
         f"{name}[{_legacy(below)}]" if isinstance(below, dict) else name for name, below in mask.items()
     )
@@ -79,7 +79,7 @@ def _credentials(headers: Mapping[str, Any], authorization: str | None) -> Crede
 
 
 def basic_credentials(authorization: str | None) -> Credentials:
-    """What the header of that name offers by HTTP's basic authentication."""
+    """The credentials in an Authorization header with HTTP basic authentication."""
     scheme, _, encoded = (authorization or "").partition(" ")
     if scheme.lower() == "basic":
         try:
@@ -91,12 +91,12 @@ def basic_credentials(authorization: str | None) -> Credentials:
 
 
 def encode(value: Any) -> bytes:
-    """An answer."""
+    """Encodes a result."""
     return xmlrpc.client.dumps((value,), methodresponse=True, allow_none=True, encoding="utf-8").encode()
 
 
 def encode_fault(fault: ApiError) -> bytes:
-    """A refusal. Its code is text: a number would lose the exception's name in clients."""
+    """Encodes a fault. Its code is text, because a number would lose the exception's name in clients."""
     shown = xmlrpc.client.Fault(faultCode=fault.code, faultString=fault.message)  # type: ignore[arg-type]
     return xmlrpc.client.dumps(shown, encoding="utf-8").encode()
 

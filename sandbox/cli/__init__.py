@@ -1,3 +1,1 @@
-"""The command line of the sandbox: `python -m sandbox up / down / status / logs / ssh / fault / check /
-images / serve`.
-"""
+"""The sandbox's commands; `parser.py` lists them."""

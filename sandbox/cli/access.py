@@ -1,4 +1,4 @@
-"""`logs` and `ssh`: a way into the servers."""
+"""`logs` and `ssh`: access to the servers."""
 
 import os
 import shutil
@@ -19,7 +19,7 @@ AUTHORIZED_KEYS = "/root/.ssh/authorized_keys"
 
 
 def logs(options: Namespace) -> int:
-    """Show the last lines of a server's console and its engine's log, of the API, or of the registry."""
+    """Show the last log lines of a server (console and Docker daemon), of the API, or of the registry."""
     layout, docker = checkout_layout(), Docker()
     if options.node == "api":
         if not layout.api_log.exists():
@@ -36,9 +36,7 @@ def logs(options: Namespace) -> int:
 
 
 def ssh(options: Namespace) -> int:
-    """Log in to a server as root with the key of its stack; by its console where there is no such key or no
-    client.
-    """
+    """Log in to a server as root with its stack's key, or through the console without a key or SSH client."""
     layout, docker = checkout_layout(), Docker()
     server = find(docker, layout, options.node)
     words: list[str] = options.command[1:] if options.command[:1] == ["--"] else options.command
@@ -56,18 +54,20 @@ def ssh(options: Namespace) -> int:
 
 
 def _key_of(docker: Docker, layout: Layout, server: Server) -> Path | None:
-    """The stack's key that the server takes. Only this one is offered: sshd hangs up after six wrong ones."""
+    """The stack's key that the server accepts. Only this is offered: sshd hangs up after six wrong keys."""
     keys = sorted(layout.checkout.glob(".secrets/*/ssh_*"))
     if not keys:
         return None
     purpose = f"read the authorized keys of {server.fqdn}"
-    taken = docker.run("exec", layout.container(server.guest_id), "cat", AUTHORIZED_KEYS, purpose=purpose)
-    words = {word for line in taken.splitlines() for word in line.split()}
+    authorized = docker.run(
+        "exec", layout.container(server.guest_id), "cat", AUTHORIZED_KEYS, purpose=purpose
+    )
+    words = {word for line in authorized.splitlines() for word in line.split()}
     return next((key for key in keys if public_part(key) in words), None)
 
 
 def public_part(key: Path) -> str | None:
-    """The base64 word by which `authorized_keys` names a private key; None for a file that is not one."""
+    """A private key's public part in base64, as in `authorized_keys`; None if the file is not a key."""
     try:
         private = load_ssh_private_key(key.read_bytes(), password=None)
     except (ValueError, TypeError, OSError):
@@ -108,7 +108,7 @@ def console_command(
 
 
 def _remember_host_key(docker: Docker, layout: Layout, server: Server) -> None:
-    """Write the key that the server's own disk holds; a reloaded server has a new one at its old address."""
+    """Record the host key from the server's disk; a reloaded server has a new key at its old address."""
     purpose = f"read the host key of {server.fqdn}"
     key = docker.run("exec", layout.container(server.guest_id), "cat", HOST_KEY, purpose=purpose)
     known = layout.known_hosts.read_text().splitlines() if layout.known_hosts.exists() else []

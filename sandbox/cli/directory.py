@@ -1,4 +1,4 @@
-"""Which servers there are, and which one a name on the command line means."""
+"""Lists the sandbox's servers, and resolves a name from the command line."""
 
 from dataclasses import dataclass
 
@@ -33,7 +33,7 @@ class Server:
 
 
 def servers(docker: Docker, layout: Layout) -> list[Server]:
-    """All servers: as the API knows them, or, when that does not run, as the engine does."""
+    """All servers, from the API or, if that is not running, from Docker."""
     try:
         return [
             Server(each["id"], f"{each['hostname']}.{each['domain']}", each["publicIp"], each["privateIp"])
@@ -53,7 +53,7 @@ def servers(docker: Docker, layout: Layout) -> list[Server]:
 
 
 def find(docker: Docker, layout: Layout, name: str) -> Server:
-    """The server with this id, host name or full name. Raises HostError with the names that there are."""
+    """The server with this id, host name or full name. Raises HostError with the known names."""
     known = servers(docker, layout)
     found = [each for each in known if name in (str(each.guest_id), each.fqdn, each.hostname)]
     if len(found) == 1:

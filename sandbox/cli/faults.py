@@ -1,6 +1,4 @@
-"""`fault`: scripts that break calls of the API, and accidents that befall a server without the API's
-knowledge.
-"""
+"""`fault`: injects faults into API calls, and into servers without the API's knowledge."""
 
 import json
 import time
@@ -24,7 +22,7 @@ from sandbox.nodes.layout import Layout, checkout_layout
 from sandbox.nodes.probe import choose_profile
 from sandbox.nodes.progress import Progress
 
-#: Seconds for the engine to catch all processes of a server: where new ones come fast, it gives up soon.
+#: Seconds to retry `docker pause`, which gives up quickly if a server keeps starting new processes.
 FREEZE_SECONDS = 60.0
 _GAVE_UP = "unable to freeze"
 
@@ -47,7 +45,7 @@ FIELDS = (
 
 
 def add(options: Namespace) -> int:
-    """Put a fault script in force and show it."""
+    """Activate a fault script and show it."""
     script = {name: value for name in FIELDS if (value := getattr(options, name)) is not None}
     _print(control("POST", "faults", script))
     return 0
@@ -99,7 +97,7 @@ def orders(_: Namespace) -> int:
 
 
 def node(options: Namespace) -> int:
-    """Let an accident happen to a server."""
+    """Inject a fault into a server, or undo it."""
     layout, docker = checkout_layout(), Docker()
     server = find(docker, layout, options.node)
     NODE_ACTIONS[options.action](docker, layout, server.guest_id)
@@ -108,7 +106,7 @@ def node(options: Namespace) -> int:
 
 
 def _crash(docker: Docker, layout: Layout, guest_id: int) -> None:
-    """Power is lost. Unlike after the API's powerOff, `up` brings the server back."""
+    """A power loss. Unlike after the API's powerOff, `up` brings the server back."""
     docker.run("kill", layout.container(guest_id), purpose=f"crash server {guest_id}")
 
 
@@ -122,9 +120,9 @@ def _boot(docker: Docker, layout: Layout, guest_id: int) -> None:
 def _freeze(docker: Docker, layout: Layout, guest_id: int) -> None:
     purpose, deadline = f"freeze server {guest_id}", time.monotonic() + FREEZE_SECONDS
     while (done := docker.attempt("pause", layout.container(guest_id), purpose=purpose)).returncode != 0:
-        said = last_line(done.stderr)
-        if _GAVE_UP not in said or time.monotonic() > deadline:
-            message = f"Cannot {purpose}: {said}"
+        error = last_line(done.stderr)
+        if _GAVE_UP not in error or time.monotonic() > deadline:
+            message = f"Cannot {purpose}: {error}"
             raise DockerError(message)
         time.sleep(0.2)
 
@@ -137,7 +135,7 @@ def _cut(docker: Docker, layout: Layout, guest_id: int) -> None:
     switch(docker, layout, guest_id, public=False, up=False)
 
 
-def _mend(docker: Docker, layout: Layout, guest_id: int) -> None:
+def _reconnect(docker: Docker, layout: Layout, guest_id: int) -> None:
     switch(docker, layout, guest_id, public=False, up=True)
 
 
@@ -155,7 +153,7 @@ NODE_ACTIONS: dict[str, Callable[[Docker, Layout, int], None]] = {
     "freeze": _freeze,
     "thaw": _thaw,
     "cut": _cut,
-    "mend": _mend,
+    "mend": _reconnect,
     "hide": _hide,
     "unhide": _unhide,
 }

@@ -1,4 +1,4 @@
-"""`up` and `down`: everything there, or nothing left."""
+"""`up` and `down`: start the whole sandbox, or remove it."""
 
 import fcntl
 import shutil
@@ -37,7 +37,7 @@ CLIENT_TIMEOUT_SECONDS = 60
 
 
 def up(options: Namespace) -> int:
-    """Networks, images, registry, servers that were there, API; each only where it is missing."""
+    """Start whatever is missing: networks, images, registry, existing servers, and the API."""
     layout, docker, progress = checkout_layout(), Docker(), Progress()
     facts = gather(docker)
     found = problems(facts)
@@ -67,23 +67,23 @@ def up(options: Namespace) -> int:
 def make_images(
     options: Namespace, images: Images, registry: Registry, progress: Progress
 ) -> tuple[str, list[str]]:
-    """Have all images on this machine; the name of a server's, and those that the registry has to serve.
+    """Pull or build all images. Returns a server image's name, and the images for the registry to serve.
 
-    What nobody has is said before anything is built for minutes.
+    Third-party images are fetched first, so that a missing one fails before minutes of building.
     """
     names, published = [short_name(name) for name in options.image], registry.published()
-    strange = [name for name in names if is_servable(name) and not has_source(name)]
-    # What was published from here may have been built or pulled anew since.
+    third_party = [name for name in names if is_servable(name) and not has_source(name)]
+    # An image that was published from this machine may have been rebuilt or pulled again since.
     fetched = [
         images.fetch(name)
-        for name in strange
+        for name in third_party
         if not registry.serves(name) or (name in published and images.has(name))
     ]
     systems = [resolve_system(code) or code for code in options.os]
     for code in sorted(set(systems) - {release.os_code for release in RELEASES}):
         progress.say(f"there are no servers with {code} here: an order of it gets Debian 12")
     nodes, services = images.nodes(systems), sources_of(names, published)
-    # A server's and a service's first: where they are of two releases, both bases are made at the same time.
+    # Two at a time, so that the bases of two Debian releases are built in parallel.
     with ThreadPoolExecutor(max_workers=2) as pool:
         list(pool.map(images.ensure, (*nodes, *services, REGISTRY)))
     return nodes[0].tag, [source.tag for source in services] + fetched
@@ -129,7 +129,7 @@ def _down_others(docker: Docker, layout: Layout, progress: Progress) -> int:
 
 
 def sandboxes(docker: Docker) -> dict[str, Path | None]:
-    """The id of each sandbox that this machine's engine holds something of, with its checkout if known."""
+    """The id of each sandbox with Docker objects on this machine, and its checkout if known."""
     found: dict[str, Path | None] = {}
     shown = f'--format={{{{.Label "{SANDBOX_LABEL}"}}}}\t{{{{.Label "{CHECKOUT_LABEL}"}}}}'
     for listing in (("ps", "--all"), ("volume", "ls"), ("network", "ls")):
@@ -141,7 +141,7 @@ def sandboxes(docker: Docker) -> dict[str, Path | None]:
 
 
 def _remove(docker: Docker, layout: Layout, progress: Progress) -> None:
-    """Everything of one checkout's sandbox but its images and the registry's store."""
+    """Remove one checkout's sandbox, except its images and the registry's data."""
     if serving.stop(layout):
         progress.say("stopped the API")
     _remove_objects(docker, layout.label, progress, disks=Disks(layout.disks))
@@ -199,7 +199,7 @@ def _remove_volumes(docker: Docker, label: str) -> None:
 
 
 def _remove_captured(docker: Docker, label: str) -> None:
-    """The images that were made of servers; all others belong to the machine and have no such label."""
+    """Remove the images captured from servers. Others are shared by all sandboxes, and lack the label."""
     purpose = "list the images of servers"
     names = docker.listed("image", "ls", "--quiet", f"--filter=label={label}", purpose=purpose)
     if names:

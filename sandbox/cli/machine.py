@@ -1,4 +1,4 @@
-"""`check` and `images`: the machine below the sandbox."""
+"""`check` and `images`: the machine that hosts the sandbox."""
 
 import sys
 from argparse import Namespace
@@ -37,11 +37,15 @@ def check(_: Namespace) -> int:
         "--privileged" if profile.privileged else f"all capabilities except {', '.join(profile.withheld)}"
     )
     table.add_row("server privileges", rights)
-    limits = [name for name, there in (("memory", profile.memory_limit), ("CPU", profile.cpu_limit)) if there]
+    limits = [
+        name
+        for name, is_available in (("memory", profile.memory_limit), ("CPU", profile.cpu_limit))
+        if is_available
+    ]
     table.add_row("limits", ", ".join(limits) or "none can be set")
-    for name, there in features.items():
+    for name, is_available in features.items():
         lack = f"no: {OPTIONAL_FEATURES[name]} cannot be chosen here" if name in OPTIONAL_FEATURES else "no"
-        table.add_row(name, "yes" if there else lack)
+        table.add_row(name, "yes" if is_available else lack)
     Console().print(table)
     return 0
 

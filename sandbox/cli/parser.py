@@ -14,7 +14,7 @@ def build_parser() -> argparse.ArgumentParser:
     )
     commands = parser.add_subparsers(title="commands", required=True, metavar="COMMAND")
     _add_lifecycle(commands)
-    _add_looking(commands)
+    _add_inspection(commands)
     _add_plain(commands)
     _add_faults(commands)
     return parser
@@ -85,7 +85,7 @@ def _add_lifecycle(commands: "argparse._SubParsersAction[argparse.ArgumentParser
     serve.set_defaults(run=serving.serve_command)
 
 
-def _add_looking(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
+def _add_inspection(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
     show = commands.add_parser(
         "status", help="show servers, API and registry; exit code 3 if the API is down"
     )

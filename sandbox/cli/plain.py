@@ -1,4 +1,4 @@
-"""`plain`: servers that are there already, in the shapes that people have them."""
+"""`plain`: servers without the cloud API, in common setups, for testing `servers.existing`."""
 
 import json
 from argparse import Namespace
@@ -18,7 +18,7 @@ from sandbox.nodes.progress import Progress
 
 
 def add(options: Namespace) -> int:
-    """Make a server, and print it as an item of `servers.existing`."""
+    """Create a server, and print it as an item of `servers.existing`."""
     public_key = _public_key(Path(options.key))
     shape = plain.Shape(
         user=options.user,

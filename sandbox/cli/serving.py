@@ -58,7 +58,7 @@ def serve_command(options: Namespace) -> int:
 
 
 def revision() -> str:
-    """Twelve digits that follow from the sandbox's code, so that a process of older code is known."""
+    """A short hash of the sandbox's code, to detect an API process that runs older code."""
     package = Path(__file__).resolve().parents[1]
     digest = hashlib.sha256(content_hash(SOURCES / "node").encode())
     if package.parent == (checkout_layout().checkout / ".tools" / "galera-swarm").resolve():
@@ -70,7 +70,7 @@ def revision() -> str:
 
 
 def command(provision_seconds: float) -> list[str]:
-    """The command line of the API's process; two that are equal serve alike."""
+    """The command line of the API's process. Equal command lines mean equal code and settings."""
     return [
         sys.executable,
         "-m",
@@ -82,9 +82,7 @@ def command(provision_seconds: float) -> list[str]:
 
 
 def running(layout: Layout) -> int | None:
-    """The process id of this checkout's API, if it runs. A reused id is told by the command line and
-    directory.
-    """
+    """The pid of this checkout's API, if it runs. Command line and directory rule out a reused pid."""
     if not layout.api_pid.exists():
         return None
     pid = int(layout.api_pid.read_text())
@@ -173,7 +171,7 @@ def stop(layout: Layout) -> bool:
 
 
 def end(pid: int) -> None:
-    """Wait for the end of an API's process; one that does not end in order is killed."""
+    """Stop an API process and wait for it; kill it if it does not stop gracefully."""
     os.kill(pid, signal.SIGTERM)
     deadline = time.monotonic() + STOP_SECONDS
     while _checkout_served_by(pid) is not None:

@@ -36,7 +36,7 @@ def collect(docker: Docker, layout: Layout) -> dict[str, Any]:
         guests, health, answers = control("GET", "guests"), control("GET", "health"), True
     except NotRunningError:
         answers, health = False, {"unfinished": 0, "failing": []}
-        guests = [_from_engine(docker, layout, each.guest_id, each.fqdn) for each in servers(docker, layout)]
+        guests = [_from_docker(docker, layout, each.guest_id, each.fqdn) for each in servers(docker, layout)]
     return {
         "sandbox": layout.sandbox_id,
         "api": {"endpoint": serving.ENDPOINT, "answers": answers, "pid": serving.running(layout), **health},
@@ -48,7 +48,7 @@ def collect(docker: Docker, layout: Layout) -> dict[str, Any]:
     }
 
 
-def _from_engine(docker: Docker, layout: Layout, guest_id: int, fqdn: str) -> dict[str, Any]:
+def _from_docker(docker: Docker, layout: Layout, guest_id: int, fqdn: str) -> dict[str, Any]:
     record = docker.inspect("container", layout.container(guest_id)) or {}
     hostname, _, domain = fqdn.partition(".")
     return {

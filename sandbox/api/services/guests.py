@@ -172,7 +172,7 @@ def _power(cloud: Cloud, call: Call) -> bool:
 
 
 def with_driver(cloud: Cloud, guest: Guest, act: Callable[[], None]) -> bool:
-    """Have the driver do something now; its failure is a refusal."""
+    """Call the driver synchronously, and turn its failure into an API fault."""
     try:
         with cloud.transactions.guest_lock(guest.id):
             act()

@@ -1,6 +1,6 @@
 """SoftLayer_Virtual_PlacementGroup and its only rule.
 
-What is refused is in IBM's guide (vsi_placegroup, vsi_managing_placegroup); the cloud's words are not known.
+The refusals follow IBM's guide (vsi_placegroup, vsi_managing_placegroup); the exact messages are not known.
 """
 
 from typing import Any
@@ -20,7 +20,7 @@ _RULE = {"id": 1, "keyName": "SPREAD", "name": "SPREAD"}
 
 
 def placement_groups(cloud: Cloud) -> list[dict[str, Any]]:
-    """All of the account's."""
+    """All placement groups of the account."""
     return [_view(cloud, group) for group in cloud.store.objects(KIND)]
 
 

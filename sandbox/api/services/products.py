@@ -1,4 +1,4 @@
-"""Products, orders, places and networks."""
+"""SoftLayer_Product_Order and SoftLayer_Product_Package, and a few services that return empty lists."""
 
 import re
 from typing import Any
@@ -42,7 +42,7 @@ def _package(_cloud: Cloud, call: Call) -> dict[str, Any]:
 
 @method("Product_Package", "getAllObjects", returns="Product_Package[]")
 def _packages(_cloud: Cloud, call: Call) -> list[dict[str, Any]]:
-    """All packages; refuses one that is asked for by name, of which the client would say that none exists."""
+    """All packages. Refuses a filter for an unimplemented one, which the client would call nonexistent."""
     names = {known.key_name for known in PACKAGES.values()}
     offered = {price.category for known in PACKAGES.values() for price in known.prices}
     asked = as_dict("categories", call.filter.get("categories")).get("categoryCode")

@@ -1,8 +1,8 @@
-"""SoftLayer_Search: objects of the account by words and by properties.
+"""SoftLayer_Search: finds objects of the account by words and by properties.
 
-A query is a list of terms: `_objectType:SoftLayer_X` chooses the type, `property.path: text` asks one
-property, and a bare word any of those that people name things by. `*` stands for anything; without it a
-property has to be the text.
+A query is a list of terms: `_objectType:SoftLayer_X` chooses the type, `property.path: text` matches one
+property, and a bare word matches any of the properties in _NAMES. `*` is a wildcard; without it, a property
+has to equal the text.
 """
 
 import re
@@ -76,7 +76,7 @@ def _names(kind: str) -> Iterator[tuple[str, ...]]:
 
 
 def _has(kind: str, name: str) -> bool:
-    """Whether objects of this type have the property, which may be one of an object that they lead to."""
+    """Whether objects of this type have the property, which may be a dotted path through relations."""
     for part in name.split("."):
         described = SCHEMA.get(kind)
         if described is not None and not described.has(part):

@@ -1,4 +1,4 @@
-"""SoftLayer_Network_SecurityGroup, and what network components know of their groups."""
+"""SoftLayer_Network_SecurityGroup, and the related methods of network components."""
 
 import uuid
 from typing import Any
@@ -26,7 +26,7 @@ _COMPONENT = "Virtual_Guest_Network_Component"
 
 
 def security_groups(cloud: Cloud) -> list[dict[str, Any]]:
-    """All of the account's."""
+    """All security groups of the account."""
     return [_view(cloud, group) for group in cloud.store.objects(GROUP)]
 
 
@@ -41,7 +41,7 @@ def _view(cloud: Cloud, group: dict[str, Any]) -> dict[str, Any]:
 
 
 def _component(cloud: Cloud, number: int) -> dict[str, Any]:
-    """A network component by its id, whose guest is there."""
+    """A network component by its id; refuses if its guest is gone."""
     guest = cloud.guest(number // 2)
     if number % 2 and guest.private_only:
         refuse_missing(number)
@@ -88,10 +88,10 @@ def _create(cloud: Cloud, call: Call) -> dict[str, Any]:
 @method(SERVICE, "editObject")
 def _edit(cloud: Cloud, call: Call) -> bool:
     changes = as_dict("templateObject", call.arg(0))
-    told = {name: str(changes[name]) for name in ("name", "description") if changes.get(name) is not None}
+    edited = {name: str(changes[name]) for name in ("name", "description") if changes.get(name) is not None}
     with cloud.store.write():
         group = security_group(cloud, object_id(call))
-        cloud.store.put_object(GROUP, group | told | {"modifyDate": stamp()})
+        cloud.store.put_object(GROUP, group | edited | {"modifyDate": stamp()})
     return True
 
 

@@ -1,4 +1,4 @@
-"""How orders and billing items look."""
+"""API views of orders and billing items."""
 
 import math
 from datetime import datetime, timedelta
@@ -31,12 +31,12 @@ def user(cloud: Cloud) -> dict[str, Any]:
 
 
 def _amount(guest: Guest, line: PriceLine) -> Decimal:
-    """The next invoice's part: a month's fee, or what the hours have come to."""
+    """The line's share of the next invoice: a month's fee, or the charge for the hours so far."""
     return Decimal(line.hourly) * _hours(guest) if guest.hourly else Decimal(line.monthly)
 
 
 def _hours(guest: Guest) -> int:
-    """The hours of this month that began. They are shown at the fee of now, and invoiced at that of then."""
+    """The started hours of this month. They are shown at the current fee, but invoiced at their own."""
     passed = now() - max(datetime.fromisoformat(guest.create_date), month_of(now()).start)
     return max(1, math.ceil(passed / timedelta(hours=1)))
 

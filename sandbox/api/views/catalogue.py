@@ -1,4 +1,4 @@
-"""How packages, items, prices and presets look."""
+"""API views of packages, items, prices and presets."""
 
 from typing import Any
 

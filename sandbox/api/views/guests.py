@@ -1,4 +1,4 @@
-"""How virtual guests, their parts and their transactions look."""
+"""API views of virtual guests, their parts and their transactions."""
 
 import time
 import uuid
@@ -202,7 +202,7 @@ def network_component(cloud: Cloud, guest: Guest, *, public: bool) -> dict[str, 
 
 
 def _image(cloud: Cloud, guest: Guest) -> dict[str, Any] | None:
-    """The image that it was made from."""
+    """The image that the guest was created from."""
     image = former_image(cloud, guest.image_id)
     if image is None:
         return None
@@ -210,7 +210,7 @@ def _image(cloud: Cloud, guest: Guest) -> dict[str, Any] | None:
 
 
 def _host(cloud: Cloud, guest: Guest) -> dict[str, Any] | None:
-    """The dedicated host that it lives on, without what else lives there."""
+    """The guest's dedicated host, without the list of its guests."""
     if guest.dedicated_host_id is None:
         return None
     host = host_of(cloud, guest.dedicated_host_id)

@@ -1,4 +1,4 @@
-"""How dedicated hosts look."""
+"""API views of dedicated hosts."""
 
 from decimal import Decimal
 from typing import Any

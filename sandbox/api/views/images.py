@@ -1,4 +1,4 @@
-"""How images look: a group with one child for each datacenter that holds its disks."""
+"""API views of images: a group with one child for each datacenter that holds its disks."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ from sandbox.api.views.network import location
 
 _CHILD = 10_000_000
 _GB = float(1024**3)
-"""Bytes, as a fraction: XML-RPC has no whole numbers of that size."""
+"""In bytes, as a float: XML-RPC's integers are too small."""
 
 
 def image_view(cloud: Cloud, image: Image) -> dict[str, Any]:

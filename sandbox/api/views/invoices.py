@@ -1,4 +1,4 @@
-"""How invoices look: one for each month that goes on, and one for each order."""
+"""API views of invoices: one for each month, and one for each order."""
 
 from decimal import Decimal
 from typing import Any
@@ -14,17 +14,17 @@ from sandbox.api.views.network import location
 
 _RECURRING, _INITIAL = 600_000_000, 700_000_000
 _EACH = 10_000_000
-"""Ids of invoice items: that of the billing item, plus as many of these as months have passed since 2025."""
+"""An invoice item's id is its billing item's id, plus this for every month since 2025."""
 
 
 def invoices(cloud: Cloud) -> list[dict[str, Any]]:
-    """All of the account's: those of orders, then those of months; the last is still open."""
+    """All invoices: those of orders, then the monthly ones, of which the last is still open."""
     initial = [initial_invoice(order, cloud) for order in cloud.store.orders() if order.kind != "upgrade"]
     return initial + [_recurring(cloud, month) for month in months(cloud)]
 
 
 def pending_invoice(cloud: Cloud) -> dict[str, Any]:
-    """The one that grows."""
+    """The open invoice of the current month."""
     return _recurring(cloud, month_of(now()))
 
 
@@ -39,7 +39,7 @@ def _recurring(cloud: Cloud, month: Month) -> dict[str, Any]:
 
 
 def initial_invoice(order: Order, cloud: Cloud) -> dict[str, Any]:
-    """What was paid with an order: the first month of what is billed by the month."""
+    """The invoice of an order: the first month of its monthly items."""
     found = []
     total = Decimal(0)
     owners: list[Guest | Host] = [host for host in all_hosts(cloud) if host.order_id == order.id]

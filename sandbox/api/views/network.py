@@ -1,4 +1,4 @@
-"""How places, routers, VLANs, subnets and addresses look."""
+"""API views of datacenters, routers, VLANs, subnets and addresses."""
 
 from ipaddress import ip_address
 from typing import Any
