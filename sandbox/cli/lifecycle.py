@@ -11,7 +11,7 @@ from pathlib import Path
 
 from sandbox.api.offers import resolve_system
 from sandbox.cli import serving
-from sandbox.nodes import https_door
+from sandbox.nodes import https_registry
 from sandbox.nodes.disks import Disks
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.docker_driver import DockerDriver
@@ -51,7 +51,7 @@ def up(options: Namespace) -> int:
         node, services = make_images(options, images, registry, progress)
         profile, _ = choose_profile(docker, layout, facts, node)
         registry.ensure(REGISTRY.tag)
-        https_door.ensure(docker, layout, REGISTRY.tag)
+        https_registry.ensure(docker, layout, REGISTRY.tag)
         for image in services:
             if registry.publish(image):
                 progress.say(f"published {image} in the local registry")

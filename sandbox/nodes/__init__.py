@@ -1,3 +1,1 @@
-"""The servers behind the sandbox's API: Docker containers that are whole machines, with their disks, networks
-and images.
-"""
+"""The sandbox's servers: Docker containers that act as whole machines, with disks, networks and images."""

@@ -1,8 +1,8 @@
-"""This machine's way to Debian's packages, as its own apt knows it: mirrors, proxy, certificates.
+"""Reads this machine's apt configuration (mirrors, proxy, certificates), for use in images and servers.
 
-apt itself reads its files, whatever their form. Of its sources only Debian's archive and its security archive
-count, and for every release of Debian: a mirror carries them side by side. One that asks for a password does
-not count: images would carry that to every server.
+apt's own tools parse the files, whatever their format. Only Debian's main and security archives are used, for
+every release, since a mirror carries them all. Mirrors that need a password are skipped, because images would
+copy it to every server.
 """
 
 import os
@@ -20,24 +20,24 @@ from sandbox.nodes.image_sources import Release
 from sandbox.nodes.layout import PRIVATE_GATEWAY
 
 DEBIAN = "http://deb.debian.org"
-"""Debian's own address, for a machine whose apt knows no archive of Debian, or that has no apt."""
+"""The fallback for a machine without apt, or without a Debian archive among its sources."""
 
 PROXY_VARIABLES = ("http_proxy", "https_proxy")
 
 CERTIFICATES = "/etc/apt/certificates.pem"
-"""In an image: the authorities that this machine trusts, where a mirror speaks HTTPS."""
+"""The path of this machine's CA certificates in an image, for mirrors with HTTPS."""
 _BUNDLE = Path("/etc/ssl/certs/ca-certificates.crt")
 _HELPER = "/usr/lib/apt/apt-helper"
 _TARGET = "$(REPO_URI)\t$(RELEASE)\t$(LABEL)"
 _SUITES = frozenset({"oldstable", "stable", "testing", "bullseye", "bookworm", "trixie", "forky", "duke"})
 _CARRIED = ("Acquire::Allow", "Acquire::Check-", "Acquire::ForceIP", "Acquire::https::Verify-")
-"""The settings that decide whether a mirror is reached and believed."""
+"""The settings that decide whether a mirror is reachable and trusted."""
 _SNAPSHOT = re.compile(r"/\d{8}T\d{6}Z(/|$)")
 
 
 @dataclass(frozen=True)
 class Source:
-    """One suite of an archive. `label` is what the archive says of itself, once its lists were fetched."""
+    """One suite of an archive. `label` is the archive's own Label, known once its lists were fetched."""
 
     uri: str
     suite: str
@@ -45,18 +45,18 @@ class Source:
 
 
 @dataclass(frozen=True)
-class Way:
-    """What another system needs to fetch a release's packages as this machine would."""
+class AptConfig:
+    """The apt configuration with which another system fetches a release's packages as this machine would."""
 
     sources: tuple[Source, ...]
     settings: tuple[str, ...] = ()
     certificates: bytes = b""
     proxies: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """By the environment variable that tells of them: a password in one is no part of an image."""
+    """By environment variable. They may contain passwords, so they never become part of an image."""
 
     @property
     def hosts(self) -> str:
-        """Who is asked."""
+        """The mirrors' host names, for messages."""
         return ", ".join(dict.fromkeys(str(urlsplit(source.uri).hostname) for source in self.sources))
 
     @property
@@ -65,15 +65,13 @@ class Way:
         return self.lines_signed_by(None)
 
     def lines_signed_by(self, keys: Path | None) -> str:
-        """The same for an apt that has to be told of the keys. Nobody renews the date of a snapshot, so that
-        nobody may check it.
-        """
+        """A sources.list that names the keyring. Snapshots expire, so their Valid-Until is not checked."""
         lines = []
         for each in self.sources:
             options = ["check-valid-until=no"] if _SNAPSHOT.search(each.uri) else []
             options += [f"signed-by={keys}"] if keys else []
-            told = f"[{' '.join(options)}] " if options else ""
-            lines.append(f"deb {told}{each.uri} {each.suite} main\n")
+            prefix = f"[{' '.join(options)}] " if options else ""
+            lines.append(f"deb {prefix}{each.uri} {each.suite} main\n")
         return "".join(lines)
 
     @property
@@ -87,14 +85,14 @@ class Way:
         return found
 
 
-def way_to(release: Release) -> Way:
-    """The way to the packages of a release. Raises HostError when apt cannot read its own files."""
+def config_for(release: Release) -> AptConfig:
+    """The apt configuration for a release. Raises HostError if apt cannot read its own files."""
     sources = debian_sources(_targets() or _targets("--no-release-info"), release)
     options, certificates = _options(), b""
     if any(source.uri.startswith("https:") for source in sources):
         bundle = Path(options.get("Acquire::https::CaInfo") or _BUNDLE)
         certificates = bundle.read_bytes() if bundle.is_file() else b""
-    return Way(
+    return AptConfig(
         sources=sources,
         settings=tuple(f'{key} "{value}";' for key, value in options.items() if key.startswith(_CARRIED)),
         certificates=certificates,
@@ -103,10 +101,10 @@ def way_to(release: Release) -> Way:
 
 
 def debian_sources(known: Collection[Source], release: Release) -> tuple[Source, ...]:
-    """The suites of a release at the mirrors that are known, or at Debian's own address.
+    """The suites of a release at the known mirrors, or else at Debian's own address.
 
-    Archives of others use the names of Debian's suites, too. Where none has said whose it is, Debian's is the
-    one that also has updates.
+    Third-party archives use Debian's suite names too. Without a label, an archive counts as Debian's if it
+    also has an `-updates` suite.
     """
     places = {(each.uri, each.suite) for each in known}
 
@@ -133,11 +131,11 @@ def debian_sources(known: Collection[Source], release: Release) -> tuple[Source,
 
 
 def settings_on_server(release: Release) -> str:
-    """apt's settings for a server: this machine's proxy. One that runs here has another address there."""
+    """apt's proxy settings for a server. A proxy on this machine's loopback is reached by the gateway."""
     if not any("proxy" in name.lower() for name in (*_options(), *os.environ)):
         return ""
     lines = []
-    for variable, address in way_to(release).proxies.items():
+    for variable, address in config_for(release).proxies.items():
         host = urlsplit(address).hostname or ""
         if host == "localhost" or host.startswith("127.") or host == "::1":
             address = address.replace(f"[{host}]" if ":" in host else host, PRIVATE_GATEWAY, 1)
@@ -146,9 +144,9 @@ def settings_on_server(release: Release) -> str:
 
 
 def _options() -> dict[str, str]:
-    """What apt is told about fetching, files and environment together."""
-    said = _ask("apt-config", "dump", "--no-empty", "--format", "%f\t%v%n", "Acquire")
-    return dict(line.split("\t", 1) for line in said.splitlines() if "\t" in line)
+    """apt's effective `Acquire` settings."""
+    output = _run("apt-config", "dump", "--no-empty", "--format", "%f\t%v%n", "Acquire")
+    return dict(line.split("\t", 1) for line in output.splitlines() if "\t" in line)
 
 
 def _proxies(sources: Collection[Source], options: Mapping[str, str]) -> dict[str, str]:
@@ -156,9 +154,9 @@ def _proxies(sources: Collection[Source], options: Mapping[str, str]) -> dict[st
     found = {}
     for source in sources:
         scheme = urlsplit(source.uri).scheme
-        said = re.search(r"Using proxy '([^']+)'", _ask(_HELPER, "auto-detect-proxy", source.uri))
+        detected = re.search(r"Using proxy '([^']+)'", _run(_HELPER, "auto-detect-proxy", source.uri))
         proxy = (
-            (said and said[1])
+            (detected and detected[1])
             or options.get(f"Acquire::{scheme}::Proxy")
             or options.get("Acquire::http::Proxy")
             or os.environ.get(f"{scheme}_proxy")
@@ -169,7 +167,7 @@ def _proxies(sources: Collection[Source], options: Mapping[str, str]) -> dict[st
 
 
 def _targets(*options: str) -> list[Source]:
-    """The sources whose lists apt has; with `--no-release-info` all of them, and none tells whose it is."""
+    """The sources whose lists apt has; with `--no-release-info` all of them, but without labels."""
     words = (
         "apt-get",
         "indextargets",
@@ -180,7 +178,7 @@ def _targets(*options: str) -> list[Source]:
         "Component: main",
     )
     found, logins = [], _logins()
-    for line in dict.fromkeys(_ask(*words).splitlines()):
+    for line in dict.fromkeys(_run(*words).splitlines()):
         uri, suite, label = line.split("\t")
         uri = _first_mirror(uri)
         has_login = "@" in urlsplit(uri).netloc or uri.partition("://")[2].startswith(logins)
@@ -190,9 +188,9 @@ def _targets(*options: str) -> list[Source]:
 
 
 def _logins() -> tuple[str, ...]:
-    """The beginnings of addresses, without the protocol, for which apt has a password (apt_auth.conf(5))."""
-    said = _ask("apt-config", "shell", "FILE", "Dir::Etc::netrc/f", "PARTS", "Dir::Etc::netrcparts/d")
-    places = [Path(word.partition("=")[2]) for word in shlex.split(said)]
+    """The URL prefixes, without the scheme, for which apt has a password (apt_auth.conf(5))."""
+    output = _run("apt-config", "shell", "FILE", "Dir::Etc::netrc/f", "PARTS", "Dir::Etc::netrcparts/d")
+    places = [Path(word.partition("=")[2]) for word in shlex.split(output)]
     files = [each for place in places for each in (place.glob("*.conf") if place.is_dir() else [place])]
     texts = [each.read_text(errors="replace") for each in files if each.is_file()]
     machines = [name for text in texts for name in re.findall(r"^\s*machine\s+(\S+)", text, re.MULTILINE)]
@@ -208,8 +206,8 @@ def _first_mirror(uri: str) -> str:
     return words[0] if words else uri
 
 
-def _ask(*command: str) -> str:
-    """What one of apt's programs says; nothing where there is none. Raises HostError when it fails."""
+def _run(*command: str) -> str:
+    """The output of an apt program; empty if it is not installed. Raises HostError if it fails."""
     try:
         done = subprocess.run(command, capture_output=True, check=False, timeout=60)
     except FileNotFoundError:

@@ -1,6 +1,5 @@
-"""Debian's minimal system, on which the images are built: pulled where a registry answers, else made by
-mmdebstrap, and given this machine's own way to Debian's packages.
-"""
+"""The minimal Debian systems that the images are built on. They are pulled, or built with mmdebstrap if no
+registry answers, and get this machine's apt configuration."""
 
 import os
 import shutil
@@ -23,11 +22,11 @@ BASE_SECONDS = 25.0
 """What mmdebstrap usually takes."""
 LEFT_OUT = ("man", "doc", "info", "locale")
 KEYS = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-"""Debian's keys, here and in the system that is made. The apt of Ubuntu does not trust them by itself."""
+"""Debian's keyring, both here and in the new system. Ubuntu's apt does not trust it by default."""
 
 
 class BaseSystems:
-    """The base of each release, made when the first image needs it."""
+    """The base image of each release, built when the first image needs it."""
 
     def __init__(self, docker: Docker, layout: Layout, progress: Progress) -> None:
         self._docker = docker
@@ -41,15 +40,15 @@ class BaseSystems:
             self._locks[release],
             tempfile.TemporaryDirectory(dir=self._layout.state, prefix="base.") as directory,
         ):
-            way, context = apt.way_to(release), Path(directory, "context")
+            config, context = apt.config_for(release), Path(directory, "context")
             shutil.copytree(SOURCES / "debian", context)
-            for name, content in way.files.items():
+            for name, content in config.files.items():
                 path = context / "apt" / name
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_bytes(content)
             tag = f"galera-swarm-{release.name}:{content_hash(context)}"
             if self._docker.inspect("image", tag) is None:
-                self._ensure_stock(release, way)
+                self._ensure_stock(release, config)
                 self._docker.run(
                     "build",
                     "--quiet",
@@ -60,15 +59,15 @@ class BaseSystems:
                     purpose=f"build the image {tag}",
                     timeout_seconds=BUILD_SECONDS,
                 )
-            return tag, dict(way.proxies)
+            return tag, dict(config.proxies)
 
-    def _ensure_stock(self, release: Release, way: apt.Way) -> None:
+    def _ensure_stock(self, release: Release, config: apt.AptConfig) -> None:
         if self._docker.inspect("image", release.base) is None:
             pulls = Pulls(self._docker, self._layout, self._progress)
             if pulls.pull(release.base) is not None:
-                self._make(release, way)
+                self._make(release, config)
 
-    def _make(self, release: Release, way: apt.Way) -> None:
+    def _make(self, release: Release, config: apt.AptConfig) -> None:
         """Debian's minimal system by mmdebstrap, without the documentation, imported under the stock name."""
         if shutil.which("mmdebstrap") is None:
             message = (
@@ -81,18 +80,18 @@ class BaseSystems:
             tempfile.TemporaryDirectory(dir=self._layout.state, prefix="base.") as directory,
         ):
             archive, sources = Path(directory, "base.tar"), Path(directory, "sources.list")
-            sources.write_text(way.lines_signed_by(KEYS if KEYS.exists() else None))
-            # apt may know that a mirror is reached without the proxy that the environment tells of.
+            sources.write_text(config.lines_signed_by(KEYS if KEYS.exists() else None))
+            # apt may be set to bypass the environment's proxy for a mirror.
             others = {name: value for name, value in os.environ.items() if name not in apt.PROXY_VARIABLES}
             done = subprocess.run(
-                mmdebstrap_command(release, archive, sources, way.settings),
-                env={**others, **way.proxies},
+                mmdebstrap_command(release, archive, sources, config.settings),
+                env={**others, **config.proxies},
                 capture_output=True,
                 check=False,
                 timeout=BUILD_SECONDS,
             )
             if done.returncode != 0:
-                raise HostError(_explained(release, way, done.stderr))
+                raise HostError(_explained(release, config, done.stderr))
             self._docker.run(
                 "import",
                 f"--change=LABEL {CONTENT_LABEL}=base",
@@ -114,7 +113,7 @@ def mmdebstrap_command(
         '--aptopt=APT::Install-Recommends "false"',
         *(f"--aptopt={setting}" for setting in settings),
         '--customize-hook=rm "$1"/etc/apt/apt.conf.d/99mmdebstrap',
-        # As in the stock image: a crash is answered with a new build.
+        # As in the stock image: after a crash, the image is simply built again.
         "--dpkgopt=force-unsafe-io",
         *left_out(LEFT_OUT),
         release.name,
@@ -129,16 +128,16 @@ def left_out(names: Iterable[str]) -> list[str]:
     return [*excluded, "--dpkgopt=path-include=/usr/share/doc/*/copyright"]
 
 
-def _explained(release: Release, way: apt.Way, output: bytes) -> str:
-    """Why the base system could not be made, and what helps."""
-    said = f"Cannot build {release.base} from {way.hosts}"
-    # The second is what apt says from version 3 on.
+def _explained(release: Release, config: apt.AptConfig, output: bytes) -> str:
+    """Why the base system could not be built, and the remedy."""
+    prefix = f"Cannot build {release.base} from {config.hosts}"
+    # apt 3 and newer print the second message.
     if b"NO_PUBKEY" in output or b"Missing key" in output:
         return (
-            f"{said}: this machine has no keys of Debian {release.name}; "
+            f"{prefix}: this machine has no keys of Debian {release.name}; "
             "run 'apt-get install debian-archive-keyring', which brings them up to date."
         )
-    # Its own last words say only that it failed.
-    complaints = [line for line in output.decode(errors="replace").splitlines() if line.startswith("E: ")]
-    reason = complaints[0].removeprefix("E: ") if complaints else last_line(output)
-    return f"{said} ({reason}); check the network, and this machine's apt sources."
+    # mmdebstrap's last line only says that it failed.
+    errors = [line for line in output.decode(errors="replace").splitlines() if line.startswith("E: ")]
+    reason = errors[0].removeprefix("E: ") if errors else last_line(output)
+    return f"{prefix} ({reason}); check the network, and this machine's apt sources."

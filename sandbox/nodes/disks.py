@@ -1,8 +1,7 @@
-"""The servers' further disks: sparse files on loop devices of the machine.
+"""The servers' data disks: sparse files on this machine's loop devices.
 
-A server sees its disk as a device node that its own init makes from the loop device's numbers at every boot.
-Those are handed over anew before each start, since a loop device need not have the same number after a reboot
-of the machine.
+At every boot, a server's init creates the device nodes from the loop devices' numbers. These are copied in
+before each start, since they can change when the machine reboots.
 """
 
 import contextlib
@@ -31,7 +30,7 @@ class AttachedDisk:
 
     @property
     def line(self) -> str:
-        """The line of the file `disks` that is handed over."""
+        """The disk's line in the server's /etc/sandbox/disks."""
         return f"{self.name} {self.major} {self.minor}"
 
 
@@ -44,7 +43,7 @@ class Disks:
     losetup: str = "losetup"
 
     def file(self, guest_id: int, name: str) -> Path:
-        """Where the disk's content lies."""
+        """The disk's backing file."""
         return self.directory / f"{guest_id}-{name}.img"
 
     def files(self, guest_id: int) -> list[Path]:
@@ -52,7 +51,7 @@ class Disks:
         return sorted(self.directory.glob(f"{guest_id}-xvd?.img"))
 
     def captured(self, image_id: int, name: str) -> Path:
-        """Where the content of an image's disk lies."""
+        """The backing file of an image's disk."""
         return self.directory / f"image-{image_id}-{name}.img"
 
     def capture(self, guest_id: int, name: str, image_id: int) -> None:
@@ -68,7 +67,7 @@ class Disks:
             path.unlink()
 
     def ensure(self, guest_id: int, name: str, size_gb: int, image_id: int | None = None) -> None:
-        """Make the disk unless it is there: empty and sparse, or with what the image has of it."""
+        """Create the disk unless it exists: empty and sparse, or as a copy of the image's disk."""
         path = self.file(guest_id, name)
         if path.exists():
             return
@@ -131,7 +130,7 @@ class Disks:
         return Path(devices[0]) if done.returncode == 0 and devices else None
 
     def detach(self, path: Path) -> None:
-        """Take the file off its loop device, waiting while the kernel ends what a dead server had mounted."""
+        """Detach the file from its loop device, waiting for the kernel to drop a dead server's mounts."""
         deadline = time.monotonic() + DETACH_SECONDS
         while (device := self.loop_of(path)) is not None:
             self._remove_holders(device)
@@ -147,15 +146,13 @@ class Disks:
             time.sleep(0.05)
 
     def _loops_of_deleted_files(self) -> list[Path]:
-        """Loop devices whose file lay in the directory."""
+        """The loop devices whose backing file was in the directory."""
         done = self._losetup("--list", "--noheadings", "--raw", "--output", "NAME,BACK-FILE")
         pairs = [line.split(maxsplit=1) for line in done.stdout.splitlines()]
         return [Path(pair[0]) for pair in pairs if pair[1:] and Path(pair[1]).parent == self.directory]
 
     def _remove_holders(self, device: Path) -> None:
-        """Remove logical volumes that a server made on its disk: the kernel's device mapper knows no
-        namespaces.
-        """
+        """Remove a server's logical volumes, which outlive it: the device mapper is not namespaced."""
         for holder in (self.sysfs / "block" / device.name / "holders").glob("dm-*"):
             name = (holder / "dm" / "name").read_text().strip()
             with contextlib.suppress(FileNotFoundError):
@@ -182,7 +179,7 @@ class Disks:
 
 
 def _copy(source: Path, target: Path) -> None:
-    """Copy a sparse file and leave its holes."""
+    """Copy a file, and keep it sparse."""
     arguments = ["cp", "--sparse=always", "--reflink=auto", str(source), str(target)]
     done = subprocess.run(arguments, capture_output=True, text=True, check=False, timeout=COPY_SECONDS)
     if done.returncode != 0:

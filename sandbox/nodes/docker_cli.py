@@ -1,4 +1,4 @@
-"""The docker command line, run with a time limit; every failure becomes one sentence."""
+"""Runs the docker command line with a timeout, and turns failures into one-line errors."""
 
 import json
 import os
@@ -10,12 +10,12 @@ from typing import Any
 from sandbox.nodes.errors import DockerError
 
 QUICK_SECONDS = 60.0
-"""Limit for what the engine answers at once, on a machine that is busy with other things."""
+"""The timeout for commands that normally return at once, with a margin for a busy machine."""
 
 
 @dataclass(frozen=True)
 class Docker:
-    """The engine of this machine, as the `docker` command on the PATH reaches it."""
+    """This machine's Docker daemon, through the `docker` command on the PATH."""
 
     program: str = "docker"
 
@@ -29,7 +29,7 @@ class Docker:
     ) -> str:
         """Run `docker <arguments>` and return its output.
 
-        Raises DockerError with `purpose` ("start server 7") and the engine's last line.
+        Raises DockerError with `purpose` ("start server 7") and Docker's last error line.
         """
         completed = self.attempt(
             *arguments,
@@ -75,7 +75,7 @@ class Docker:
             raise DockerError(message) from exc
 
     def inspect(self, kind: str, name: str) -> dict[str, Any] | None:
-        """The engine's record of a container, network, volume or image; None when there is no such thing."""
+        """The `inspect` record of a container, network, volume or image; None if it does not exist."""
         purpose = f"inspect the {kind} {name}"
         completed = self.attempt(kind, "inspect", name, purpose=purpose)
         if completed.returncode == 0:
@@ -93,7 +93,7 @@ class Docker:
 
 
 def last_line(output: Sequence[int] | bytes) -> str:
-    """The last line that says something, without the engine's usual beginnings."""
+    """The last meaningful line, without Docker's usual prefixes."""
     lines = [line.strip() for line in bytes(output).decode(errors="replace").splitlines() if line.strip()]
     lines = [line for line in lines if not line.startswith("See 'docker")]
     text = lines[-1] if lines else "docker said nothing"

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sandbox.api.driver import NodeSpec, PowerAction, PowerState
-from sandbox.nodes import apt, https_door
+from sandbox.nodes import apt, https_registry
 from sandbox.nodes.disks import COPY_SECONDS, Disks
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.errors import HostError
@@ -31,7 +31,7 @@ from sandbox.nodes.layout import PUBLIC_NETWORK, Layout
 from sandbox.nodes.power import Power
 
 SSH_SECONDS = 60.0
-"""How long a server may take from its start until sshd answers; usually it is well below one."""
+"""Seconds from a server's start until sshd must answer; it usually takes well under a second."""
 
 
 @dataclass
@@ -49,9 +49,9 @@ class DockerDriver:
         self._power = Power(self.layout, self.docker, self._disks)
 
     def create(self, spec: NodeSpec, options: Sequence[str] = ()) -> None:
-        """Make and start the server, and wait until its sshd answers. Raises HostError.
+        """Create and start the server, and wait until its sshd answers. Raises HostError.
 
-        options: further ones of `docker create`.
+        options: extra options for `docker create`.
         """
         state = self._power.container_state(spec.guest_id)
         if state == "created":
@@ -66,15 +66,14 @@ class DockerDriver:
         _await_ssh(spec)
 
     def destroy(self, guest_id: int) -> None:
-        """Remove the container with its anonymous volume, the disks and the marks. Raises HostError."""
+        """Remove the container with its anonymous volume, its disks and its marker file. Raises HostError."""
         self._remove_container(guest_id)
         self._disks.remove(guest_id)
         self._power.forget(guest_id)
 
     def reload(self, spec: NodeSpec) -> None:
-        """Make the container anew, with a new system disk and new host keys; the further disks stay. Raises
-        HostError.
-        """
+        """Recreate the container with a new system disk and host keys; keep the data disks. Raises
+        HostError."""
         self._remove_container(spec.guest_id)
         self._power.forget(spec.guest_id)
         self.create(spec)
@@ -88,10 +87,9 @@ class DockerDriver:
         return self._power.listed(guest_id)
 
     def recover(self) -> list[int]:
-        """Start every server that is down but was not powered off on purpose; returns their ids. Raises
-        HostError.
+        """Start every server that is down but was not powered off on purpose, and return their ids.
 
-        For `up`, after the machine was rebooted or its engine killed.
+        For `up`, after a reboot of the machine or a crash of Docker. Raises HostError.
         """
         return self._power.recover()
 
@@ -102,9 +100,9 @@ class DockerDriver:
             switch(self.docker, self.layout, guest_id, public=public, up=up)
 
     def capture(self, guest_id: int, image_id: int, devices: tuple[str, ...]) -> None:
-        """Make an image of the server while it is down. Raises HostError.
+        """Capture an image of the server while it is down. Raises HostError.
 
-        It carries the labels of the server, and by them it goes with the sandbox.
+        The image inherits the server's labels, so `down` removes it with the sandbox.
         """
         self._power.stop(guest_id)
         try:
@@ -129,9 +127,9 @@ class DockerDriver:
         self._disks.drop(image_id)
 
     def add_disk(self, guest_id: int, device: str, size_gb: int) -> None:
-        """Attach a further disk, at once also to a running server. Raises HostError.
+        """Attach a data disk, also to a running server. Raises HostError.
 
-        A server whose disk of another size gives way is halted for it.
+        To replace a disk of another size, the server is halted.
         """
         wanted = device.removeprefix("/dev/")
         if self._disks.is_other(guest_id, wanted, size_gb):
@@ -165,7 +163,7 @@ class DockerDriver:
             )
         resolv_conf = resolver(Path("/etc/resolv.conf").read_text())
         proxy = {"etc/sandbox/apt.conf": (0o644, apt.settings_on_server(release_of(spec.os_code)))}
-        files = first_boot_files(spec, resolv_conf) | proxy | https_door.first_boot_files(self.layout)
+        files = first_boot_files(spec, resolv_conf) | proxy | https_registry.first_boot_files(self.layout)
         hand_over(self.docker, self.layout, spec.guest_id, files)
 
     def _remove_container(self, guest_id: int) -> None:

@@ -1,11 +1,11 @@
-"""What can go wrong while servers are made of containers."""
+"""Errors of the Docker node driver."""
 
 from sandbox.api.driver import NodeError
 
 
 class HostError(NodeError):
-    """The machine that carries the sandbox cannot do what was asked; one sentence with cause and remedy."""
+    """The sandbox's host machine cannot do what was asked. The message names the cause and the remedy."""
 
 
 class DockerError(HostError):
-    """A docker command failed; the message holds what it was for and the engine's own words."""
+    """A docker command failed; the message has its purpose and Docker's error."""

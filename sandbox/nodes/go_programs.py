@@ -1,4 +1,4 @@
-"""The programs of an image that is made from Go modules: built on this machine, for its build context."""
+"""Builds an image's Go programs on this machine, into its build context."""
 
 import os
 import shutil
@@ -10,16 +10,15 @@ from sandbox.nodes.errors import HostError
 from sandbox.nodes.image_sources import ImageSource
 
 BUILD_SECONDS = 1800.0
-# What the linker leaves out is not compiled either; nor does a compiler live long enough to collect garbage.
+# Skip the debug information that the linker strips anyway. Garbage collection is off below, also for speed.
 _FLAGS = ("-mod=readonly", "-modcacherw", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w")
 
 
 def build_context(source: ImageSource, target: Path) -> None:
-    """Fill `target` with the image's files and its Go programs (the `tool` lines of its go.mod). Raises
-    HostError with the remedy.
+    """Fill `target` with the image's files and its Go programs (the `tool` lines of its go.mod).
 
-    They link nothing of this machine's C library, so that an image needs nothing but them. The environment
-    says where Go keeps its caches; what it puts there can be deleted like any file.
+    The programs are static, so the image needs no C library. The environment decides where Go keeps its
+    caches, which stay writable so that they can be deleted. Raises HostError with the remedy.
     """
     go = shutil.which("go")
     if go is None:

@@ -1,4 +1,4 @@
-"""One server as a container: the command that makes it, and the files handed to its init before it starts."""
+"""A server as a container: the command that creates it, and the files that its init reads at boot."""
 
 import io
 import tarfile
@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from sandbox.api.driver import NodeSpec
-from sandbox.nodes import https_door
+from sandbox.nodes import https_registry
 from sandbox.nodes.disks import AttachedDisk
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.interfaces import PRIVATE_INTERFACE, PUBLIC_INTERFACE
@@ -24,16 +24,16 @@ SECOND_DISKS = ("xvdc", "xvde", "xvdf", "xvdg")
 """Names of disk 1 and on: xvda is the system's, xvdb and xvdd are the cloud's own (swap, metadata)."""
 
 WITHHELD_CAPABILITIES = ("SYS_TIME",)
-"""Never given to a server: the clock is the machine's."""
+"""Never given to a server, because it shares the machine's clock."""
 
 
 RESCUE_FILE = "etc/sandbox/rescue"
-"""With a text in it, the next start is one into rescue mode."""
+"""If this file is not empty, the next start boots into rescue mode."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class GuestProfile:
-    """How containers are started on this machine so that an engine runs inside them (see `probe`)."""
+    """The container options that let Docker run inside a container on this machine (see `probe`)."""
 
     privileged: bool = False
     withheld: tuple[str, ...] = WITHHELD_CAPABILITIES
@@ -44,7 +44,7 @@ class GuestProfile:
 
 
 def machine_arguments(profile: GuestProfile) -> list[str]:
-    """What lets a container be a machine of its own: the rights below, or `--privileged`."""
+    """The options that let a container act as a machine: a set of capabilities, or `--privileged`."""
     if profile.privileged:
         rights = ["--privileged"]
     else:
@@ -68,9 +68,7 @@ def machine_arguments(profile: GuestProfile) -> list[str]:
 
 
 def limit_arguments(spec: NodeSpec, profile: GuestProfile) -> list[str]:
-    """The ordered size, as far as this machine can hold a container to it. More CPUs than there are cannot be
-    promised.
-    """
+    """Limits a container to the ordered size, as far as this machine supports limits and has the CPUs."""
     limits = []
     if profile.memory_limit:
         limits += [f"--memory={spec.memory_mb}m", f"--memory-swap={spec.memory_mb}m"]
@@ -82,9 +80,7 @@ def limit_arguments(spec: NodeSpec, profile: GuestProfile) -> list[str]:
 def create_command(
     spec: NodeSpec, *, layout: Layout, profile: GuestProfile, image: str, modules: bool
 ) -> list[str]:
-    """The arguments of `docker` that make the server on the private network, not started. `modules`: pass
-    /lib/modules on.
-    """
+    """The `docker create` arguments for a server on the private network. `modules`: mount /lib/modules."""
     return [
         "create",
         f"--name={layout.container(spec.guest_id)}",
@@ -106,13 +102,13 @@ def create_command(
 
 
 def first_boot_files(spec: NodeSpec, resolv_conf: str) -> dict[str, tuple[int, str]]:
-    """Mode and content of each file that is handed over once, by its path without the leading slash."""
+    """Mode and content of each file that is copied in once, by its path without the leading slash."""
     own = f"{spec.private_ip} {spec.hostname}.{spec.domain} {spec.hostname}"
     return {
         "etc/sandbox/hosts": (
             0o644,
             f"127.0.0.1 localhost\n{own}\n::1 localhost ip6-localhost ip6-loopback\n"
-            f"{https_door.hosts_lines()}",
+            f"{https_registry.hosts_lines()}",
         ),
         "etc/sandbox/hostname": (0o644, f"{spec.hostname}\n"),
         "etc/sandbox/resolv.conf": (0o644, resolv_conf),
@@ -129,20 +125,18 @@ def first_boot_files(spec: NodeSpec, resolv_conf: str) -> dict[str, tuple[int, s
 
 
 def disk_files(disks: Iterable[AttachedDisk]) -> dict[str, tuple[int, str]]:
-    """The file that is handed over before every start: which devices the init has to make."""
+    """The list of devices for the init to create, which is copied in before every start."""
     return {"etc/sandbox/disks": (0o644, "".join(f"{disk.line}\n" for disk in sorted(disks)))}
 
 
 def port_file(*, public: bool, up: bool) -> dict[str, tuple[int, str]]:
-    """The file that is handed over for a port: with a text in it, the init leaves the interface down."""
+    """A port's flag file: if it is not empty, the init leaves the interface down."""
     name = PUBLIC_INTERFACE if public else PRIVATE_INTERFACE
     return {f"etc/sandbox/off-{name}": (0o644, "" if up else "yes\n")}
 
 
 def archive(files: Mapping[str, tuple[int, str]]) -> bytes:
-    """The files as a tar stream for `docker cp - <container>:/`, owned by root; directories of their own are
-    private.
-    """
+    """The files as a tar stream for `docker cp - <container>:/`, owned by root, in private directories."""
     output = io.BytesIO()
     now = int(time.time())
     with tarfile.open(fileobj=output, mode="w") as tar:
@@ -171,9 +165,7 @@ def device_names(disks_gb: Sequence[int]) -> dict[str, int]:
 
 
 def resolver(host_resolv_conf: str) -> str:
-    """The servers' resolv.conf: the machine's own name servers, or the engine's where the machine asks
-    itself.
-    """
+    """The servers' resolv.conf: the machine's name servers, or Docker's if those are only local."""
     lines = [line.strip() for line in host_resolv_conf.splitlines()]
     servers = [line.split()[1] for line in lines if line.startswith("nameserver") and len(line.split()) > 1]
     reachable = [server for server in servers if not server.startswith(("127.", "::1", "fe80:"))]

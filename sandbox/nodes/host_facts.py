@@ -1,6 +1,4 @@
-"""What this machine and its engine are like, and what follows from that: why no sandbox can run, or which
-profiles are worth a try.
-"""
+"""Facts about this machine and its Docker: whether a sandbox can run, and which profiles to try."""
 
 import json
 import os
@@ -25,22 +23,22 @@ CAPABILITIES = (
 """In the order of their numbers (linux/capability.h)."""
 
 NEWEST_CAPABILITIES = frozenset({"PERFMON", "BPF", "CHECKPOINT_RESTORE"})
-"""Of Linux 5.8 and 5.9: engines that do not know them refuse to withhold them, and never give them."""
+"""New in Linux 5.8 and 5.9. Docker releases that predate them never grant them, and refuse to drop them."""
 
 NEEDED_CAPABILITIES = frozenset({"SYS_ADMIN", "NET_ADMIN", "MKNOD", "SYS_CHROOT", "SETUID", "SETGID"})
 
 OLDEST_API = (1, 41)
-"""Engine 20.10: the first whose containers can have a cgroup namespace of their own."""
+"""Docker 20.10: the first whose containers can have their own cgroup namespace."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class HostFacts:
-    """What was read about the machine and its engine."""
+    """The facts about the machine and its Docker daemon."""
 
     linux: bool = True
     root: bool = True
     engine: str | None = None
-    """The engine's version; None when none answers, with the reason in `engine_error`."""
+    """Docker's version; None if no daemon answers, with the reason in `engine_error`."""
     engine_error: str = ""
     api: tuple[int, int] = OLDEST_API
     local: bool = True
@@ -92,9 +90,7 @@ def _with_engine(facts: HostFacts, version: dict[str, Any], info: dict[str, Any]
 
 
 def is_local(docker_host: str) -> bool:
-    """Whether the engine that DOCKER_HOST names is on this machine. Disks and addresses have to be on the
-    same one.
-    """
+    """Whether DOCKER_HOST names this machine, where the disks and the addresses are."""
     return docker_host == "" or docker_host.startswith("unix://")
 
 
@@ -104,9 +100,7 @@ def missing_from(bounding: int) -> frozenset[str]:
 
 
 def _missing_capabilities(proc: Path) -> frozenset[str]:
-    """What even the engine cannot give its containers, by its own bounding set; ours, when its process is not
-    found.
-    """
+    """The capabilities missing from the daemon's bounding set, or from ours if its process is not found."""
     for pid_file in (Path("/run/docker.pid"), Path("/var/run/docker.pid")):
         if pid_file.exists() and (proc / pid_file.read_text().strip() / "status").exists():
             status = proc / pid_file.read_text().strip() / "status"
@@ -157,9 +151,8 @@ def problems(facts: HostFacts) -> list[str]:
 
 
 def candidates(facts: HostFacts) -> list[GuestProfile]:
-    """The profiles to try, the better first: all rights that the engine has but the clock's, then, where
-    it lacks none, `--privileged`.
-    """
+    """The profiles to try, best first: all of the daemon's capabilities except SYS_TIME, then `--privileged`
+    if it lacks none."""
     base = GuestProfile(
         withheld=tuple(sorted({*WITHHELD_CAPABILITIES, *facts.missing_capabilities})),
         host_user_namespace=facts.user_namespaces,

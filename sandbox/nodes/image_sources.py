@@ -24,20 +24,20 @@ class Release:
 BOOKWORM = Release("bookworm", "DEBIAN_12_64")
 TRIXIE = Release("trixie", "DEBIAN_13_64")
 FORKY = Release("forky", "UBUNTU_24_64")
-"""Debian's testing suite, which stands in for Ubuntu. Its versions move, so an image built from it may be
-newer than its tag says."""
+"""Debian's testing suite, a substitute for Ubuntu. Its versions move, so an image built from it may be newer
+than its tag says."""
 RELEASES = (BOOKWORM, TRIXIE, FORKY)
 
 
 @dataclass(frozen=True)
 class ImageSource:
-    """An image and the directory of `sandbox/images` that it can be built from.
+    """An image, and the directory of `sandbox/images` that it can be built from.
 
-    `upstream` is the name under which registries and the program know it; without one it is the sandbox's
-    own. `release`: what its packages are from; None where it has none. `modules`: the directory below with
-    the go.mod of its programs, and `go_seconds` what they usually take to be built, on two cores.
-    `is_told_its_name`: the build is given it as the argument IMAGE, where one source serves two names.
-    `on`: the image that it is built on, instead of its release's minimal system.
+    upstream: its name in registries and in the program; None for the sandbox's own images.
+    release: where its packages come from, if any. modules: the subdirectory with its programs' go.mod.
+    go_seconds: the usual time to build these programs on two cores.
+    takes_image_argument: pass the name as the build argument IMAGE, for a source that serves several names.
+    on: the image to build on, instead of the release's minimal system.
     """
 
     directory: str
@@ -45,17 +45,17 @@ class ImageSource:
     release: Release | None = BOOKWORM
     modules: str | None = None
     go_seconds: float | None = None
-    is_told_its_name: bool = False
+    takes_image_argument: bool = False
     on: "ImageSource | None" = None
 
     @property
     def path(self) -> Path:
-        """Where the source lies."""
+        """The source directory."""
         return SOURCES / self.directory
 
     @property
     def content(self) -> str:
-        """Twelve digits that follow from the names, modes and contents of the source's files."""
+        """A 12-digit hash of the names, modes and contents of the source's files."""
         own = content_hash(self.path)
         return own[:6] + self.on.content[:6] if self.on else own
 
@@ -66,7 +66,7 @@ class ImageSource:
 
     @property
     def repository(self) -> str:
-        """The name without the tag of an image of the sandbox's own."""
+        """The name, without a tag, of one of the sandbox's own images."""
         generation = "" if self.release in (BOOKWORM, None) else f"-{self.release.name}"
         return f"galera-swarm-{self.directory}{generation}"
 
@@ -75,14 +75,14 @@ NODES = {release: ImageSource("node", release=release) for release in RELEASES}
 """The servers with each release. The newest has the Rust coreutils, as Ubuntu has since 25.10."""
 NODES[FORKY] = ImageSource("uutils", release=FORKY, on=NODES[FORKY])
 SYSTEMD_NODE = ImageSource("node-systemd", on=NODES[BOOKWORM])
-"""Debian 12, since the systemd of Debian 13 resists a machine with version 1 of cgroups."""
+"""Debian 12, since the systemd of Debian 13 refuses to boot on a machine with cgroups v1."""
 VIRTUAL_MACHINE = ImageSource("vm", release=TRIXIE, on=NODES[TRIXIE])
 REGISTRY = ImageSource("registry", release=TRIXIE)
 DATABASE = ImageSource("mariadb", "mariadb:11.8", TRIXIE)
 DATABASE_ON_UUTILS = ImageSource(
     "uutils", "mariadb:11.8-uutils", TRIXIE, on=ImageSource("mariadb", release=TRIXIE)
 )
-"""No official image: it stands for those of MariaDB 12, which are based on Ubuntu 26.04."""
+"""Not an official image: it imitates those of MariaDB 12, which are based on Ubuntu 26.04."""
 SERVICES = (
     DATABASE,
     ImageSource("mariadb", "mariadb:10.11"),
@@ -90,7 +90,7 @@ SERVICES = (
     ImageSource("haproxy", "haproxy:3.2", FORKY),
     ImageSource("haproxy", "haproxy:3.0", TRIXIE),
     ImageSource("haproxy", "haproxy:2.6"),
-    ImageSource("wordpress", "wordpress:7.1-apache", TRIXIE, is_told_its_name=True),
+    ImageSource("wordpress", "wordpress:7.1-apache", TRIXIE, takes_image_argument=True),
     ImageSource("wordpress", "wordpress:6.8-apache", TRIXIE),
     ImageSource("wordpress", "wordpress:6.1-apache"),
     # A cluster of 3.6 has to be at 3.6.11 or later before its members become 3.7, one after another.
@@ -98,18 +98,18 @@ SERVICES = (
         ImageSource("etcd", f"quay.io/coreos/etcd:v{version}", None, modules=version, go_seconds=60.0)
         for version in ("3.7.4", "3.6.17", "3.6.6")
     ),
-    # Inside is 1.14, the last release that needs nothing without an open-source licence.
+    # Contains 1.14, the last release whose dependencies are all open source.
     *(
         ImageSource("consul", f"hashicorp/consul:{version}", modules=".", go_seconds=240.0)
         for version in ("2.1", "1.19.2")
     ),
     ImageSource("python", "python:3.13-slim", TRIXIE),
     ImageSource("python", "python:3.11-slim"),
-    ImageSource("aerospike", "aerospike/aerospike-server:8.1.2.3", is_told_its_name=True),
-    ImageSource("aerospike", "aerospike/aerospike-server-enterprise:8.1.2.3", is_told_its_name=True),
+    ImageSource("aerospike", "aerospike/aerospike-server:8.1.2.3", takes_image_argument=True),
+    ImageSource("aerospike", "aerospike/aerospike-server-enterprise:8.1.2.3", takes_image_argument=True),
     *(
-        ImageSource(directory, image, release, is_told_its_name=True)
-        # Today's default, and that of released versions, whose stacks keep it. Inside v3.13.2 is 3.5.
+        ImageSource(directory, image, release, takes_image_argument=True)
+        # Today's default, and that of released versions, whose stacks keep it. v3.13.2 contains 3.5.
         for directory, repository, *tags in (
             ("restic", "restic/restic", "0.19.1", "0.18.0"),
             ("restic", "restic/rest-server", "0.14.0", "0.13.0"),
@@ -131,9 +131,9 @@ def has_source(name: str) -> bool:
 
 
 def sources_of(names: Collection[str], served: Collection[str] = ()) -> list[ImageSource]:
-    """The sources of these images, as far as they have one.
+    """The sources of those of the named images that have one.
 
-    A stack always has a database: where none is asked for, or `served` already, the newest one's is added.
+    A stack always has a database, so the default one is added unless another is named or already `served`.
     """
     found = [source for source in SERVICES if source.upstream in names]
     databases = {source.upstream for source in SERVICES if source.directory == DATABASE.directory}
@@ -141,7 +141,7 @@ def sources_of(names: Collection[str], served: Collection[str] = ()) -> list[Ima
 
 
 def release_of(os_code: str) -> Release:
-    """What an order of that system gets: Debian 12 for one that the sandbox does not have."""
+    """The release that an order for this OS gets; Debian 12 if the sandbox does not have the OS."""
     return next((release for release in RELEASES if release.os_code == os_code), BOOKWORM)
 
 

@@ -1,9 +1,8 @@
-"""The images: pulled where a registry answers, else built from `sandbox/images/<name>/Dockerfile` under the
-same names.
+"""The images: pulled if a registry answers, else built from `sandbox/images/<name>` under the same name.
 
-Built images carry the hash of their source as a label and, the sandbox's own, as their tag, so that a second
-`up` only looks. They belong to the machine, not to one sandbox: they are expensive, so `down` keeps them
-unless it is told otherwise.
+A built image has the hash of its source as a label (the sandbox's own also as their tag), so a second `up`
+rebuilds nothing. Images are shared by all sandboxes of the machine and slow to build, so `down` keeps them
+unless it is given `--images`.
 """
 
 import os
@@ -23,14 +22,14 @@ from sandbox.nodes.progress import Progress
 from sandbox.nodes.pulls import Pulls
 
 STOCK_ONLY = "GALERA_SWARM_STOCK_IMAGES"
-"""The environment variable that wants the services' images as they are published, or an error."""
+"""An environment variable: use only the published service images, and fail rather than build them."""
 
 _NAMELESS = "<none>:<none>"
-"""What the engine calls an image whose name another one has got."""
+"""Docker's name for an image that has lost its tag to a newer one."""
 
 
 class Images:
-    """Brings images onto this machine's engine."""
+    """Pulls, builds and removes images in this machine's Docker."""
 
     def __init__(self, docker: Docker, layout: Layout, progress: Progress) -> None:
         self._docker = docker
@@ -68,11 +67,11 @@ class Images:
         return source.tag
 
     def node(self, os_code: str) -> str:
-        """The image of a server with that system, made if it is the first. Raises HostError."""
+        """The server image for that OS, built on first use. Raises HostError."""
         return self.ensure(NODES[release_of(os_code)])
 
     def nodes(self, os_codes: Collection[str]) -> list[ImageSource]:
-        """The servers' images for these systems; without any, one that is there, or Debian 12's."""
+        """The server images for these systems; without any, one that exists already, or Debian 12's."""
         asked = list(dict.fromkeys(NODES[release_of(code)] for code in os_codes))
         there = (each for each in NODES.values() if self._docker.inspect("image", each.tag) is not None)
         return asked or [next(there, NODES[BOOKWORM])]
@@ -82,7 +81,7 @@ class Images:
         return self._docker.inspect("image", name) is not None
 
     def fetch(self, name: str) -> str:
-        """Have an image that nothing here can build. Raises HostError, which says what there is."""
+        """Pull an image that has no source here. Raises HostError, which lists the buildable versions."""
         if self.has(name):
             return name
         reason = self._pulls.pull(name)
@@ -139,9 +138,9 @@ class Images:
                 f"--label={CONTENT_LABEL}={source.content}",
                 f"--tag={source.tag}",
                 *([f"--build-arg=BASE={base}"] if source.release else []),
-                # Without a value, which the engine then takes from the environment and keeps nowhere.
+                # Without a value, so that Docker takes it from the environment and does not store it.
                 *(f"--build-arg={name}" for name in environment),
-                *([f"--build-arg=IMAGE={source.tag}"] if source.is_told_its_name else []),
+                *([f"--build-arg=IMAGE={source.tag}"] if source.takes_image_argument else []),
                 str(context),
                 purpose=f"build the image {source.tag}",
                 environment=environment,
@@ -168,6 +167,6 @@ class Images:
 
 
 def _is_ours(name: str) -> bool:
-    """Whether the sandbox gives images this name. Those that people build on its images inherit its label."""
+    """Whether the name is one of the sandbox's. The label is not enough, since derived images inherit it."""
     known = {_NAMELESS, *(source.tag for source in SERVICES), *(release.base for release in RELEASES)}
     return name in known or name.startswith("galera-swarm-")

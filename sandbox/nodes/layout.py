@@ -1,7 +1,7 @@
-"""Where things are and what they are called: the state directory, the labels, the fixed addresses.
+"""The sandbox's paths, Docker labels and fixed addresses.
 
-Every object of a sandbox carries the label `galera-swarm.sandbox=<id>` and is found by it. The id follows
-from the checkout's path, so that even a sandbox whose state directory was deleted can be found and removed.
+Every Docker object of a sandbox has the label `galera-swarm.sandbox=<id>`. The id is derived from the
+checkout's path, so that a sandbox can be found and removed even after its state directory was deleted.
 """
 
 import hashlib
@@ -30,7 +30,7 @@ API_PORT = 18080
 API_PATH = "/xmlrpc/v3.1"
 API_USERNAME = "sandbox"
 API_KEY = "sandbox-key"
-"""Known to everybody: the API answers on the loopback interface only, and nothing behind it costs money."""
+"""Not a secret: the API listens only on loopback, and nothing behind it costs money."""
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class Layout:
 
     @property
     def sandbox_id(self) -> str:
-        """Ten hexadecimal digits that follow from the checkout's path."""
+        """A 10-digit hash of the checkout's path."""
         return hashlib.sha256(str(self.checkout.resolve()).encode()).hexdigest()[:10]
 
     @property
@@ -63,7 +63,7 @@ class Layout:
 
     @property
     def disks(self) -> Path:
-        """The files behind the servers' further disks."""
+        """The backing files of the servers' data disks."""
         return self.state / "disks"
 
     @property
@@ -83,7 +83,6 @@ class Layout:
 
     @property
     def https_certificate(self) -> Path:
-        """The certificate of it."""
         return self.https / "certificate.pem"
 
     @property
@@ -141,7 +140,7 @@ class Layout:
 
     @property
     def https_container(self) -> str:
-        """The name of the container that answers HTTPS for it."""
+        """The name of the container that serves the local registry over HTTPS."""
         return f"galera-swarm-{self.sandbox_id}-registry-https"
 
 

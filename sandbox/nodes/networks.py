@@ -1,9 +1,8 @@
 """The sandbox's two networks. The private one is eth0 of every server, the public one eth1, as in the cloud.
 
-Order: the engine hands out interfaces of equal rank by the networks' names, and "…private" sorts before
-"…public". Both must therefore be of one rank: the private network is not `--internal`, it only translates no
-addresses, so nothing beyond the machine answers over it. The default route, which the engine then lays
-through eth0, is corrected by the server's init.
+Docker orders interfaces of equal priority by network name, and "…private" sorts before "…public". To keep the
+priorities equal, the private network is not `--internal`; it only has no NAT, so it reaches nothing beyond
+the machine. Docker then sets the default route through eth0, which the server's init corrects.
 """
 
 from dataclasses import dataclass
@@ -25,7 +24,7 @@ from sandbox.nodes.layout import (
 
 @dataclass(frozen=True)
 class NetworkPlan:
-    """One network as it has to be."""
+    """The desired settings of one network."""
 
     name: str
     subnet: str
@@ -57,9 +56,7 @@ def create_command(plan: NetworkPlan, layout: Layout) -> list[str]:
 
 
 def ensure_networks(docker: Docker, layout: Layout) -> None:
-    """Make the networks that are not there. Raises HostError when one belongs to another checkout or its
-    addresses are taken.
-    """
+    """Create missing networks. Raises HostError if one is another checkout's, or its subnet is in use."""
     for plan in PLANS:
         record = docker.inspect("network", plan.name)
         if record is None:

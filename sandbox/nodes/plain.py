@@ -13,7 +13,7 @@ from sandbox.nodes.guest import hand_over
 from sandbox.nodes.layout import PRIVATE_GATEWAY, PUBLIC_GATEWAY, PUBLIC_NETWORK, Layout
 
 PLAIN_LABEL = "galera-swarm.plain"
-#: The last numbers of their addresses. The API hands addresses out from the other end.
+#: The last octets of their addresses. The API assigns addresses from the low end.
 NUMBERS = range(200, 250)
 #: Far from the ids of the API's guests.
 _FIRST_ID = 900_000_000
@@ -22,12 +22,12 @@ _SETUP_SECONDS = 600.0
 
 @dataclass(frozen=True, kw_only=True)
 class Shape:
-    """How a server differs from one that takes root's key on port 22, has two interfaces and nothing else.
+    """How a server differs from the default: root's key on port 22, two interfaces, and nothing installed.
 
     user: logs in instead of root, and has passwordless sudo.
     behind: the plain server that is its jump host; SSH from anywhere else is refused.
     nat: SSH answers at a forwarded port of 127.0.0.1, which is on none of its interfaces.
-    docker: Docker runs with a daemon.json of its own, and a container serves port 8080.
+    docker: Docker runs with its own daemon.json, and a container serves port 8080.
     systemd: it boots systemd, and `reboot` also resets its network and packet filter.
     """
 
@@ -45,7 +45,7 @@ class Shape:
 
 @dataclass(frozen=True, kw_only=True)
 class PlainServer:
-    """One of them. `number` is the last part of its addresses."""
+    """A plain server. `number` is the last octet of its addresses."""
 
     name: str
     number: int
@@ -53,7 +53,7 @@ class PlainServer:
 
     @property
     def guest_id(self) -> int:
-        """What its container and disks are named by."""
+        """The id in the names of its container and disks."""
         return _FIRST_ID + self.number
 
     @property
@@ -76,7 +76,7 @@ class PlainServer:
 
 
 def plain_servers(docker: Docker, layout: Layout) -> dict[str, PlainServer]:
-    """All of them by name, as their containers' labels tell."""
+    """All plain servers by name, from their containers' labels."""
     wanted = (f"--filter=label={layout.label}", f"--filter=label={PLAIN_LABEL}")
     shown = f'--format={{{{.Label "{PLAIN_LABEL}"}}}}'
     labels = map(json.loads, docker.listed("ps", "--all", *wanted, shown, purpose="list the plain servers"))
@@ -100,7 +100,7 @@ def entry(server: PlainServer, others: dict[str, PlainServer]) -> dict[str, Any]
 
 
 def start(driver: DockerDriver, server: PlainServer, public_key: str) -> None:
-    """Make its container, whose host name is not its name in a stack. Raises HostError."""
+    """Create its container, with a host name that differs from its name in a stack. Raises HostError."""
     shape = server.shape
     spec = NodeSpec(
         guest_id=server.guest_id,
@@ -123,7 +123,7 @@ def start(driver: DockerDriver, server: PlainServer, public_key: str) -> None:
 
 
 def give_shape(driver: DockerDriver, server: PlainServer, jump: PlainServer | None) -> None:
-    """Set it up as its owner would have. Raises HostError."""
+    """Configure the server according to its shape. Raises HostError."""
     shape, docker, container = server.shape, driver.docker, driver.layout.container(server.guest_id)
     arguments = (
         shape.user,

@@ -1,7 +1,7 @@
-"""The power of the servers that are containers.
+"""Power control for the servers' containers.
 
-A server that was powered off on purpose has an empty file that says so: everything else can be brought back
-after the machine or its engine went down.
+A server that was powered off on purpose has a marker file, so that all others can be restarted after the
+machine or Docker went down.
 """
 
 import threading
@@ -17,15 +17,15 @@ from sandbox.nodes.guest import RESCUE_FILE, disk_files, hand_over
 from sandbox.nodes.layout import GUEST_LABEL, Layout
 
 STOP_SECONDS = 60
-"""Grace for an orderly power off: the engine inside needs up to ten seconds for its own containers."""
+"""The grace period of a shutdown; the Docker inside needs up to ten seconds for its own containers."""
 LISTING_SECONDS = 0.5
-"""For how long a listing of power states is taken as current."""
+"""How long a listing of power states is cached."""
 
 _STATES: dict[str, PowerState] = {"running": "RUNNING", "paused": "PAUSED"}
 
 
 class Power:
-    """Switches servers by their ids. As for the driver: one call at a time for each."""
+    """Switches servers by id. As with the driver, only one call at a time per server."""
 
     def __init__(self, layout: Layout, docker: Docker, disks: Disks) -> None:
         self._layout = layout
@@ -59,20 +59,19 @@ class Power:
         return _STATES.get(self._container_states().get(str(guest_id), ""), "HALTED")
 
     def container_state(self, guest_id: int) -> str | None:
-        """The engine's word for the state just now; None without a container."""
+        """Docker's current status of the container; None if there is no container."""
         record = self._docker.inspect("container", self._layout.container(guest_id))
         return str(record["State"]["Status"]) if record else None
 
     def start(self, guest_id: int) -> None:
-        """Hand the loop devices' present numbers over, then start. Without that order a server boots without
-        its disks.
-        """
+        """Copy the loop devices' current numbers in, then start; otherwise the server would miss its
+        disks."""
         hand_over(self._docker, self._layout, guest_id, disk_files(self._disks.attach(guest_id)))
         self._run("start", guest_id)
         self._forget_listing()
 
     def stop(self, guest_id: int) -> None:
-        """End it in order, whether or not it is meant to stay off."""
+        """Shut the server down gracefully, without marking it as powered off."""
         self._resume(guest_id)
         self._run("stop", guest_id, f"--time={STOP_SECONDS}", timeout_seconds=STOP_SECONDS + 60.0)
 
@@ -93,7 +92,7 @@ class Power:
         return (self._layout.halted / str(guest_id)).exists()
 
     def forget(self, guest_id: int) -> None:
-        """Whatever becomes of this id next was never powered off."""
+        """Remove the marker that the server was powered off on purpose."""
         (self._layout.halted / str(guest_id)).unlink(missing_ok=True)
         self._forget_listing()
 
@@ -155,7 +154,7 @@ class Power:
             self._run("unpause", guest_id)
 
     def _container_states(self, *, fresh: bool = False) -> dict[str, str]:
-        """The engine's word for the state of each server, by guest id."""
+        """Docker's status of each server's container, by guest id."""
         with self._listing_lock:
             taken, states = self._listing
             if not fresh and time.monotonic() - taken < LISTING_SECONDS:

@@ -1,7 +1,6 @@
-"""Which profile makes a server on this machine, found out with a throw-away container, and what such a server
-can do.
+"""Finds a profile that works on this machine, and the features of its servers, with a throw-away container.
 
-The answer is kept for as long as the machine's boot, its engine and the servers' image stay the same.
+The result is cached until the machine reboots, or Docker or the server image changes.
 """
 
 import json
@@ -23,7 +22,7 @@ OPTIONAL_FEATURES: Mapping[str, str] = {
     "ipvs": "endpoint mode vip and the ingress mesh",
     "esp": "an encrypted overlay network",
 }
-"""What a server can be without, and what its config then cannot choose."""
+"""Features that a server may lack, and the settings that are then unavailable."""
 
 
 def try_profile(docker: Docker, layout: Layout, profile: GuestProfile, image: str) -> dict[str, bool]:
@@ -86,7 +85,7 @@ def choose_profile(
 
 def _identity(facts: HostFacts, image: str) -> str:
     boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
-    # The tag follows from the source, which servers of all systems share.
+    # The tag is the hash of the source, which the images of all releases share.
     return f"{boot} {facts.engine} {image.partition(':')[2]} {','.join(sorted(facts.missing_capabilities))}"
 
 

@@ -33,16 +33,16 @@ class Progress:
         began, ended = time.monotonic(), threading.Event()
         self.say(text + (f" (usually {usual_seconds:.0f} s)" if usual_seconds else ""))
 
-        def tell() -> None:
+        def report() -> None:
             while not ended.wait(EVERY_SECONDS):
                 taken = time.monotonic() - began
                 rest = (usual_seconds or 0.0) - taken
                 self.say(f"  {text}: {taken:.0f} s" + (f", about {rest:.0f} s left" if rest > 0 else ""))
 
-        teller = threading.Thread(target=tell, daemon=True)
-        teller.start()
+        reporter = threading.Thread(target=report, daemon=True)
+        reporter.start()
         try:
             yield
         finally:
             ended.set()
-            teller.join()
+            reporter.join()

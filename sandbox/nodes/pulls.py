@@ -1,4 +1,4 @@
-"""Images from registries, and quickly the news that none gives one."""
+"""Pulls images, and gives up quickly if no registry answers."""
 
 import os
 import subprocess
@@ -9,13 +9,13 @@ from sandbox.nodes.docker_cli import Docker, last_line
 from sandbox.nodes.layout import Layout
 from sandbox.nodes.progress import Progress
 
-FIRST_WORD_SECONDS = 15.0
-"""A registry that has not even named the image by then counts as not reachable."""
+FIRST_OUTPUT_SECONDS = 15.0
+"""A pull that has printed nothing by then counts as unreachable."""
 PULL_SECONDS = 900.0
 
 
 class Pulls:
-    """Pulls images onto this machine's engine, and notes down which."""
+    """Pulls images into this machine's Docker, and records them for `down --images`."""
 
     def __init__(self, docker: Docker, layout: Layout, progress: Progress) -> None:
         self._docker = docker
@@ -23,7 +23,7 @@ class Pulls:
         self._progress = progress
 
     def pull(self, name: str) -> str | None:
-        """Pull the image; why it could not be, or None if it was."""
+        """Pull the image. Returns None, or the reason why that failed."""
         with self._progress.during(f"pulling {name}"):
             reason = self._pulled(name)
         if reason is not None:
@@ -31,16 +31,16 @@ class Pulls:
         return reason
 
     def _pulled(self, name: str) -> str | None:
-        with tempfile.TemporaryFile() as words, tempfile.TemporaryFile() as complaint:
+        with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
             process = subprocess.Popen(
                 [self._docker.program, "pull", name],
                 stdin=subprocess.DEVNULL,
-                stdout=words,
-                stderr=complaint,
+                stdout=stdout,
+                stderr=stderr,
             )
             began = time.monotonic()
             while process.poll() is None:
-                limit = PULL_SECONDS if os.fstat(words.fileno()).st_size else FIRST_WORD_SECONDS
+                limit = PULL_SECONDS if os.fstat(stdout.fileno()).st_size else FIRST_OUTPUT_SECONDS
                 if time.monotonic() - began > limit:
                     process.kill()
                 time.sleep(0.05)
@@ -48,5 +48,5 @@ class Pulls:
                 with self._layout.fetched.open("a") as stream:
                     stream.write(f"{name}\n")
                 return None
-            complaint.seek(0)
-            return last_line(complaint.read()) if process.returncode > 0 else "it does not answer"
+            stderr.seek(0)
+            return last_line(stderr.read()) if process.returncode > 0 else "it does not answer"

@@ -1,8 +1,7 @@
-"""The local registry: a container on the private network that the servers' engines use as their mirror of
-Docker Hub.
+"""The local registry: a container on the private network, which the servers use as their Docker Hub mirror.
 
-Images go in over HTTP by the registry's own API, as uncompressed layers: a server that pulls then spends its
-time on unpacking only, and this machine's engine needs no configuration to trust an unencrypted registry.
+Images are uploaded through the registry's HTTP API, with uncompressed layers. So a pull only has to unpack,
+    and this machine's Docker needs no configuration to trust an unencrypted registry.
 Like the official images, each is an index of several platforms. Only this machine's has any content.
 """
 
@@ -16,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
-from sandbox.nodes import https_door
+from sandbox.nodes import https_registry
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.errors import HostError
 from sandbox.nodes.layout import (
@@ -67,15 +66,16 @@ def repository_of(image: str) -> tuple[str, str]:
 
 
 def short_name(image: str) -> str:
-    """The name that an image of Docker Hub has without the parts that go without saying."""
+    """A Docker Hub image's name without the default prefixes."""
     return image.removeprefix("docker.io/").removeprefix("library/")
 
 
 def is_servable(image: str) -> bool:
-    """Whether servers ask the local registry for the image: one by a digest, or of another registry, they
-    fetch from where it is.
-    """
-    return "@" not in image and _other_registry(short_name(image)).rstrip("/") in ("", *https_door.REGISTRIES)
+    """Whether servers pull the image from the local registry, as opposed to by digest or from elsewhere."""
+    return "@" not in image and _other_registry(short_name(image)).rstrip("/") in (
+        "",
+        *https_registry.REGISTRIES,
+    )
 
 
 def _other_registry(image: str) -> str:
@@ -121,9 +121,7 @@ class Registry:
         self._await_answer()
 
     def publish(self, image: str) -> bool:
-        """Put the image, as this machine's engine has it, into the registry; False when it is there. Raises
-        HostError.
-        """
+        """Upload the image from this machine's Docker; False if it is there already. Raises HostError."""
         record = self._docker.inspect("image", image)
         if record is None:
             message = f"The image {image} is not on this machine; run 'galera-swarm sandbox images' first."
@@ -142,9 +140,7 @@ class Registry:
         return True
 
     def serves(self, image: str) -> bool:
-        """Whether the image is there, be it that somebody else has put it there; also before the registry
-        runs.
-        """
+        """Whether the registry's store has the image, whoever uploaded it. Works while it is stopped."""
         repository, tag = repository_of(image)
         kept = self._layout.registry_store / "docker/registry/v2/repositories" / repository
         return (kept / "_manifests/tags" / tag / "current/link").exists()

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from sandbox.nodes import apt
-from sandbox.nodes.apt import Source, debian_sources, way_to
+from sandbox.nodes.apt import Source, config_for, debian_sources
 from sandbox.nodes.errors import HostError
 from sandbox.nodes.image_sources import BOOKWORM, TRIXIE
 
@@ -128,7 +128,7 @@ def test_another_release_comes_from_the_machines_own_mirrors(
 ) -> None:
     for name, content in files.items():
         (etc / name).write_text(content)
-    assert way_to(TRIXIE).lines == expected
+    assert config_for(TRIXIE).lines == expected
 
 
 @needs_apt
@@ -147,7 +147,7 @@ def test_no_image_carries_the_password_of_a_mirror(etc: Path, mirror: str, login
     (etc / "auth.conf.d").mkdir()
     (etc / "auth.conf.d" / "mirror.conf").write_text(f"# ours\n{login}")
     (etc / "sources.list").write_text(f"deb {mirror} bookworm main\ndeb {mirror} bookworm-updates main\n")
-    assert way_to(TRIXIE).lines == OFFICIAL
+    assert config_for(TRIXIE).lines == OFFICIAL
 
 
 @needs_apt
@@ -158,7 +158,7 @@ def test_a_list_of_mirrors_stands_for_its_first(etc: Path) -> None:
     (etc / "sources.list").write_text(
         "".join(f"deb mirror+file:{etc}/mirrors {suite} main\n" for suite in ("bookworm", "bookworm-updates"))
     )
-    assert way_to(BOOKWORM).hosts == "near.example.com"
+    assert config_for(BOOKWORM).hosts == "near.example.com"
 
 
 @needs_apt
@@ -168,7 +168,7 @@ def test_a_mirror_with_https_brings_the_authorities_that_the_machine_trusts(etc:
         f'Acquire {{ https::CaInfo "{etc}/ours.pem"; Check-Valid-Until "false"; Languages "none"; }};'
     )
     (etc / "sources.list").write_text(LINES.replace("http://mirror", "https://mirror"))
-    files = way_to(TRIXIE).files
+    files = config_for(TRIXIE).files
     assert files["certificates.pem"] == b"an authority"
     settings = files["apt.conf.d/90machine"].decode().splitlines()
     assert 'Acquire::https::CaInfo "/etc/apt/certificates.pem";' in settings
@@ -198,7 +198,7 @@ def test_builds_and_servers_use_the_machines_proxy(
     (etc / "apt.conf.d" / "proxy").write_text(setting)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
-    way = way_to(TRIXIE)
+    way = config_for(TRIXIE)
     assert way.proxies == ({"http_proxy": here} if here else {})
     assert here is None or here.encode() not in b"".join(way.files.values())
     assert apt.settings_on_server(TRIXIE) == (f'Acquire::http::Proxy "{there}";\n' if there else "")
@@ -208,12 +208,12 @@ def test_builds_and_servers_use_the_machines_proxy(
 def test_sources_that_apt_cannot_read_are_no_reason_to_go_elsewhere(etc: Path) -> None:
     (etc / "sources.list").write_text("deb http://mirror.example.com/debian\n")
     with pytest.raises(HostError, match="apt cannot say where Debian's packages are: E: "):
-        way_to(TRIXIE)
+        config_for(TRIXIE)
 
 
 def test_a_machine_without_apt_gets_debians_own_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "/nowhere")
-    assert way_to(TRIXIE).lines == OFFICIAL
+    assert config_for(TRIXIE).lines == OFFICIAL
 
 
 def test_once_the_lists_are_there_an_archive_says_itself_that_it_is_debians() -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from sandbox.nodes import apt, base_system
-from sandbox.nodes.apt import Source, Way
+from sandbox.nodes.apt import AptConfig, Source
 from sandbox.nodes.base_system import BaseSystems, mmdebstrap_command
 from sandbox.nodes.errors import HostError
 from sandbox.nodes.image_sources import BOOKWORM, TRIXIE
@@ -15,12 +15,12 @@ from sandbox.nodes.layout import Layout
 from sandbox.nodes.progress import Progress
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
-WAY = Way(sources=(Source("http://me:secret@mirror.example.com/debian", "trixie"),))
+WAY = AptConfig(sources=(Source("http://me:secret@mirror.example.com/debian", "trixie"),))
 
 
 @pytest.fixture
 def layout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Layout:
-    monkeypatch.setattr(apt, "way_to", lambda release: WAY)
+    monkeypatch.setattr(apt, "config_for", lambda release: WAY)
     layout = Layout(tmp_path)
     layout.state.mkdir()
     return layout
@@ -44,7 +44,9 @@ def test_a_stock_system_is_given_the_machines_way_once(layout: Layout) -> None:
 def test_another_mirror_makes_another_base(layout: Layout, monkeypatch: pytest.MonkeyPatch) -> None:
     docker = FakeDocker(records={("image", "debian:trixie-slim"): {}})
     first, _ = bases(docker, layout).ensure(TRIXIE)
-    monkeypatch.setattr(apt, "way_to", lambda release: Way(sources=(Source("http://x/debian", "trixie"),)))
+    monkeypatch.setattr(
+        apt, "config_for", lambda release: AptConfig(sources=(Source("http://x/debian", "trixie"),))
+    )
     assert bases(docker, layout).ensure(TRIXIE)[0] != first
 
 

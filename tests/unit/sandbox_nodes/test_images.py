@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from sandbox.nodes import apt, images
-from sandbox.nodes.apt import Source, Way
+from sandbox.nodes.apt import AptConfig, Source
 from sandbox.nodes.errors import HostError
 from sandbox.nodes.image_sources import (
     BOOKWORM,
@@ -31,8 +31,8 @@ NODE = NODES[BOOKWORM]
 @pytest.fixture
 def layout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Layout:
     """Where Debian's packages come from is nothing to these tests, and this machine's apt is slow to tell."""
-    way = Way(sources=(Source("http://mirror.example.com/debian", "trixie"),))
-    monkeypatch.setattr(apt, "way_to", lambda release: way)
+    way = AptConfig(sources=(Source("http://mirror.example.com/debian", "trixie"),))
+    monkeypatch.setattr(apt, "config_for", lambda release: way)
     layout = Layout(tmp_path)
     layout.state.mkdir()
     return layout

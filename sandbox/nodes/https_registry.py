@@ -1,8 +1,8 @@
-"""Registries other than Docker Hub: a second container over the local registry's store, with HTTPS.
+"""Imitates registries other than Docker Hub, with a second container that serves the local store by HTTPS.
 
-An engine's `registry-mirrors` stand for Docker Hub alone. An image of another registry is asked for at that
-registry by HTTPS. The servers find its name in their hosts file, with this container's address, and its
-certificate where their engine looks for the authorities of that registry.
+Docker's `registry-mirrors` apply only to Docker Hub; other images are pulled from their own registry by
+HTTPS. So the servers' hosts file maps that registry's name to this container, and their Docker is given its
+certificate as that registry's CA.
 """
 
 from datetime import UTC, datetime, timedelta
@@ -16,14 +16,14 @@ from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import HTTPS_ADDRESS, PRIVATE_NETWORK, ROLE_LABEL, Layout
 
 REGISTRIES = ("quay.io",)
-"""Whose images the sandbox has sources for."""
+"""The registries whose images the sandbox can build."""
 
 _VALID = timedelta(days=3650)
 _INSIDE = "/etc/registry-https"
 
 
 def ensure(docker: Docker, layout: Layout, image: str) -> None:
-    """Have the certificate, and the container running from `image`."""
+    """Create the certificate and start the container from `image`, unless both exist."""
     _ensure_certificate(layout)
     record = docker.inspect("container", layout.https_container)
     if record is not None and record["Config"]["Image"] != image:
@@ -57,7 +57,7 @@ def run_command(layout: Layout, image: str) -> list[str]:
 
 
 def first_boot_files(layout: Layout) -> dict[str, tuple[int, str]]:
-    """What a server is handed over so that its engine trusts the container in these registries' names."""
+    """The files that make a server's Docker trust the container under these registries' names."""
     if not layout.https_certificate.exists():
         return {}
     certificate = layout.https_certificate.read_text()
