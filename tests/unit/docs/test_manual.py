@@ -1,4 +1,4 @@
-"""The manual uses the field's terms, builds with MkDocs, and keeps old links working."""
+"""The manual uses the field's terms, builds with MkDocs, and keeps old alerts' links working."""
 
 import re
 import subprocess
@@ -38,10 +38,7 @@ SEARCH_TERMS = (
     "split brain", "flow control",
 )  # fmt: skip
 
-#: The pages of release 0.2.0, and the headings that its alerts link to.
-OLD_PAGES = """aerospike any-container architecture backup configuration consul etcd figures galera
-    galera-homogeneous load-balancer monitoring operations outputs percona real-cloud sandbox tls
-    troubleshooting upgrades wordpress"""
+#: The headings of operations.md that the alerts of release 0.2.0 link to.
 OLD_ANCHORS = """a-disk-fills-up a-load-balancer-is-down a-member-is-parked a-server-is-lost-for-good
     a-service-ends-again-and-again certificates consul-has-no-leader etcd-needs-help monitoring-sees-nothing
     the-quorum-is-lost the-site-does-not-answer the-swarm-has-no-leader what-to-watch
@@ -86,14 +83,8 @@ def test_a_search_for_the_term_finds_more_than_the_glossary(term: str) -> None:
     assert any(re.search(rf"\b{term}\b", page.read_text(), flags) for page in pages)
 
 
-def test_old_links_keep_working() -> None:
-    assert [name for name in OLD_PAGES.split() if not (DOCS / f"{name}.md").exists()] == []
+def test_the_links_in_old_alerts_keep_working() -> None:
     assert set(OLD_ANCHORS.split()) <= anchors(DOCS / "operations.md")
-
-
-def test_old_pages_only_forward() -> None:
-    pages = [DOCS / f"{name}.md" for name in OLD_PAGES.split() if name != "operations"]
-    assert [page.name for page in pages if len(page.read_text().splitlines()) > 1] == []
 
 
 @pytest.mark.parametrize("alert", ALERTS)
