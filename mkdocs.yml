@@ -14,9 +14,9 @@ validation:
   omitted_files: warn
   unrecognized_links: warn
   anchors: warn
-# The pages at the top level only forward old links.
+# operations.md only forwards the links in alerts of older deployments.
 not_in_nav: |
-  /*.md
+  /operations.md
   /adr/0*.md
 nav:
   - Home: index.md
@@ -50,6 +50,7 @@ nav:
       - how-to/upgrade-docker.md
       - how-to/softlayer.md
       - how-to/project.md
+      - how-to/update.md
       - how-to/team.md
       - how-to/homogeneous.md
       - how-to/percona.md
@@ -90,4 +91,5 @@ nav:
       - explanation/discovery.md
       - explanation/security.md
       - explanation/architecture.md
+      - explanation/scope.md
       - adr/README.md
