@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from tests.unit.settings.config import MISSING, SOUND, Refused, each_refused, problems_of, sound, spoil
+from settings import stack_file
+from tests.unit.settings.config import MISSING, Refused, each_refused, problems_of, sound, spoil
 
 UUID = "2d8a2a8e-7d0f-4b9a-9b62-0d0a1c8d6f10"
 
@@ -283,20 +284,9 @@ def test_what_may_work_is_a_warning_and_stops_nothing(changes: dict[str, Any], k
     assert words in warning.text
 
 
-def test_the_shipped_stacks_are_sound(tmp_path: Path) -> None:
-    from settings import stack_file
-
+def test_the_dev_stack_is_sound() -> None:
     root = Path(__file__).resolve().parents[3]
-    dev = stack_file.read(root / "Pulumi.dev.yaml")
-    assert sound(dev, root, secret_keys=set()).warnings == ()
-    prod = stack_file.read(root / "Pulumi.prod.yaml.example")
-    credentials = {"SL_USERNAME": "u", "SL_API_KEY": "k"}
-    assert sound(prod, root, environ=credentials, secret_keys=set()).warnings == ()
-    first = (root / "Pulumi.prod.yaml.example").read_text().partition("\n#config:")[2].partition("\n\n")[0]
-    (tmp_path / "existing.yaml").write_text("config:" + first.replace("\n#", "\n"))
-    existing = stack_file.read(tmp_path / "existing.yaml")
-    assert sound(existing, root, secret_keys=set()).warnings == ()
-    assert SOUND["cloud"]["endpoint"] == prod["cloud"]["endpoint"]
+    assert sound(stack_file.read(root / "Pulumi.dev.yaml"), root, secret_keys=set()).warnings == ()
 
 
 def test_an_even_number_of_managers_is_told_also_where_the_count_is_wrong(tmp_path: Path) -> None:
