@@ -22,7 +22,7 @@ from providers import (
 )
 from tests.unit.providers.declared_of_galera import OF_GALERA, SSH
 
-#: Where they are from.
+#: The packages that define them.
 MODULES = (
     aerospike,
     backup,

@@ -1,10 +1,10 @@
-"""A swarm manager for tests of what is made of one answer."""
+"""A fake swarm manager, for tests that parse the output of one command."""
 
 from providers.ssh import Completed, Session
 
 
 class FakeManager(Session):
-    """Gives one answer, whatever it is told."""
+    """Returns the same result for every command."""
 
     def __init__(self, stdout: str, exit_status: int = 0, stderr: str = "") -> None:
         self.name = "10.140.0.1"

@@ -1,4 +1,4 @@
-"""What a command does on a server whose programs are fakes, run by this machine's plain shell."""
+"""Runs a server's command in this machine's shell, with fake programs on the PATH."""
 
 import os
 import subprocess

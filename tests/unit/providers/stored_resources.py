@@ -1,4 +1,4 @@
-"""What a stack keeps of each resource: the inputs in `stored_resources.json` are those of the last release.
+"""Writes `stored_resources.json`, the inputs that the last release stored for each resource.
 
 After a release: `python -m tests.unit.providers.stored_resources`.
 """
@@ -19,7 +19,7 @@ FILE = Path(__file__).with_suffix(".json")
 
 
 def declared(declare: Callable[[], Resource]) -> tuple[ResourceProvider, dict[str, Any]]:
-    """A resource's provider, and its inputs as the engine is given them, secrets opened."""
+    """A resource's provider, and the inputs that it passes to Pulumi, with secrets unwrapped."""
 
     async def inputs() -> tuple[ResourceProvider, dict[str, Any]]:
         with mock.patch.object(Resource, "__init__", return_value=None) as base:
@@ -33,7 +33,7 @@ def declared(declare: Callable[[], Resource]) -> tuple[ResourceProvider, dict[st
 
 
 def checked(name: str, before: dict[str, Any]) -> tuple[ResourceProvider, dict[str, Any]]:
-    """The provider, and the inputs as it wants them to be kept after those of `before`."""
+    """The provider, and the inputs that its `check` returns for the old inputs `before`."""
     provider, inputs = declared(RESOURCES[name][0])
     result = provider.check(dict(before), inputs)
     assert not result.failures, [failure.reason for failure in result.failures]

@@ -9,8 +9,6 @@ from providers.arguments import all_but, inputs_of
 
 @dataclass(frozen=True, kw_only=True)
 class Args:
-    """Of nothing in particular."""
-
     server: str
     timeout_seconds: int = 5
 
@@ -20,6 +18,6 @@ def test_every_argument_is_an_input_and_counts_unless_it_is_left_out() -> None:
     assert all_but(inputs_of(Args), "timeout_seconds") == ("server",)
 
 
-def test_what_is_no_input_cannot_be_left_out() -> None:
+def test_an_unknown_name_cannot_be_left_out() -> None:
     with pytest.raises(ValueError, match="timeout cannot be left out of server, timeout_seconds"):
         all_but(inputs_of(Args), "timeout")

@@ -16,7 +16,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> FakeClock:
     return fake
 
 
-def test_it_ends_when_nothing_moves(clock: FakeClock) -> None:
+def test_it_times_out_without_progress(clock: FakeClock) -> None:
     turns = sum(1 for _ in Patience(60.0).pauses())
     assert 60.0 < clock.now < 60.0 + 2 * LONGEST_PAUSE_SECONDS
     assert turns > 30
@@ -29,7 +29,7 @@ def test_it_polls_quickly_at_first(clock: FakeClock) -> None:
     assert clock.now < 1.2
 
 
-def test_it_goes_on_for_as_long_as_something_moves(clock: FakeClock) -> None:
+def test_it_continues_while_there_is_progress(clock: FakeClock) -> None:
     patience = Patience(60.0)
     clock.on_sleep = lambda: patience.saw("kilobytes", min(int(clock.now), 500)) and None
     for _ in patience.pauses():
@@ -37,7 +37,7 @@ def test_it_goes_on_for_as_long_as_something_moves(clock: FakeClock) -> None:
     assert 560.0 < clock.now < 570.0
 
 
-def test_the_first_sight_is_no_progress(clock: FakeClock) -> None:
+def test_the_first_value_is_no_progress(clock: FakeClock) -> None:
     patience = Patience(10.0)
     assert not patience.saw("state", "Joiner")
     assert not patience.saw("state", "Joiner")
@@ -54,43 +54,43 @@ def test_a_report_is_due_every_ten_seconds(clock: FakeClock, capsys: pytest.Capt
     assert lines[0].startswith("galera-2: receives an SST (1")
 
 
-def test_it_looks_again_after_an_error_that_passes(clock: FakeClock) -> None:
+def test_it_retries_after_a_transient_error(clock: FakeClock) -> None:
     seen = iter([NotYet("starts"), OSError("broke off"), 7])
     let_go: list[float] = []
 
-    def look() -> int | NotYet:
+    def poll() -> int | NotYet:
         one = next(seen)
         if isinstance(one, OSError):
             raise one
         return one
 
     found = Patience(60.0).until(
-        look, who="galera-2", gives_up=int, passing=(OSError,), let_go=lambda: let_go.append(clock.now)
+        poll, who="galera-2", gives_up=int, passing=(OSError,), let_go=lambda: let_go.append(clock.now)
     )
     assert (found, len(let_go)) == (7, 1)
 
 
-def test_an_error_that_does_not_pass_ends_the_wait(clock: FakeClock) -> None:
-    def look() -> int | NotYet:
+def test_any_other_error_ends_the_wait(clock: FakeClock) -> None:
+    def poll() -> int | NotYet:
         raise ValueError
 
     with pytest.raises(ValueError):  # noqa: PT011
-        Patience(60.0).until(look, who="galera-2", gives_up=int, passing=(OSError,))
+        Patience(60.0).until(poll, who="galera-2", gives_up=int, passing=(OSError,))
     assert clock.now < 1.0
 
 
 @pytest.mark.parametrize(("by_reason", "ends", "last"), [(False, 60.0, "step 1"), (True, 160.0, "step 2")])
-def test_another_reason_is_progress_only_where_that_is_said(
+def test_a_new_reason_is_progress_only_with_by_reason(
     clock: FakeClock, by_reason: bool, ends: float, last: str
 ) -> None:
-    def look() -> str | NotYet:
+    def poll() -> str | NotYet:
         return NotYet(f"step {min(int(clock.now / 50), 2)}")
 
-    assert Patience(60.0).until(look, who="galera-2", gives_up=str, by_reason=by_reason) == last
+    assert Patience(60.0).until(poll, who="galera-2", gives_up=str, by_reason=by_reason) == last
     assert ends < clock.now < ends + 3 * LONGEST_PAUSE_SECONDS
 
 
-def test_people_are_told_what_is_lacking(clock: FakeClock, capsys: pytest.CaptureFixture[str]) -> None:
+def test_progress_lines_show_the_reason(clock: FakeClock, capsys: pytest.CaptureFixture[str]) -> None:
     Patience(15.0).until(
         lambda: NotYet("no leader"), who="etcd-2", gives_up=str, told=lambda reason: f"waits: {reason}"
     )
@@ -105,7 +105,7 @@ def test_sizes(kilobytes: int, text: str) -> None:
 
 
 def test_reasons_that_come_again_are_no_progress(clock: FakeClock) -> None:
-    """A server that answers now and then is not on its way because of that."""
+    """A server that only answers intermittently is not making progress."""
     reasons = itertools.cycle(("no answer", "not yet whole"))
     patience = Patience(60.0)
     given_up = patience.until(
@@ -116,14 +116,14 @@ def test_reasons_that_come_again_are_no_progress(clock: FakeClock) -> None:
 
 
 def test_a_report_that_fails_ends_no_wait(clock: FakeClock) -> None:
-    def told(_reason: str) -> str:
+    def describe(_reason: str) -> str:
         raise TimeoutError
 
     patience = Patience(60.0)
     ended = patience.until(
         lambda: NotYet("not yet") if clock.now < 50 else "there",
         who="it",
-        told=told,
+        told=describe,
         gives_up=str,
         passing=(TimeoutError,),
     )

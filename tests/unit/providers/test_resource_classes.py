@@ -1,4 +1,4 @@
-"""What each resource hands to the engine: exactly the inputs that its provider knows, secrets as secrets."""
+"""Each resource passes Pulumi exactly the inputs that its provider knows, with secrets marked."""
 
 import asyncio
 from typing import Any

@@ -34,7 +34,7 @@ def test_a_restart_must_not_cost_the_quorum(
 
 
 class FakeCheck(RestartCheckProvider):
-    """Of a service whose voters are these."""
+    """Reports the voters in `seen`, one entry for each poll."""
 
     INPUTS = ("member", "triggers")
     seen: list[Voters | None]
@@ -47,7 +47,7 @@ class FakeCheck(RestartCheckProvider):
         return self.seen.pop(0) if len(self.seen) > 1 else self.seen[0]
 
 
-def looked(*seen: Voters | None) -> FakeCheck:
+def check_seeing(*seen: Voters | None) -> FakeCheck:
     check = FakeCheck()
     check.seen = list(seen)
     return check
@@ -72,34 +72,34 @@ def now(monkeypatch: pytest.MonkeyPatch) -> Any:
     return clock
 
 
-def test_it_is_refused_with_who_is_away_and_what_to_do(now: Any) -> None:
+def test_a_refusal_names_who_is_down_and_the_remedy(now: Any) -> None:
     with pytest.raises(
         Exception, match=r"a is not restarted .* c is already down.*GALERA_SWARM_RESTART=anyway"
     ):
-        change(looked(LACKING))
+        change(check_seeing(LACKING))
     assert now.now > BLIP_SECONDS
 
 
-def test_one_that_comes_back_by_itself_is_waited_for(now: Any) -> None:
-    assert change(looked(LACKING, LACKING, WHOLE))["triggers"] == ["2"]
+def test_a_voter_that_recovers_is_waited_for(now: Any) -> None:
+    assert change(check_seeing(LACKING, LACKING, WHOLE))["triggers"] == ["2"]
     assert now.now < BLIP_SECONDS
 
 
-def test_where_nobody_answers_a_repair_goes_on(now: Any) -> None:
-    assert change(looked(None))["triggers"] == ["2"]
+def test_the_restart_proceeds_if_the_member_does_not_answer(now: Any) -> None:
+    assert change(check_seeing(None))["triggers"] == ["2"]
     assert now.now < 1.0
 
 
-def test_the_operators_word_goes_on(
+def test_the_override_allows_the_restart(
     now: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("GALERA_SWARM_RESTART", "anyway")
-    assert change(looked(LACKING))["triggers"] == ["2"]
+    assert change(check_seeing(LACKING))["triggers"] == ["2"]
     assert "warning: a restarts while c is down" in capsys.readouterr().err
 
 
-def test_one_that_the_others_would_not_take_is_neither_started_nor_changed(now: Any) -> None:
-    check = looked(WHOLE)
+def test_a_member_that_the_others_would_reject_is_neither_started_nor_changed(now: Any) -> None:
+    check = check_seeing(WHOLE)
     check.wrong = "its clock is wrong"
     with pytest.raises(Exception, match="its clock"):
         change(check)
@@ -107,7 +107,7 @@ def test_one_that_the_others_would_not_take_is_neither_started_nor_changed(now: 
         check.create({"member": "a", "triggers": ["1"]})
 
 
-def test_nobody_is_asked_before_the_first_start() -> None:
+def test_the_first_start_checks_no_voters() -> None:
     check = FakeCheck()
     assert check.create({"member": "a", "triggers": ["1"]}).id == "a"
 
@@ -116,5 +116,5 @@ def test_nobody_is_asked_before_the_first_start() -> None:
     ("news", "changes"),
     [({"triggers": ["1"], "ssh": "other"}, False), ({"triggers": ["2"]}, True)],
 )
-def test_only_a_restart_is_looked_at(news: dict[str, Any], changes: bool) -> None:
+def test_only_the_triggers_cause_a_check(news: dict[str, Any], changes: bool) -> None:
     assert FakeCheck().diff("a", {"triggers": ["1"], "ssh": "one"}, news).changes is changes

@@ -12,29 +12,29 @@ from providers.revisions import RevisionsProvider
 PROVIDER = RevisionsProvider()
 
 
-def told(before: dict[str, Any], now: dict[str, Any]) -> dict[str, Any]:
+def checked(before: dict[str, Any], now: dict[str, Any]) -> dict[str, Any]:
     return PROVIDER.check(before, {"now": now, "revisions": None, "__provider": "x"}).inputs
 
 
 def test_the_first_revision_is_the_value_itself() -> None:
     """So a stack from before revisions sees no change in its triggers."""
-    assert told({}, {"spec": "a", "replicas": 3})["revisions"] == {"spec": "a", "replicas": 3}
+    assert checked({}, {"spec": "a", "replicas": 3})["revisions"] == {"spec": "a", "replicas": 3}
 
 
 @given(st.lists(st.sampled_from("ab"), min_size=2, max_size=8))
-def test_each_change_gives_another_one_and_nothing_else_does(values: list[str]) -> None:
+def test_exactly_the_changes_give_a_new_revision(values: list[str]) -> None:
     inputs: dict[str, Any] = {}
     seen: list[Any] = []
     for value in values:
-        inputs = told(inputs, {"spec": value, "other": 1.0})
+        inputs = checked(inputs, {"spec": value, "other": 1.0})
         seen.append(inputs["revisions"]["spec"])
         assert inputs["revisions"]["other"] == 1
     for at, (before, after) in enumerate(pairwise(values)):
         assert (seen[at + 1] in seen[: at + 1]) is (before == after)
 
 
-def test_a_value_that_is_not_known_yet_tells_no_revision() -> None:
-    known = told({}, {"spec": "a"})
-    later = told(known, {"spec": UNKNOWN})
+def test_an_unknown_value_gives_no_revision() -> None:
+    known = checked({}, {"spec": "a"})
+    later = checked(known, {"spec": UNKNOWN})
     assert later.get("revisions") is None
     assert PROVIDER.diff("id", known, later).changes is None

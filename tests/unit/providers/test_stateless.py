@@ -17,7 +17,7 @@ from providers.stateless import StatelessProvider, changed, gone, holds_unknown,
 
 
 def _every_provider() -> list[type[StatelessProvider]]:
-    """All that the program has, wherever below `providers` they are."""
+    """All providers below `providers`."""
     for module in pkgutil.walk_packages(providers.__path__, "providers."):
         importlib.import_module(module.name)
     found, bases = [], [StatelessProvider]
@@ -25,7 +25,7 @@ def _every_provider() -> list[type[StatelessProvider]]:
         below = bases.pop().__subclasses__()
         bases += below
         found += [one for one in below if one.__module__.startswith("providers.")]
-    # A base of some says nothing of inputs; those of the cloud have their own rules, and tests beside them.
+    # Abstract bases declare no INPUTS, nor do the SoftLayer providers that have their own diff and tests.
     return sorted((one for one in found if one.INPUTS), key=lambda one: one.__name__)
 
 
@@ -71,7 +71,7 @@ def test_diff(news: dict[str, Any], changes: bool | None, replaces: list[str]) -
     assert bool(result.delete_before_replace) is bool(replaces)
 
 
-def test_update_drops_an_input_that_was_taken_away_and_keeps_what_was_found_out() -> None:
+def test_update_drops_a_removed_input_and_keeps_the_outputs() -> None:
     outs = FakeProvider().update("id", {**OLD, "found": 1}, {"server": "1", "name": "a"}).outs
     assert outs == {"server": "1", "name": "a", "found": 1}
 
@@ -107,7 +107,7 @@ def test_nothing_differs_from_itself(value: Any) -> None:
 
 
 @given(VALUES, VALUES)
-def test_a_difference_has_no_direction(one: Any, other: Any) -> None:
+def test_changed_is_symmetric(one: Any, other: Any) -> None:
     assert changed(one, other) == changed(other, one)
 
 
@@ -144,8 +144,8 @@ def test_every_watched_property_is_an_input(provider: type[StatelessProvider]) -
 
 @pytest.mark.parametrize("unknown", [Unknown(), UNKNOWN], ids=["object", "text"])
 @pytest.mark.parametrize("provider", EVERY_PROVIDER)
-def test_what_is_not_known_yet_is_no_error(provider: type[StatelessProvider], unknown: Any) -> None:
-    """Whole inputs are unknown to whoever depends on a server that is being replaced."""
+def test_unknown_inputs_are_no_error(provider: type[StatelessProvider], unknown: Any) -> None:
+    """Whole inputs are unknown for a resource that depends on a server that is being replaced."""
     checked = provider().check({}, dict.fromkeys(provider.INPUTS, unknown))
     assert checked.failures == []
     assert set(provider().diff("id", {}, checked.inputs).replaces or ()) <= set(provider.GOES_WITH)

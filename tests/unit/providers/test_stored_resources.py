@@ -1,4 +1,4 @@
-"""A stack that an earlier release made previews without a change: an upgrade alone restarts nobody."""
+"""A stack of an earlier release previews without a change, so an upgrade alone restarts nothing."""
 
 import importlib
 import json
@@ -9,18 +9,18 @@ from pulumi.dynamic import ResourceProvider
 from tests.unit.providers.stored_resources import FILE, checked
 
 STORED = json.loads(FILE.read_text())
-#: By these paths the state of earlier releases finds the code of its resources.
+#: The paths by which states of earlier releases import their providers.
 PROVIDERS = FILE.with_name("stored_providers.txt").read_text().split()
 
 
 @pytest.mark.parametrize("name", STORED)
-def test_what_is_stored_is_no_change(name: str) -> None:
+def test_stored_inputs_cause_no_diff(name: str) -> None:
     provider, inputs = checked(name, STORED[name])
     found = provider.diff("id", dict(STORED[name]), inputs)
     assert (found.changes, found.replaces) == (False, [])
 
 
 @pytest.mark.parametrize("path", PROVIDERS)
-def test_what_is_stored_finds_its_provider(path: str) -> None:
+def test_stored_provider_paths_can_be_imported(path: str) -> None:
     module, _, name = path.rpartition(".")
     assert issubclass(getattr(importlib.import_module(module), name), ResourceProvider)

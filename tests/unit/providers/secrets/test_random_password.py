@@ -1,4 +1,4 @@
-"""Passwords that are made once and never change."""
+"""Generated passwords, which never change after their creation."""
 
 import string
 
@@ -23,7 +23,7 @@ def test_two_passwords_differ() -> None:
     assert len(made) == 20
 
 
-def test_the_id_tells_nothing_about_the_password() -> None:
+def test_the_id_does_not_reveal_the_password() -> None:
     made = RandomPasswordProvider().create({"length": 32.0})
     assert made.outs is not None
     assert made.id not in made.outs["result"]

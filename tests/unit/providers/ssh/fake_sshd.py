@@ -24,7 +24,7 @@ def ed25519_text() -> str:
 
 
 def key_of(text: str) -> paramiko.PKey:
-    """The key behind its text."""
+    """Parses a private key."""
     import io
 
     return paramiko.Ed25519Key.from_private_key(io.StringIO(text))
@@ -37,7 +37,7 @@ def written(key: paramiko.PKey) -> str:
 
 @dataclass
 class FakeSshd:
-    """Lets one client key in; runs commands in sh; forwards to loopback ports."""
+    """Accepts one client key, runs commands in sh, and forwards to loopback ports."""
 
     client_key: str = field(default_factory=ed25519_text)
     host_keys: list[paramiko.PKey] = field(default_factory=lambda: [key_of(ed25519_text())])
@@ -65,7 +65,7 @@ class FakeSshd:
         self.cut()
 
     def cut(self) -> None:
-        """Break the connections that are there."""
+        """Break the open connections."""
         for transport in self.transports:
             transport.close()
 
@@ -81,10 +81,10 @@ class FakeSshd:
                 transport.add_server_key(key)
             self.transports.append(transport)
             with contextlib.suppress(paramiko.SSHException, EOFError):
-                transport.start_server(event=threading.Event(), server=_Door(self, transport))
+                transport.start_server(event=threading.Event(), server=_Handler(self, transport))
 
 
-class _Door(paramiko.ServerInterface):
+class _Handler(paramiko.ServerInterface):
     def __init__(self, sshd: FakeSshd, transport: paramiko.Transport) -> None:
         self._sshd, self._transport = sshd, transport
         self._accepting = threading.Lock()
@@ -130,7 +130,7 @@ class _Door(paramiko.ServerInterface):
 
 
 def _execute(channel: paramiko.Channel, command: str) -> None:
-    # The client's answer is read after our own to its request was sent: no command ends before it began.
+    # A round trip ensures that the client has our reply to its request before the command can finish.
     channel.get_transport().global_request("ping", wait=True)
     process = subprocess.Popen(
         ["/bin/sh", "-c", command],
@@ -173,7 +173,7 @@ def _pump(read: object, write: object) -> None:
 
 @contextlib.contextmanager
 def running(sshd: FakeSshd) -> Iterator[FakeSshd]:
-    """The server for the time of the block."""
+    """Runs the server during the block."""
     sshd.open()
     try:
         yield sshd

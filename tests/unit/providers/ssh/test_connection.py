@@ -1,4 +1,4 @@
-"""Who is let in, who is refused, and how long a server may take to answer."""
+"""Authentication, host key verification and timeouts of SSH connections."""
 
 import dataclasses
 import socket
@@ -47,7 +47,7 @@ def test_a_server_with_several_keys_is_asked_for_the_recorded_type() -> None:
             assert presented_host_key(session) == written(rsa_key)
 
 
-def test_a_key_that_is_not_let_in_is_denied(target: Target, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unauthorized_key_is_denied(target: Target, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("providers.ssh.connection.DENIED_PATIENCE_SECONDS", 0.5)
     stranger = dataclasses.replace(target, private_key=ed25519_text())
     with pytest.raises(AccessDeniedError, match="authorized_keys"), connect(stranger, deadline_seconds=30):
@@ -67,7 +67,7 @@ def test_a_server_that_starts_late_is_waited_for(target: Target, sshd: FakeSshd)
         assert session.run("true", timeout_seconds=5).ok
 
 
-def test_nobody_there_is_told_after_the_deadline() -> None:
+def test_a_closed_port_is_unreachable_after_the_deadline() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     nobody = Target(host="127.0.0.1", port=port, private_key=ed25519_text())
@@ -78,7 +78,7 @@ def test_nobody_there_is_told_after_the_deadline() -> None:
         pytest.fail("the block must not run")
 
 
-def test_a_port_that_says_nothing_is_given_up() -> None:
+def test_a_port_without_a_banner_times_out() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         mute = Target(host="127.0.0.1", port=listener.getsockname()[1], private_key=ed25519_text())
         began = time.monotonic()
@@ -106,7 +106,7 @@ def with_passphrase(key: ec.EllipticCurvePrivateKey) -> str:
         (with_passphrase(ec.generate_private_key(ec.SECP256R1())), "passphrase"),
     ],
 )
-def test_a_private_key_that_cannot_be_used_is_told(text: str, reason: str) -> None:
+def test_an_unusable_private_key_is_reported(text: str, reason: str) -> None:
     target = Target(host="127.0.0.1", port=1, private_key=text)
     with pytest.raises(AccessDeniedError, match=reason), connect(target, deadline_seconds=1):
         pytest.fail("the block must not run")

@@ -42,7 +42,7 @@ class FakeReadings:
         ([("one", 5.0), ("two", 1.0), ("two", 90.0)], 3),
     ],
 )
-def test_a_young_server_is_read_until_it_stays(
+def test_a_new_server_is_polled_until_it_stops_rebooting(
     props: dict[str, Any],
     sshd: FakeSshd,
     readings: list[tuple[str, float]],
@@ -72,7 +72,7 @@ def test_the_boot_is_read_from_the_server_itself(props: dict[str, Any]) -> None:
     assert HostKeyProvider().create(props).outs is not None
 
 
-def test_another_private_key_has_to_open_the_server(
+def test_a_new_private_key_must_be_accepted_by_the_server(
     props: dict[str, Any], sshd: FakeSshd, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(connection, "DENIED_PATIENCE_SECONDS", 0.1)
@@ -83,7 +83,7 @@ def test_another_private_key_has_to_open_the_server(
         HostKeyProvider().update("77", {**props, "host_key": old["host_key"]}, {**props, **_key(old)})
 
 
-def test_an_update_without_another_private_key_asks_nobody(props: dict[str, Any], sshd: FakeSshd) -> None:
+def test_an_update_without_a_new_private_key_does_not_connect(props: dict[str, Any], sshd: FakeSshd) -> None:
     sshd.close()
     news = {**props, "user": "admin"}
     assert HostKeyProvider().update("77", {**props, "host_key": "t b"}, news).outs == {

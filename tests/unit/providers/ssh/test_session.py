@@ -91,7 +91,7 @@ def test_holding_fails_unless_the_command_is_ready(session: Session, command: st
         pytest.fail("the block must not run")
 
 
-def test_holding_waits_no_longer_than_it_is_told(session: Session) -> None:
+def test_holding_times_out(session: Session) -> None:
     with (
         pytest.raises(CommandTimedOutError, match="did not answer 'ready'"),
         session.holding("sleep 30", ready="ready", timeout_seconds=0.3),
@@ -119,7 +119,7 @@ def test_a_closed_port_is_unreachable_and_the_session_lives_on(session: Session)
     assert session.run("true", timeout_seconds=10).ok
 
 
-def test_a_port_that_a_firewall_keeps_silent_is_named_as_such(
+def test_a_firewalled_port_is_reported_as_not_answering(
     session: Session, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     over = threading.Event()
@@ -128,7 +128,7 @@ def test_a_port_that_a_firewall_keeps_silent_is_named_as_such(
         over.wait(10)
         return paramiko.OPEN_FAILED_CONNECT_FAILED
 
-    monkeypatch.setattr(fake_sshd._Door, "check_channel_direct_tcpip_request", silence)
+    monkeypatch.setattr(fake_sshd._Handler, "check_channel_direct_tcpip_request", silence)
     monkeypatch.setattr(session_module, "CHANNEL_TIMEOUT_SECONDS", 0.2)
     with pytest.raises(ConnectionLostError, match="has not answered"):
         session.open_channel("127.0.0.1", 25)

@@ -23,7 +23,7 @@ def test_from_inputs(inputs: dict[str, Any], target: Target) -> None:
 
 
 @pytest.mark.parametrize("missing", ["host", "privateKey"])
-def test_what_is_required(missing: str) -> None:
+def test_host_and_private_key_are_required(missing: str) -> None:
     with pytest.raises(KeyError):
         Target.from_inputs({key: "x" for key in ("host", "privateKey") if key != missing})
 

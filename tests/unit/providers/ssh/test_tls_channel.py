@@ -1,4 +1,4 @@
-"""TLS where there is no socket: all bytes arrive, however many records they take."""
+"""TLS over a channel: all bytes arrive, however many records they take, and the peer is verified."""
 
 import secrets
 import socket
@@ -16,29 +16,29 @@ from providers.ssh.tls_channel import OverChannel
 
 
 @pytest.mark.parametrize("size", [1, 16384, 300_000])
-def test_what_is_said_comes_back(tmp_path: Path, size: int) -> None:
+def test_data_is_echoed_intact(tmp_path: Path, size: int) -> None:
     key, now = new_key(), datetime.now(UTC)
     both = tmp_path / "both.pem"
     both.write_text(self_signed(key, "t", begins=now - timedelta(1), ends=now + timedelta(1)) + key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(both)
     near, far = socket.socketpair()
-    said = secrets.token_bytes(size)
+    sent = secrets.token_bytes(size)
 
     def answer() -> None:
-        with context.wrap_socket(far, server_side=True) as visitor:
-            heard = b""
-            while len(heard) < size:
-                heard += visitor.recv(65536)
-            visitor.sendall(heard)
+        with context.wrap_socket(far, server_side=True) as client:
+            received = b""
+            while len(received) < size:
+                received += client.recv(65536)
+            client.sendall(received)
 
     thread = threading.Thread(target=answer, daemon=True)
     thread.start()
     made: Any = OverChannel().wrap_socket(near, server_hostname=None)
     made.settimeout(10)
-    made.sendall(said)
+    made.sendall(sent)
     reader = made.makefile("rb")
-    assert reader.read(size) == said
+    assert reader.read(size) == sent
     assert reader.read(1) == b""
     made.close()
     thread.join(10)
@@ -55,7 +55,7 @@ def test_what_is_said_comes_back(tmp_path: Path, size: int) -> None:
     ],
     ids=["good", "ended", "not begun by this clock", "of a stranger", "for another name"],
 )
-def test_an_authority_judges_signature_and_name_and_no_date(
+def test_verification_checks_signature_and_name_but_not_dates(
     tmp_path: Path, name: str, days: int, is_ours: bool, refusal: str
 ) -> None:
     key, middle = new_key(), datetime.now(UTC) + timedelta(days)
@@ -69,8 +69,8 @@ def test_an_authority_judges_signature_and_name_and_no_date(
     near, far = socket.socketpair()
 
     def greet() -> None:
-        with suppress(OSError), context.wrap_socket(far, server_side=True) as visitor:
-            visitor.sendall(b"hello")
+        with suppress(OSError), context.wrap_socket(far, server_side=True) as client:
+            client.sendall(b"hello")
 
     thread = threading.Thread(target=greet, daemon=True)
     thread.start()

@@ -1,4 +1,5 @@
-"""All clients share one connection. `outer` counts as a firewall would; `inner` is its sshd from inside."""
+"""All clients share one connection. `outer` counts connections like a firewall; `inner` is the sshd
+behind."""
 
 import os
 import subprocess
@@ -39,7 +40,7 @@ class Limited:
 
 @pytest.fixture
 def limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Limited]:
-    """The starter's clock stands still."""
+    """A server with a tunnel. `date` is frozen, so the starter's pause never ends by itself."""
     (tmp_path / "date").write_text("#!/bin/sh\necho 120\n")
     (tmp_path / "date").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

@@ -1,4 +1,4 @@
-"""What `docker service inspect` and `docker inspect --type task` say, reduced to what matters."""
+"""Minimal outputs of `docker service inspect` and `docker inspect --type task`."""
 
 import copy
 import json
@@ -40,7 +40,7 @@ def service(update: str = "", *, replicas: int = 1, **template: Any) -> dict[str
 def task(
     name: str = "task1", state: str = "running", made: str = "2026-01-01T00:00:01Z", **spec: Any
 ) -> dict[str, Any]:
-    """A task of that service; `spec` changes the spec it was made by."""
+    """A task of that service; `spec` changes the task's own spec."""
     made_by = {**copy.deepcopy(TEMPLATE), **spec}
     del made_by["Runtime"]
     return {
@@ -57,15 +57,15 @@ def task(
     }
 
 
-def said(one: dict[str, Any], *tasks: dict[str, Any]) -> str:
-    """The two answers one after the other, as they arrive."""
+def output(one: dict[str, Any], *tasks: dict[str, Any]) -> str:
+    """The output of both commands, concatenated."""
     return json.dumps([one], indent=4) + "\n" + (json.dumps(list(tasks), indent=4) + "\n" if tasks else "")
 
 
 def ended(
     name: str, error: str = "task: non-zero exit (1)", state: str = "failed", **spec: Any
 ) -> dict[str, Any]:
-    """A task that ended by itself, and was let go of."""
+    """A task that exited on its own, and that the swarm has shut down."""
     one = task(name, state, **spec) | {"DesiredState": "shutdown"}
     one["Status"]["Err"] = error
     return one

@@ -1,4 +1,4 @@
-"""SSH to the servers of the model: the commands that the providers use, answered as Docker would."""
+"""Fake SSH sessions that answer the providers' docker commands from the model in fake_swarm.py."""
 
 import json
 import re
@@ -17,7 +17,7 @@ from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeNode, FakeServe
 
 
 def installed(monkeypatch: pytest.MonkeyPatch) -> FakeCloud:
-    """A cloud that every connection of providers/swarm leads to, with its clock."""
+    """Routes every connection of providers/swarm to a new fake cloud, and installs its clock."""
     cloud = FakeCloud()
     clock = SimpleNamespace(monotonic=lambda: cloud.now, sleep=cloud.sleep)
 
@@ -26,8 +26,8 @@ def installed(monkeypatch: pytest.MonkeyPatch) -> FakeCloud:
         server = cloud.servers.get(target.host)
         if server is None or not server.is_up:
             cloud.sleep(deadline_seconds)
-            said = f"no SSH session to {target}"
-            raise UnreachableError(said)
+            message = f"no SSH session to {target}"
+            raise UnreachableError(message)
         yield FakeSession(server)
 
     monkeypatch.setattr(manager_link, "connect", connect)
@@ -76,13 +76,13 @@ class FakeSession(Session):
 
 
 class FakeRefusalError(Exception):
-    """The command ends with status 1 and these words."""
+    """The command exits with status 1 and this message."""
 
 
 def _swarm(server: FakeServer) -> FakeSwarm:
     if not server.is_manager or server.swarm is None:
-        said = "Error response from daemon: This node is not a swarm manager."
-        raise FakeRefusalError(said)
+        message = "Error response from daemon: This node is not a swarm manager."
+        raise FakeRefusalError(message)
     swarm = server.swarm
     swarm.refuses = bool(swarm.refusal) and not swarm.refuses
     if swarm.refuses:
@@ -130,8 +130,8 @@ def _http(status: int, message: str) -> str:
 
 def _leave(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
     if server.is_manager and "--force" not in found[0]:
-        said = "You are attempting to leave the swarm on a node that is participating as a manager."
-        raise FakeRefusalError(said)
+        message = "You are attempting to leave the swarm on a node that is participating as a manager."
+        raise FakeRefusalError(message)
     server.leave()
     return ""
 
@@ -159,19 +159,19 @@ def _update(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
 def _remove(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
     swarm = _swarm(server)
     if found[1] not in swarm.nodes:
-        said = f"Error: No such node: {found[1]} not found"
-        raise FakeRefusalError(said)
+        message = f"Error: No such node: {found[1]} not found"
+        raise FakeRefusalError(message)
     if swarm.nodes[found[1]].role == "manager":
-        said = f"node {found[1]} is a cluster manager and is a member of the raft cluster"
-        raise FakeRefusalError(said)
+        message = f"node {found[1]} is a cluster manager and is a member of the raft cluster"
+        raise FakeRefusalError(message)
     del swarm.nodes[found[1]]
     return ""
 
 
 def _services(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
-    """As 20.10 does, a task that nobody has seen end counts as running, whatever its node's state."""
+    """As in Docker 20.10, a task counts as running until its exit is reported, even on a dead node."""
     swarm = _swarm(server)
-    told = []
+    lines = []
     for part in found[0].split(" && "):
         template = part.partition("--format '")[2].rstrip("'")
         for name, service in swarm.services.items():
@@ -188,8 +188,8 @@ def _services(server: FakeServer, found: re.Match[str], _stdin: str) -> str:
                     "CurrentState": f"{'Running' if node else 'Pending'} 3 minutes ago",
                     "Node": node,
                 }
-                told.append(re.sub(r"{{\.?(.*?)}}", lambda field, row=row: row[field[1]], template))
-    return "\n".join(told)
+                lines.append(re.sub(r"{{\.?(.*?)}}", lambda field, row=row: row[field[1]], template))
+    return "\n".join(lines)
 
 
 def _tasks(server: FakeServer, found: re.Match[str], _stdin: str) -> str:

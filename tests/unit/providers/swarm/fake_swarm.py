@@ -1,6 +1,6 @@
 """A model of servers, their swarms and their nodes.
 
-Time is the model's own: whoever sleeps makes it pass, and what was planned for later happens then.
+Time is simulated: sleeping advances the clock, and runs the events that were scheduled until then.
 """
 
 import itertools
@@ -47,7 +47,7 @@ class FakeService:
     wanted: int = 1
 
     def places(self, swarm: "FakeSwarm") -> list[tuple[str, str]]:
-        """Slot and node id of each of its tasks that nobody has seen end."""
+        """Slot and node id of each of its tasks whose exit has not been reported."""
         names = {name for name, service in swarm.services.items() if service is self}
         return [
             (slot, node.node_id)
@@ -66,14 +66,14 @@ class FakeSwarm:
     token: str = "SWMTKN-worker"
     services: dict[str, "FakeService"] = field(default_factory=dict)
     refusal: str = ""
-    """What a manager answers to every other command, which it would take a moment later."""
+    """An error with which the managers refuse every second command; the retry succeeds."""
     refuses: bool = False
     """Whether it refused the latest one."""
 
 
 @dataclass
 class FakeServer:
-    """One server; its Docker is in the state that `docker info` would tell."""
+    """One server, with the swarm state that `docker info` would report."""
 
     host: str
     cloud: "FakeCloud"
@@ -85,7 +85,7 @@ class FakeServer:
     node_id: str = ""
     leaderless: bool = False
     refusals: list[str] = field(default_factory=list)
-    """What the next joins answer in place of success."""
+    """The errors with which the next joins fail."""
     blocked: bool = False
     """Whether its joins cannot reach the managers."""
 
@@ -128,7 +128,7 @@ def _set_down(node: FakeNode) -> Callable[[], None]:
 
 
 class FakeCloud:
-    """All servers, one clock, and what was said to whom."""
+    """All servers, a shared clock, and the log of commands."""
 
     def __init__(self) -> None:
         self.servers: dict[str, FakeServer] = {}
@@ -164,7 +164,7 @@ class FakeCloud:
         return swarm, servers
 
     def die(self, server: FakeServer) -> None:
-        """Power off without a word; the managers notice later."""
+        """Power off abruptly; the managers notice later."""
         server.is_up = False
         node = server.node
         if node is not None:

@@ -1,4 +1,4 @@
-"""A swarm that has no leader for a moment ends nothing; one that gets none is waited for with a limit."""
+"""Operations survive a leader election, and time out if no leader is elected."""
 
 import pytest
 
@@ -19,7 +19,7 @@ HUNG = "Error response from daemon: rpc error: code = DeadlineExceeded desc = co
 
 
 @pytest.mark.parametrize("refusal", [NO_LEADER, LOST, HUNG], ids=["none", "gone", "hung"])
-def test_a_node_comes_changes_and_leaves_over_elections(cloud: FakeCloud, refusal: str) -> None:
+def test_a_node_joins_changes_and_leaves_during_elections(cloud: FakeCloud, refusal: str) -> None:
     swarm, servers = cloud.made(managers=3)
     swarm.refusal = refusal
     new = cloud.server(9)
@@ -33,7 +33,7 @@ def test_a_node_comes_changes_and_leaves_over_elections(cloud: FakeCloud, refusa
     assert len(swarm.nodes) == 3
 
 
-def test_the_tokens_are_asked_for_over_an_election(cloud: FakeCloud) -> None:
+def test_the_tokens_are_fetched_during_an_election(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=1)
     swarm.refusal = NO_LEADER
     inputs = {"ssh": ssh(servers[0]), "advertise_address": servers[0].private, "managers": []}
@@ -44,7 +44,7 @@ def test_the_tokens_are_asked_for_over_an_election(cloud: FakeCloud) -> None:
 @pytest.mark.parametrize(
     ("refusal", "seconds"), [(NO_LEADER, 30), ("Error response from daemon: permission denied", 0)]
 )
-def test_what_does_not_pass_is_said_in_dockers_words(
+def test_a_lasting_error_is_reported_with_dockers_message(
     cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch, refusal: str, seconds: int
 ) -> None:
     _, servers = cloud.made(managers=1)

@@ -1,4 +1,4 @@
-"""A registry on this machine, asked for tags that it has and has not, and one that gives no plain answer."""
+"""Tag lookups against a fake registry on loopback, with clear and unclear answers."""
 
 import json
 import threading
@@ -17,7 +17,7 @@ TOKEN = "a stranger's"
 
 @dataclass
 class Registry:
-    """`library/mariadb` with the tag 11.8. realm: where strangers get a token; without one they need none."""
+    """Has `library/mariadb:11.8`. realm: where anonymous tokens come from; empty if none is needed."""
 
     address: str = ""
     realm: str = ""
@@ -69,7 +69,7 @@ def test_a_tag_that_does_not_exist_is_known(registry: Registry, *, wants_token: 
 
 
 @pytest.mark.parametrize("status", [200, 301, 403, 429, 500])
-def test_any_other_answer_says_nothing(registry: Registry, status: int) -> None:
+def test_any_other_status_does_not_count_as_missing(registry: Registry, status: int) -> None:
     registry.status = status
     assert not is_missing(registry.address, "library/mariadb", "11.99")
     assert registry.asked == ["/v2/library/mariadb/manifests/11.99"], "nobody follows it elsewhere"
@@ -78,20 +78,20 @@ def test_any_other_answer_says_nothing(registry: Registry, status: int) -> None:
 @pytest.mark.parametrize(
     "realm", ["http://127.0.0.2:1/token", "https://127.0.0.1/token", "file:///etc/passwd", "x"]
 )
-def test_a_token_is_asked_of_nobody_else(registry: Registry, realm: str) -> None:
+def test_no_token_is_requested_from_another_host(registry: Registry, realm: str) -> None:
     registry.realm = realm
     assert not is_missing(registry.address, "library/mariadb", "11.99")
     assert len(registry.asked) == 1
 
 
-def test_a_registry_that_does_not_answer_holds_nobody_up(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unresponsive_registry_does_not_block(monkeypatch: pytest.MonkeyPatch) -> None:
     ended = threading.Event()
     monkeypatch.setattr(image_tags, "is_missing", lambda *_: ended.wait(30))
     assert missing(["mariadb:11.99", "haproxy:0"], patience_seconds=0.05) == []
     ended.set()
 
 
-def test_what_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_images_are_listed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         image_tags,
         "is_missing",
@@ -112,7 +112,9 @@ def test_what_is_missing_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
         ("reg.example.com:5000/a/b:1@sha256:0", ("reg.example.com:5000", "a/b", "1")),
     ],
 )
-def test_a_reference_tells_where_to_ask(image: str, parts: tuple[str, str, str]) -> None:
+def test_a_reference_is_split_into_registry_repository_and_tag(
+    image: str, parts: tuple[str, str, str]
+) -> None:
     assert split(image) == parts
 
 

@@ -1,4 +1,4 @@
-"""Nodes leave in order, one at a time, and never with a quorum."""
+"""Nodes leave gracefully, one at a time, and never at the cost of a quorum."""
 
 from functools import partial
 from typing import Any
@@ -16,15 +16,15 @@ def leave(server: FakeServer, managers: list[FakeServer], **more: Any) -> None:
     SwarmNodeProvider().delete(node_id, props(server, managers, hostname=f"db{number}", **more))
 
 
-def deeds(cloud: FakeCloud) -> list[str]:
-    """What was changed, in order: where, and the words that matter."""
+def changes_made(cloud: FakeCloud) -> list[str]:
+    """The changing commands in order, abbreviated, each with its server's number."""
     words = ("node update", "swarm leave", "node rm", "lock")
-    told = []
+    steps = []
     for host, command in cloud.log:
         if any(word in command for word in words):
             plain = command.replace("docker ", "").split(" || ")[0].split(" node")[0]
-            told.append(f"{host.rsplit('.', 1)[1]}: {plain.replace('node update --', '').strip()}")
-    return told
+            steps.append(f"{host.rsplit('.', 1)[1]}: {plain.replace('node update --', '').strip()}")
+    return steps
 
 
 def test_the_order_of_leaving(cloud: FakeCloud) -> None:
@@ -34,7 +34,7 @@ def test_the_order_of_leaving(cloud: FakeCloud) -> None:
     leave(servers[2], servers)
     assert gone not in swarm.nodes
     assert servers[2].state == "inactive"
-    assert deeds(cloud) == [
+    assert changes_made(cloud) == [
         "1: lock",
         "1: availability drain",
         "1: role worker",
@@ -44,13 +44,13 @@ def test_the_order_of_leaving(cloud: FakeCloud) -> None:
     ]
 
 
-def test_nobody_waits_for_a_node_that_has_left_to_look_down(cloud: FakeCloud) -> None:
+def test_a_node_that_has_left_is_removed_without_waiting_until_it_is_down(cloud: FakeCloud) -> None:
     _, servers = cloud.made(managers=3)
     leave(servers[2], servers)
     assert cloud.now < 5.0
 
 
-def test_a_task_that_does_not_end_is_waited_for_and_then_told(
+def test_a_stuck_task_is_awaited_and_then_reported(
     cloud: FakeCloud, capsys: pytest.CaptureFixture[str]
 ) -> None:
     swarm, servers = cloud.made(managers=3)
@@ -76,7 +76,7 @@ def test_the_lock_moves_on_when_its_server_has_left(cloud: FakeCloud) -> None:
     leave(servers[0], servers)
     cloud.log.clear()
     leave(servers[1], servers)
-    assert deeds(cloud)[0] == "2: lock"
+    assert changes_made(cloud)[0] == "2: lock"
 
 
 def test_a_dead_server_is_taken_out_from_outside(
@@ -90,7 +90,7 @@ def test_a_dead_server_is_taken_out_from_outside(
     assert "is removed by force" in capsys.readouterr().err
 
 
-def test_a_server_that_is_another_one_by_now_is_left_alone(cloud: FakeCloud) -> None:
+def test_a_replaced_server_is_left_alone(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=3)
     old = servers[2].node_id
     swarm.nodes[old].state = "down"
@@ -138,7 +138,7 @@ def test_the_swarms_quorum_is_kept(cloud: FakeCloud) -> None:
 def test_the_cluster_on_it_keeps_its_quorum(
     cloud: FakeCloud, running: set[int], dead: set[int], refused: str | None
 ) -> None:
-    """Workers db2, db3 and db4 carry a member each, and db4 leaves; Docker counts those on dead ones too."""
+    """Workers db2 to db4 have a member each, and db4 leaves. Docker also counts tasks on dead nodes."""
     swarm, servers = cloud.made(managers=1, workers=3)
     with_members(swarm, servers, carriers={2, 3, 4}, running=running)
     for number in dead:
@@ -190,8 +190,8 @@ def test_equal_members_of_one_service_keep_their_quorum(
     assert len(swarm.nodes) == 3
 
 
-def test_a_new_leader_is_given_the_time_to_hear_of_its_nodes(cloud: FakeCloud) -> None:
-    """Until then it tells of none that it is ready."""
+def test_a_new_leader_gets_time_to_learn_the_state_of_its_nodes(cloud: FakeCloud) -> None:
+    """Until then it reports no node as ready."""
     swarm, servers = cloud.made(managers=1, workers=3)
     with_members(swarm, servers, carriers={2, 3, 4}, running={2, 3, 4})
     for node in swarm.nodes.values():
@@ -201,7 +201,7 @@ def test_a_new_leader_is_given_the_time_to_hear_of_its_nodes(cloud: FakeCloud) -
     assert len(swarm.nodes) == 3
 
 
-def test_nobody_strands_a_manager_that_only_ssh_cannot_reach(cloud: FakeCloud) -> None:
+def test_a_manager_that_only_ssh_cannot_reach_is_not_stranded(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=2)
     servers[0].is_up = False
     with pytest.raises(SwarmError, match="db1 is a manager too but does not answer over SSH"):
@@ -227,7 +227,7 @@ def test_a_worker_whose_managers_are_all_gone_leaves_alone(cloud: FakeCloud) -> 
     assert servers[1].state == "inactive"
 
 
-def test_when_nobody_answers_nothing_is_taken_for_gone(cloud: FakeCloud) -> None:
+def test_unreachable_servers_are_not_assumed_lost(cloud: FakeCloud) -> None:
     _, servers = cloud.made(managers=3)
     for server in servers:
         cloud.die(server)
@@ -236,7 +236,7 @@ def test_when_nobody_answers_nothing_is_taken_for_gone(cloud: FakeCloud) -> None
     assert cloud.now > 60.0
 
 
-def test_a_server_whose_docker_is_mute_is_not_taken_for_gone(cloud: FakeCloud) -> None:
+def test_a_server_whose_docker_is_down_is_not_assumed_lost(cloud: FakeCloud) -> None:
     _, servers = cloud.made(managers=1)
     servers[0].has_docker = False
     with pytest.raises(SwarmError, match=r"neither it nor any manager answers \(.*Docker does not answer\)"):
@@ -245,8 +245,8 @@ def test_a_server_whose_docker_is_mute_is_not_taken_for_gone(cloud: FakeCloud) -
 
 @pytest.mark.parametrize("back_after", [5.0, 11.0, 20.0, 23.0, 29.0, 40.0, 47.0])
 @pytest.mark.parametrize("number", [3, 4])
-def test_a_broken_way_is_waited_for(cloud: FakeCloud, back_after: float, number: int) -> None:
-    """Nobody answers for a while; then a manager is asked before the node goes."""
+def test_a_network_outage_is_waited_out(cloud: FakeCloud, back_after: float, number: int) -> None:
+    """All servers are unreachable for a while; afterwards the node leaves through a manager."""
     swarm, servers = cloud.made(managers=3, workers=1)
     for server in servers:
         server.is_up = False
@@ -256,7 +256,7 @@ def test_a_broken_way_is_waited_for(cloud: FakeCloud, back_after: float, number:
     assert servers[number - 1].state == "inactive"
 
 
-def test_when_everything_is_dead_and_given_up_there_is_nothing_to_do(
+def test_unreachable_servers_that_are_declared_lost_only_cause_a_warning(
     cloud: FakeCloud, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("GALERA_SWARM_SILENT", "gone")

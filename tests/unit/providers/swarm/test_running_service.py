@@ -1,4 +1,4 @@
-"""The wait until a service runs: what ends it, and what it says when it fails."""
+"""The readiness check of a service: when it passes, and its messages when it fails."""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -29,12 +29,12 @@ CHECKED: dict[str, Any] = {
 GONE = Completed(exit_status=1, stdout="[]\n", stderr="Status: Error: no such service: shop")
 
 
-def says(one: dict[str, Any], *tasks: dict[str, Any]) -> Completed:
-    return Completed(exit_status=0, stdout=documents.said(one, *tasks), stderr="")
+def reply(one: dict[str, Any], *tasks: dict[str, Any]) -> Completed:
+    return Completed(exit_status=0, stdout=documents.output(one, *tasks), stderr="")
 
 
 class FakeManager(Session):
-    """Answers by the clock; a session that broke stays so."""
+    """Answers according to the clock; a broken session stays broken."""
 
     def __init__(self, swarm: "FakeSwarm") -> None:
         self.name, self._swarm, self._broken = "10.140.0.1", swarm, False
@@ -54,16 +54,16 @@ class FakeManager(Session):
 
 
 class FakeSwarm:
-    """Its managers answer with what the service is at that second; `silent`: with nothing at all."""
+    """Its managers report the service's state at the current time, or raise `silent`."""
 
     def __init__(self, clock: FakeClock) -> None:
         self.clock = clock
-        self.answer: Callable[[float], Completed | Exception] = lambda _: says(service(), task())
+        self.answer: Callable[[float], Completed | Exception] = lambda _: reply(service(), task())
         self.silent: Exception | None = None
         self.logs_of: list[str] = []
 
     def goes(self, *steps: tuple[float, Completed | Exception]) -> None:
-        """From each second on, that answer."""
+        """Sets the answers, each valid from its second on."""
         self.answer = lambda now: [what for since, what in steps if since <= now][-1]
 
     @contextmanager
@@ -91,20 +91,20 @@ def made(**props: Any) -> dict[str, Any]:
 def failure(**props: Any) -> str:
     with pytest.raises(SwarmError) as caught:
         made(**props)
-    said = str(caught.value)
-    assert "geheim" not in said
-    return said
+    message = str(caught.value)
+    assert "geheim" not in message
+    return message
 
 
 def crashing(every: float, state: str = "running", **template: Any) -> Callable[[float], Completed]:
-    """A container that dies after so many seconds in that state, and is there again at once."""
+    """A container that exits after `every` seconds in that state, and is restarted at once."""
 
     def answer(now: float) -> Completed:
         died = int(now // every)
         # The swarm forgets older ones.
         past = [ended(f"t{one}", **template) for one in range(max(0, died - 4), died)]
         latest = task(f"t{died}", state, "2026-01-01T00:01:00Z", **template)
-        return says(service(**template), *past, latest)
+        return reply(service(**template), *past, latest)
 
     return answer
 
@@ -112,15 +112,15 @@ def crashing(every: float, state: str = "running", **template: Any) -> Callable[
 @pytest.mark.parametrize(
     ("answer", "from_second", "running"),
     [
-        (says(service(**CHECKED), task(**CHECKED)), 0, 1),
-        (says(service(), task()), 5, 1),
-        (says(service(replicas=2), task("a"), task("b")), 5, 2),
-        (says(service(replicas=0)), 0, 0),
-        (says(service(**CHECKED), ended("a", **CHECKED), task("b", **CHECKED)), 0, 1),
+        (reply(service(**CHECKED), task(**CHECKED)), 0, 1),
+        (reply(service(), task()), 5, 1),
+        (reply(service(replicas=2), task("a"), task("b")), 5, 2),
+        (reply(service(replicas=0)), 0, 0),
+        (reply(service(**CHECKED), ended("a", **CHECKED), task("b", **CHECKED)), 0, 1),
     ],
     ids=["healthy", "no health check", "two", "none wanted", "restarts of before"],
 )
-def test_it_is_over_when_as_many_run_as_are_wanted(
+def test_it_passes_when_the_wanted_replicas_run(
     swarm: FakeSwarm, answer: Completed, from_second: float, running: int
 ) -> None:
     swarm.goes((0, answer))
@@ -132,11 +132,11 @@ def test_it_is_over_when_as_many_run_as_are_wanted(
 @pytest.mark.parametrize(
     "before",
     [
-        says(service(**CHECKED)),
-        says(service(**CHECKED), task(state="preparing", **CHECKED)),
-        says(service(**CHECKED), task()),
-        says(service("updating", **CHECKED), task(**CHECKED)),
-        says(service(replicas=2, **CHECKED), task(**CHECKED)),
+        reply(service(**CHECKED)),
+        reply(service(**CHECKED), task(state="preparing", **CHECKED)),
+        reply(service(**CHECKED), task()),
+        reply(service("updating", **CHECKED), task(**CHECKED)),
+        reply(service(replicas=2, **CHECKED), task(**CHECKED)),
         ConnectionLostError("the session broke"),
         Completed(exit_status=1, stdout="", stderr="The swarm does not have a leader."),
     ],
@@ -151,30 +151,30 @@ def test_it_is_over_when_as_many_run_as_are_wanted(
     ],
 )
 def test_it_waits_as_long_as_it_takes(swarm: FakeSwarm, before: Completed | Exception) -> None:
-    swarm.goes((0, before), (40, says(service(**CHECKED), task(**CHECKED))))
+    swarm.goes((0, before), (40, reply(service(**CHECKED), task(**CHECKED))))
     assert made()["state"] == "running"
     assert swarm.clock.now >= 40
 
 
 def test_time_counts_from_the_last_sign_of_progress(swarm: FakeSwarm) -> None:
     states = ("assigned", "preparing", "starting", "running")
-    steps = [(50.0 * n, says(service(), task(state=state))) for n, state in enumerate(states)]
+    steps = [(50.0 * n, reply(service(), task(state=state))) for n, state in enumerate(states)]
     swarm.goes(*steps)
     assert made()["running"] == 1
 
 
-def test_when_nothing_moves_it_says_what_was_seen_and_what_to_do(swarm: FakeSwarm) -> None:
+def test_without_progress_it_reports_the_state_and_a_remedy(swarm: FakeSwarm) -> None:
     stuck = task(state="pending")
     stuck["Status"]["Err"] = "no suitable node"
-    swarm.goes((0, says(service(), stuck)))
-    said = failure()
-    assert said.startswith("the service shop is not running properly, and there was no progress for 60 s")
-    assert "0 of 1 replicas run (no suitable node)" in said
-    assert "docker service ps --no-trunc shop" in said
-    assert "\n  task 1: pending: no suitable node\n  no DATABASE_URL" in said
+    swarm.goes((0, reply(service(), stuck)))
+    message = failure()
+    assert message.startswith("the service shop is not running properly, and there was no progress for 60 s")
+    assert "0 of 1 replicas run (no suitable node)" in message
+    assert "docker service ps --no-trunc shop" in message
+    assert "\n  task 1: pending: no suitable node\n  no DATABASE_URL" in message
 
 
-def test_managers_that_stay_silent_are_named(swarm: FakeSwarm) -> None:
+def test_unreachable_managers_are_reported(swarm: FakeSwarm) -> None:
     swarm.silent = NoManagerError("no manager of the swarm answers")
     assert "last seen: no manager of the swarm answers" in failure()
 
@@ -185,24 +185,24 @@ def test_managers_that_stay_silent_are_named(swarm: FakeSwarm) -> None:
     [("starting", {}), ("starting", CHECKED), ("preparing", {})],
     ids=["plain", "health check", "image"],
 )
-def test_a_crash_loop_is_told_as_one(
+def test_a_crash_loop_is_reported(
     swarm: FakeSwarm, every: float, state: str, template: dict[str, Any]
 ) -> None:
     swarm.answer = crashing(every, state, **template)
-    said = failure()
-    assert said.startswith("the service shop crash-loops: a container started 7 times")
-    assert "non-zero exit (1)" in said
-    assert said.endswith("\n  no DATABASE_URL")
+    message = failure()
+    assert message.startswith("the service shop crash-loops: a container started 7 times")
+    assert "non-zero exit (1)" in message
+    assert message.endswith("\n  no DATABASE_URL")
     assert swarm.logs_of == ["t6"], "the log of the one that ended last"
     assert swarm.clock.now < 8 * every + 2
 
 
-def test_a_port_that_another_program_has(swarm: FakeSwarm) -> None:
+def test_a_port_in_use_by_another_program_is_reported(swarm: FakeSwarm) -> None:
     error = "starting container failed: listen tcp4 0.0.0.0:9090: bind: address already in use"
 
     def answer(now: float) -> Completed:
         past = [ended(f"t{one}", error) for one in range(int(now))]
-        return says(service(), *past, task(f"t{int(now)}", "starting"))
+        return reply(service(), *past, task(f"t{int(now)}", "starting"))
 
     swarm.answer = answer
     assert "0.0.0.0:9090" in failure()
@@ -216,18 +216,18 @@ def test_a_container_that_runs_for_a_moment_each_time_does_not_pass(swarm: FakeS
 
 
 def test_a_few_restarts_are_waited_out_for_longer(swarm: FakeSwarm) -> None:
-    runs = says(service(), ended("a"), ended("b"), task("c"))
-    swarm.goes((0, says(service())), (2, says(service(), ended("a"), task("b"))), (4, runs))
+    runs = reply(service(), ended("a"), ended("b"), task("c"))
+    swarm.goes((0, reply(service())), (2, reply(service(), ended("a"), task("b"))), (4, runs))
     assert made()["running"] == 1
     assert swarm.clock.now >= 4 + 15
 
 
-def test_how_often_it_may_end_is_the_user_s(swarm: FakeSwarm) -> None:
+def test_the_number_of_restarts_is_configurable(swarm: FakeSwarm) -> None:
     swarm.answer = crashing(4.0)
     assert "started 2 times" in failure(restarts=1.0)
 
 
-def test_many_containers_may_end_once_each(swarm: FakeSwarm) -> None:
+def test_many_containers_may_crash_once_each(swarm: FakeSwarm) -> None:
     def second(slot: int, one: dict[str, Any]) -> dict[str, Any]:
         return one | {"Slot": slot}
 
@@ -235,28 +235,28 @@ def test_many_containers_may_end_once_each(swarm: FakeSwarm) -> None:
     failed = [second(n, ended(f"a{n}", **CHECKED)) for n in range(9)]
     again = [second(n, task(f"b{n}", **CHECKED)) for n in range(9)]
     nine = service(replicas=9, **CHECKED)
-    swarm.goes((0, says(nine, *first)), (5, says(nine, *failed, *again)))
+    swarm.goes((0, reply(nine, *first)), (5, reply(nine, *failed, *again)))
     assert made()["running"] == 9
 
 
-def test_an_update_that_was_given_up_is_not_waited_for(swarm: FakeSwarm) -> None:
-    swarm.goes((0, says(service("paused", replicas=2, **CHECKED), task("a"), ended("b", **CHECKED))))
-    said = failure()
-    assert said.startswith("shop: its update is paused")
-    assert "task 1: failed: task: non-zero exit (1)" in said
+def test_a_paused_update_fails_at_once(swarm: FakeSwarm) -> None:
+    swarm.goes((0, reply(service("paused", replicas=2, **CHECKED), task("a"), ended("b", **CHECKED))))
+    message = failure()
+    assert message.startswith("shop: its update is paused")
+    assert "task 1: failed: task: non-zero exit (1)" in message
     assert swarm.clock.now < 1
 
 
 def test_a_service_that_is_gone_is_not_waited_for(swarm: FakeSwarm) -> None:
-    swarm.goes((0, says(service(), task(state="preparing"))), (3, GONE))
-    said = failure()
-    assert "does not know the service shop" in said
-    assert "refresh" in said
+    swarm.goes((0, reply(service(), task(state="preparing"))), (3, GONE))
+    message = failure()
+    assert "does not know the service shop" in message
+    assert "refresh" in message
     assert swarm.clock.now < 6
 
 
 def test_an_update_waits_again(swarm: FakeSwarm) -> None:
-    swarm.goes((0, says(service(**CHECKED), task())), (20, says(service(**CHECKED), task(**CHECKED))))
+    swarm.goes((0, reply(service(**CHECKED), task())), (20, reply(service(**CHECKED), task(**CHECKED))))
     news = PROPS | {"triggers": ["id", "other", 1.0]}
     outs = RunningServiceProvider().update("shop", PROPS | {"state": "gone", "running": 0}, news).outs
     assert outs == {**news, "state": "running", "running": 1}
@@ -266,13 +266,13 @@ def test_an_update_waits_again(swarm: FakeSwarm) -> None:
 @pytest.mark.parametrize(
     ("answer", "state", "running"),
     [
-        (says(service(), task()), "running", 1),
-        (says(service(replicas=2), task()), "1 of 2 replicas run", 1),
-        (says(service("rollback_completed"), task()), "shop: its update is rollback_completed", 1),
+        (reply(service(), task()), "running", 1),
+        (reply(service(replicas=2), task()), "1 of 2 replicas run", 1),
+        (reply(service("rollback_completed"), task()), "shop: its update is rollback_completed", 1),
         (GONE, "gone", 0),
     ],
 )
-def test_a_refresh_tells_the_state_and_plans_nothing(
+def test_a_refresh_reports_the_state_and_plans_nothing(
     swarm: FakeSwarm, answer: Completed, state: str, running: int
 ) -> None:
     swarm.goes((0, answer))
@@ -306,7 +306,7 @@ def test_a_refresh_without_managers_keeps_what_was_recorded(
         ({}, False),
     ],
 )
-def test_the_plan(change: dict[str, Any], changes: bool | None) -> None:
+def test_diff(change: dict[str, Any], changes: bool | None) -> None:
     planned = RunningServiceProvider().diff("shop", PROPS, PROPS | change)
     assert (planned.changes, planned.replaces) == (changes, [])
 

@@ -15,7 +15,7 @@ NO_NODE = "no suitable node (insufficient resources on 3 nodes)"
 
 
 def seen(one: dict[str, Any], *tasks: dict[str, Any]) -> ServiceView:
-    return service_view(FakeManager(documents.said(one, *tasks)), "shop")
+    return service_view(FakeManager(documents.output(one, *tasks)), "shop")
 
 
 def pending() -> dict[str, Any]:
@@ -64,11 +64,11 @@ def test_what_is_missing(view: ServiceView, missing: str) -> None:
     assert (view.missing(), view.stopped) == (missing, "")
 
 
-def test_who_asks_may_want_more_than_the_spec() -> None:
+def test_the_caller_may_want_more_replicas_than_the_spec() -> None:
     assert seen(service(replicas=1), task()).missing(2) == "1 of 2 replicas run"
 
 
-def test_a_service_on_every_node_wants_the_tasks_that_the_swarm_made() -> None:
+def test_a_global_service_wants_the_tasks_that_the_swarm_created() -> None:
     everywhere = service()
     everywhere["Spec"]["Mode"] = {"Global": {}}
     assert seen(everywhere, task("a"), task("b")).missing() == ""
@@ -79,14 +79,12 @@ def test_a_service_on_every_node_wants_the_tasks_that_the_swarm_made() -> None:
     ("update", "tasks"),
     [("paused", [task("a"), task("b", **OLD)]), ("rollback_completed", [task()]), ("rollback_paused", [])],
 )
-def test_an_update_that_goes_no_further_is_told_with_its_reason(
-    update: str, tasks: list[dict[str, Any]]
-) -> None:
+def test_a_stopped_update_is_reported_with_its_reason(update: str, tasks: list[dict[str, Any]]) -> None:
     one = service(update)
     one["UpdateStatus"]["Message"] = "update paused due to failure of task x"
-    said = seen(one, *tasks).stopped
-    assert said.startswith(f"shop: its update is {update} (update paused due to failure of task x)")
-    assert "docker service ps shop" in said
+    message = seen(one, *tasks).stopped
+    assert message.startswith(f"shop: its update is {update} (update paused due to failure of task x)")
+    assert "docker service ps shop" in message
 
 
 @pytest.mark.parametrize(
@@ -97,7 +95,7 @@ def test_a_health_check_is_seen(check: dict[str, Any], has: bool) -> None:
     assert seen(service(**spec), task()).has_health_check is has
 
 
-def test_a_service_that_is_gone_is_told_from_a_manager_that_cannot_tell() -> None:
+def test_a_missing_service_is_distinguished_from_a_manager_without_a_leader() -> None:
     with pytest.raises(NoServiceError):
         service_view(FakeManager("[]\n", 1, "Status: Error: no such service: shop"), "shop")
     with pytest.raises(SwarmError, match="does not have a leader"):

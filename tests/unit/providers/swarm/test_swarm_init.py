@@ -27,7 +27,7 @@ def created(first: FakeServer, *managers: FakeServer) -> dict[str, Any]:
 
 
 def lose_the_leader(server: FakeServer) -> Callable[[], None]:
-    """As `docker info` has it without a leader; what is returned ends it."""
+    """Makes `docker info` report no leader. The returned function elects one."""
     server.leaderless = True
 
     def elect() -> None:
@@ -65,7 +65,7 @@ def test_a_first_server_in_somebody_elses_swarm_is_refused(cloud: FakeCloud) -> 
         created(server)
 
 
-def test_a_first_server_without_docker_is_told(cloud: FakeCloud) -> None:
+def test_a_first_server_without_docker_is_reported(cloud: FakeCloud) -> None:
     with pytest.raises(SwarmError, match=r"Docker does not answer on 10\.140\.0\.1"):
         created(cloud.server(1, has_docker=False))
 
@@ -78,14 +78,14 @@ def test_the_swarm_of_the_other_managers_is_joined_and_never_doubled(cloud: Fake
     assert cloud.commands("swarm init") == []
 
 
-def test_a_silent_manager_may_hold_the_swarm(cloud: FakeCloud) -> None:
+def test_an_unreachable_manager_may_hold_the_swarm(cloud: FakeCloud) -> None:
     first, silent = cloud.server(1), cloud.server(2, is_up=False)
     with pytest.raises(SwarmError, match="may hold the swarm cannot be checked"):
         created(first, silent)
     assert cloud.commands("swarm init") == []
 
 
-def test_a_silent_manager_does_not_matter_where_another_one_has_the_swarm(cloud: FakeCloud) -> None:
+def test_an_unreachable_manager_does_not_matter_if_another_has_the_swarm(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=3)
     cloud.die(servers[2])
     assert created(cloud.server(9), *servers[1:])["swarm_id"] == swarm.swarm_id
@@ -188,7 +188,7 @@ def test_refresh_reads_the_tokens_and_is_clean(cloud: FakeCloud) -> None:
     assert SwarmInitProvider().diff(swarm.swarm_id, seen.outs, props(*servers)).changes is False
 
 
-def test_refresh_finds_a_swarm_gone_only_if_everybody_says_so(cloud: FakeCloud) -> None:
+def test_refresh_finds_a_swarm_gone_only_if_every_server_confirms_it(cloud: FakeCloud) -> None:
     servers = [cloud.server(1), cloud.server(2)]
     assert SwarmInitProvider().read("s", props(*servers)).id == ""
     servers[1].is_up = False
@@ -208,7 +208,7 @@ def test_somebody_elses_swarm_is_left_alone(cloud: FakeCloud) -> None:
 
 
 @pytest.mark.parametrize("mute", [{"is_up": False}, {"has_docker": False}], ids=["server", "Docker"])
-def test_a_silent_first_server_is_not_taken_for_gone(cloud: FakeCloud, mute: dict[str, bool]) -> None:
+def test_an_unreachable_first_server_is_not_assumed_lost(cloud: FakeCloud, mute: dict[str, bool]) -> None:
     with pytest.raises(SwarmError, match=r"cannot leave .* it does not answer .*GALERA_SWARM_SILENT=gone"):
         SwarmInitProvider().delete("s", props(cloud.server(1, **mute)))
     assert cloud.now > 60.0
@@ -222,7 +222,7 @@ def test_a_first_server_that_comes_back_is_waited_for(cloud: FakeCloud) -> None:
     assert servers[0].state == "inactive"
 
 
-def test_a_first_server_that_is_said_to_be_gone_has_left(
+def test_a_first_server_that_is_declared_lost_counts_as_left(
     cloud: FakeCloud, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("GALERA_SWARM_SILENT", "gone")

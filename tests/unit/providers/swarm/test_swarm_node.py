@@ -105,7 +105,7 @@ def test_a_server_in_another_swarm_is_refused(cloud: FakeCloud) -> None:
         SwarmNodeProvider().create(props(new, servers))
 
 
-def test_a_manager_of_another_swarm_is_not_listened_to(cloud: FakeCloud) -> None:
+def test_a_manager_of_another_swarm_is_ignored(cloud: FakeCloud) -> None:
     _, servers = cloud.made(managers=2)
     cloud.member(servers[0], FakeSwarm("theirs"), "manager", "x")
     with pytest.raises(SwarmError, match="manager of another swarm"):
@@ -139,14 +139,14 @@ def test_a_living_node_of_that_name_is_refused(cloud: FakeCloud) -> None:
         SwarmNodeProvider().create(props(cloud.server(9), servers, hostname="db2"))
 
 
-def test_a_rotated_token_is_asked_for_anew(cloud: FakeCloud) -> None:
+def test_a_rotated_token_is_fetched_again(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=1)
     swarm.token = "SWMTKN-rotated"
     made = SwarmNodeProvider().create(props(cloud.server(9), servers))
     assert made.id in swarm.nodes
 
 
-def test_a_join_that_is_turned_away_is_tried_again(cloud: FakeCloud) -> None:
+def test_a_rejected_join_is_retried(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=1)
     new = cloud.server(9, refusals=["rpc error: code = Unavailable", "raft: stopped"])
     assert SwarmNodeProvider().create(props(new, servers)).id in swarm.nodes
@@ -158,7 +158,7 @@ def test_closed_ports_are_named(cloud: FakeCloud) -> None:
         SwarmNodeProvider().create(props(cloud.server(9, blocked=True), servers))
 
 
-def test_the_engines_own_reason_is_shown(cloud: FakeCloud) -> None:
+def test_dockers_own_error_is_shown(cloud: FakeCloud) -> None:
     _, servers = cloud.made(managers=1)
     new = cloud.server(9, refusals=["certificate has expired"] * 1000)
     with pytest.raises(SwarmError, match=r"could not join .* certificate has expired"):
@@ -172,7 +172,7 @@ def test_a_first_server_that_is_being_replaced_is_not_joined_through(cloud: Fake
     assert SwarmNodeProvider().create(wanted).id in swarm.nodes
 
 
-def test_no_manager_at_all_is_told_with_each_reason(cloud: FakeCloud) -> None:
+def test_no_reachable_manager_is_reported_with_each_reason(cloud: FakeCloud) -> None:
     one, two = cloud.server(1, is_up=False), cloud.server(2)
     with pytest.raises(SwarmError, match=r"no SSH session to 10\.140\.0\.1; 10\.140\.0\.2: not a manager"):
         SwarmNodeProvider().create(props(cloud.server(9), [one, two]))
@@ -207,7 +207,7 @@ def test_a_role_changes_in_place_under_the_lock(cloud: FakeCloud) -> None:
         (5, {1}, {4, 5}, 2, {1, 3}),
     ],
 )
-def test_a_dead_manager_that_is_not_wanted_holds_no_demotion_up(
+def test_an_unwanted_dead_manager_does_not_block_a_demotion(
     cloud: FakeCloud, managers: int, wanted: set[int], dead: set[int], demoted: int, left: set[int]
 ) -> None:
     swarm = demote(cloud, managers, wanted, dead, demoted)
@@ -228,7 +228,8 @@ def test_a_dead_manager_that_is_not_wanted_holds_no_demotion_up(
 def test_a_demotion_that_would_take_the_quorum_is_refused(
     cloud: FakeCloud, managers: int, wanted: set[int], dead: set[int], demoted: int, named: str
 ) -> None:
-    """Nor is anybody else's vote taken where a wanted manager is silent, or the living are no majority."""
+    """No other manager is demoted either while a wanted one is unreachable, or the live ones are no
+    majority."""
     with pytest.raises(
         SwarmError, match=f"db{demoted} cannot become a worker: .*managers {named} are unreachable"
     ):
@@ -247,7 +248,7 @@ def demote(cloud: FakeCloud, managers: int, wanted: set[int], dead: set[int], de
     return swarm
 
 
-def test_a_demotion_takes_no_member_away_and_asks_for_none(cloud: FakeCloud) -> None:
+def test_a_demotion_ignores_the_galera_quorum(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=3)
     swarm.services = {"galera-2": FakeService(), "galera-3": FakeService()}
     swarm.nodes[servers[2].node_id].tasks = {"galera-3.1": "gone"}

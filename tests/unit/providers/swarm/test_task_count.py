@@ -50,7 +50,7 @@ def manager(monkeypatch: pytest.MonkeyPatch) -> FakeManager:
         ("galera 0/0 (max 1 per node)\n", 1),
     ],
 )
-def test_what_is_wanted_counts_and_not_what_runs(listing: str, tasks: int) -> None:
+def test_desired_tasks_are_counted_rather_than_running_ones(listing: str, tasks: int) -> None:
     assert tasks_of(listing, "galera") == tasks
 
 
@@ -59,7 +59,7 @@ def test_any_line_of_docker_is_read(running: int, wanted: int) -> None:
     assert tasks_of(f"other 1/1\ngalera {running}/{wanted}\n", "galera") == wanted
 
 
-def test_it_is_looked_at_when_the_spec_changes_and_at_a_refresh(manager: FakeManager) -> None:
+def test_it_counts_when_the_spec_changes_and_at_a_refresh(manager: FakeManager) -> None:
     provider = TaskCountProvider()
     made = dict(provider.create(PROPS).outs or {})
     assert made["tasks"] == 1
@@ -81,7 +81,7 @@ def test_it_is_looked_at_when_the_spec_changes_and_at_a_refresh(manager: FakeMan
         ([*({"host": name, "privateKey": "old"} for name in "abc")], False),
     ],
 )
-def test_other_ways_to_the_managers_are_taken_over_and_nothing_is_counted(
+def test_changed_manager_logins_are_stored_without_counting(
     managers: list[dict[str, str]], changes: bool
 ) -> None:
     provider = TaskCountProvider()
@@ -96,7 +96,7 @@ def test_other_ways_to_the_managers_are_taken_over_and_nothing_is_counted(
 
 
 def test_a_refresh_that_cannot_count_keeps_no_old_number(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The engine would have refreshed the service, and the next change would give it the old number."""
+    """Pulumi would have refreshed the service, and the next change would apply the old number."""
     silent = SshError("no manager answers")
 
     def any_manager(*_: object, **__: object) -> None:

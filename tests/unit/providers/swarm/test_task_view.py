@@ -25,20 +25,20 @@ def with_ports(ports: list[dict[str, Any]]) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("case", "is_current", "phase"),
     [
-        (documents.said(service(), task()), True, "running"),
-        (documents.said(service("updating"), task()), True, "the update of its service is updating"),
-        (documents.said(service("completed"), task()), True, "running"),
-        (documents.said(service("rollback_completed"), task()), False, "rollback_completed"),
-        (documents.said(service()), False, "no task yet"),
-        (documents.said(service(), task(state="preparing")), False, "preparing"),
-        (documents.said(service(**NEW_CONFIG), task()), False, "previous settings is still running"),
-        (documents.said(service(**NEW_CONFIG), task(**NEW_CONFIG)), True, "running"),
-        (documents.said(service(ForceUpdate=1), task()), False, "previous settings is still running"),
-        (documents.said(service(Placement={"Constraints": []}), task()), True, "running"),
-        (documents.said(with_ports(OTHER_PORT), task()), False, "previous settings is still running"),
-        (documents.said(with_ports(documents.PORTS + OTHER_PORT), task()), True, "running"),
+        (documents.output(service(), task()), True, "running"),
+        (documents.output(service("updating"), task()), True, "the update of its service is updating"),
+        (documents.output(service("completed"), task()), True, "running"),
+        (documents.output(service("rollback_completed"), task()), False, "rollback_completed"),
+        (documents.output(service()), False, "no task yet"),
+        (documents.output(service(), task(state="preparing")), False, "preparing"),
+        (documents.output(service(**NEW_CONFIG), task()), False, "previous settings is still running"),
+        (documents.output(service(**NEW_CONFIG), task(**NEW_CONFIG)), True, "running"),
+        (documents.output(service(ForceUpdate=1), task()), False, "previous settings is still running"),
+        (documents.output(service(Placement={"Constraints": []}), task()), True, "running"),
+        (documents.output(with_ports(OTHER_PORT), task()), False, "previous settings is still running"),
+        (documents.output(with_ports(documents.PORTS + OTHER_PORT), task()), True, "running"),
         (
-            documents.said(
+            documents.output(
                 service(**NEW_CONFIG),
                 task("new", "ready", "2026-01-01T00:00:09Z", **NEW_CONFIG),
                 task("old"),
@@ -47,7 +47,7 @@ def with_ports(ports: list[dict[str, Any]]) -> dict[str, Any]:
             "ready",
         ),
         (
-            documents.said(
+            documents.output(
                 service(**NEW_CONFIG), task("new", made="2026-01-01T00:00:09Z", **NEW_CONFIG), task("old")
             ),
             False,
@@ -64,17 +64,19 @@ def test_task_view(case: str, is_current: bool, phase: str) -> None:
 def test_a_task_that_is_shutting_down_is_not_current() -> None:
     ending = task()
     ending["DesiredState"] = "shutdown"
-    assert not task_view(FakeManager(documents.said(service(), ending)), "galera-2").is_current
+    assert not task_view(FakeManager(documents.output(service(), ending)), "galera-2").is_current
 
 
 def test_the_reason_of_a_task_that_cannot_start_is_shown() -> None:
     waiting = task(state="pending")
     waiting["Status"]["Err"] = "no suitable node (scheduling constraints not satisfied on 3 nodes)"
-    assert "no suitable node" in task_view(FakeManager(documents.said(service(), waiting)), "galera-2").phase
+    assert (
+        "no suitable node" in task_view(FakeManager(documents.output(service(), waiting)), "galera-2").phase
+    )
 
 
 def test_the_container_is_found_for_its_data() -> None:
-    assert task_view(FakeManager(documents.said(service(), task())), "galera-2").container == (
+    assert task_view(FakeManager(documents.output(service(), task())), "galera-2").container == (
         "container-of-task1"
     )
 
@@ -86,7 +88,7 @@ def test_a_service_that_is_not_there(answer: str) -> None:
         task_view(manager, "galera-2")
 
 
-def test_a_manager_that_cannot_tell_is_not_a_service_that_is_gone() -> None:
+def test_a_manager_without_a_leader_does_not_mean_that_the_service_is_gone() -> None:
     manager = FakeManager("", 1, "Error response from daemon: rpc error: The swarm does not have a leader.")
     with pytest.raises(SwarmError, match="does not have a leader") as caught:
         task_view(manager, "galera-2")
@@ -114,8 +116,8 @@ def test_same_spec(template: dict[str, Any], made_by: dict[str, Any], same: bool
     ("update", "is_current"), [("", True), ("completed", True), ("updating", False), ("paused", False)]
 )
 def test_a_member_among_others_waits_for_the_end_of_their_update(update: str, is_current: bool) -> None:
-    said = documents.said(service(update) if update else service(), task())
-    seen = task_view(FakeManager(said), "galera", "node-1")
+    output = documents.output(service(update) if update else service(), task())
+    seen = task_view(FakeManager(output), "galera", "node-1")
     assert (seen.is_current, seen.roll) == (is_current, "" if is_current else update)
 
 
@@ -130,18 +132,18 @@ def test_a_member_among_others_waits_for_the_end_of_their_update(update: str, is
         (OTHER_PORT, "2026-01-01T00:00:09Z", {"StartedAt": "2026-01-01T00:00:08Z"}, False),
     ],
 )
-def test_a_task_that_tells_no_ports_is_judged_by_the_last_change_of_them(
+def test_a_task_without_ports_is_judged_by_their_last_change(
     before: list[dict[str, Any]] | None, changed: str, update: dict[str, str], is_current: bool
 ) -> None:
-    """Seen after one of three servers was killed, or two were frozen, and another manager led."""
+    """Seen after one of three servers was killed, or two were frozen, and the leader changed."""
     one, silent = service(), task(made="2026-01-01T00:00:01Z")
     one |= {"UpdatedAt": changed, "UpdateStatus": update}
     if before is not None:
         one["PreviousSpec"] = with_ports(before)["Spec"]
     silent["Status"]["PortStatus"] = {}
-    assert task_view(FakeManager(documents.said(one, silent)), "galera-2").is_current is is_current
+    assert task_view(FakeManager(documents.output(one, silent)), "galera-2").is_current is is_current
 
 
-def test_a_task_that_tells_other_ports_is_never_current() -> None:
+def test_a_task_with_other_ports_is_never_current() -> None:
     one = with_ports(OTHER_PORT) | {"UpdatedAt": "2026-01-01T00:00:00Z"}
-    assert not task_view(FakeManager(documents.said(one, task())), "galera-2").is_current
+    assert not task_view(FakeManager(documents.output(one, task())), "galera-2").is_current

@@ -1,10 +1,10 @@
-"""Small topologies, as they travel."""
+"""Small topologies, as resource properties."""
 
 from typing import Any
 
 
 def declared(identities: str) -> dict[str, Any]:
-    """One server for each letter; another letter is another server."""
+    """One server for each letter, which is its identity: changing the letter replaces the server."""
     names = [f"db{number}" for number in range(1, len(identities) + 1)]
     return {
         "servers": [

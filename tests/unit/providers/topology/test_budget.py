@@ -1,4 +1,4 @@
-"""The maximum of costs where an order may go to another datacenter."""
+"""The maximum cost when an order may go to a fallback datacenter."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ def account(monkeypatch: pytest.MonkeyPatch) -> FakeAccount:
 
 
 @pytest.mark.parametrize(
-    ("elsewhere", "is_there", "said"),
+    ("elsewhere", "is_there", "expected"),
     [
         (
             ("mon01", "sao01"),
@@ -39,11 +39,11 @@ def account(monkeypatch: pytest.MonkeyPatch) -> FakeAccount:
     ],
 )
 def test_an_order_may_go_where_it_costs_more(
-    account: FakeAccount, elsewhere: tuple[str, ...], is_there: bool, said: str | None
+    account: FakeAccount, elsewhere: tuple[str, ...], is_there: bool, expected: str | None
 ) -> None:
     if is_there:
         account.add("db-1", "example.com", tagReferences=[{"tag": {"name": "galera-swarm:test"}}])
     orders = [declared(fallback_datacenters=elsewhere).to_props()]
     cloud = {"username": "u", "apiKey": "k"}
     refused = budget.too_dear(cloud, {"maximum": 100, "preview": False}, orders, Moves())
-    assert refused is None if said is None else refused and refused.startswith(said)
+    assert refused is None if expected is None else refused and refused.startswith(expected)

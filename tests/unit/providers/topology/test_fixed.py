@@ -1,4 +1,4 @@
-"""What a stack keeps once it was reached whole: each change is refused with a sentence, and nothing else."""
+"""Settings that are fixed after the first complete deployment: changing them is refused."""
 
 from typing import Any, ClassVar
 
@@ -9,9 +9,9 @@ from tests.unit.providers.topology.declared import declared
 
 
 class TestMode:
-    """Members of one kind do not take the place of the other."""
+    """database.mode cannot be changed."""
 
-    def said(self, reached: dict[str, Any] | None, wanted: dict[str, Any]) -> list[str]:
+    def refusals(self, reached: dict[str, Any] | None, wanted: dict[str, Any]) -> list[str]:
         began = {**declared("aaa"), **(reached or {}), "attempt": "1", "in_flux": []}
         news = {**declared("aaa"), **wanted}
         if reached is not None:
@@ -25,22 +25,22 @@ class TestMode:
             ({"stepwise": True}, {"stepwise": None}, "ordered instead of homogeneous"),
         ],
     )
-    def test_another_one_is_refused(
+    def test_another_mode_is_refused(
         self, reached: dict[str, Any], wanted: dict[str, Any], modes: str
     ) -> None:
-        (said,) = self.said(reached, wanted)
-        assert said.startswith(f"database.mode {modes} would create new members")
+        (message,) = self.refusals(reached, wanted)
+        assert message.startswith(f"database.mode {modes} would create new members")
 
     @pytest.mark.parametrize("mode", [None, True])
-    def test_the_same_one_passes(self, mode: bool | None) -> None:
-        assert self.said({"stepwise": mode}, {"stepwise": mode}) == []
+    def test_the_same_mode_passes(self, mode: bool | None) -> None:
+        assert self.refusals({"stepwise": mode}, {"stepwise": mode}) == []
 
-    def test_one_that_was_never_reached_can_be_changed(self) -> None:
-        assert self.said(None, {"stepwise": True}) == []
+    def test_the_mode_can_change_before_the_first_complete_deployment(self) -> None:
+        assert self.refusals(None, {"stepwise": True}) == []
 
 
 class TestNetwork:
-    """The overlay network that was reached stays what it is."""
+    """The overlay network cannot be changed."""
 
     NETWORK: ClassVar = {
         "name": "galera",
@@ -49,7 +49,7 @@ class TestNetwork:
         "mtu": "by default",
     }
 
-    def said(self, reached: dict[str, Any] | None, wanted: dict[str, Any]) -> list[str]:
+    def refusals(self, reached: dict[str, Any] | None, wanted: dict[str, Any]) -> list[str]:
         began = {**declared("aaa"), "network": reached or self.NETWORK, "attempt": "1", "in_flux": []}
         news = {**declared("aaa"), "network": wanted}
         if reached is not None:
@@ -59,27 +59,27 @@ class TestNetwork:
     @pytest.mark.parametrize(
         "change", [{"subnet": "172.16.101.0/24"}, {"name": "other"}, {"encrypted": True}, {"mtu": "1400"}]
     )
-    def test_another_one_is_refused(self, change: dict[str, Any]) -> None:
-        (said,) = self.said(self.NETWORK, {**self.NETWORK, **change})
+    def test_another_network_is_refused(self, change: dict[str, Any]) -> None:
+        (message,) = self.refusals(self.NETWORK, {**self.NETWORK, **change})
         ((key, value),) = change.items()
-        assert said.startswith(f"network.{key} {value} instead of {self.NETWORK[key]} would replace")
+        assert message.startswith(f"network.{key} {value} instead of {self.NETWORK[key]} would replace")
 
-    def test_the_same_one_passes(self) -> None:
-        assert self.said(self.NETWORK, dict(self.NETWORK)) == []
+    def test_the_same_network_passes(self) -> None:
+        assert self.refusals(self.NETWORK, dict(self.NETWORK)) == []
 
-    def test_one_that_was_never_reached_can_be_mended(self) -> None:
-        assert self.said(None, {**self.NETWORK, "subnet": "172.16.101.0/24"}) == []
+    def test_the_network_can_change_before_the_first_complete_deployment(self) -> None:
+        assert self.refusals(None, {**self.NETWORK, "subnet": "172.16.101.0/24"}) == []
 
     def test_a_record_from_before_the_network_was_in_it_passes(self) -> None:
-        assert self.said({}, dict(self.NETWORK)) == []
+        assert self.refusals({}, dict(self.NETWORK)) == []
 
 
 class TestConsul:
-    """What its certificates name stays while it is on."""
+    """The names in Consul's certificates are fixed while it is enabled."""
 
     NAMES: ClassVar = {"datacenter": "dc1", "domain": "consul"}
 
-    def said(self, reached: dict[str, Any] | None, wanted: dict[str, Any], **more: Any) -> list[str]:
+    def refusals(self, reached: dict[str, Any] | None, wanted: dict[str, Any], **more: Any) -> list[str]:
         began = {**declared("aaa"), "consul": reached or self.NAMES, "attempt": "1", "in_flux": []}
         news = {**declared("aaa"), "consul": wanted, **more}
         if reached is not None:
@@ -87,7 +87,7 @@ class TestConsul:
         return [failure.reason for failure in TopologyGuardProvider().check(began, news).failures]
 
     @pytest.mark.parametrize(
-        ("change", "told"),
+        ("change", "description"),
         [
             ({"datacenter": "dc2"}, "consul.datacenter dc2 instead of dc1"),
             ({"domain": "sd.internal"}, "consul.domain sd.internal instead of consul"),
@@ -97,9 +97,9 @@ class TestConsul:
             ),
         ],
     )
-    def test_other_names_are_refused(self, change: dict[str, str], told: str) -> None:
-        (said,) = self.said(self.NAMES, {**self.NAMES, **change})
-        assert said.startswith(f"{told} would split the Consul cluster")
+    def test_other_names_are_refused(self, change: dict[str, str], description: str) -> None:
+        (message,) = self.refusals(self.NAMES, {**self.NAMES, **change})
+        assert message.startswith(f"{description} would split the Consul cluster")
 
     @pytest.mark.parametrize(
         ("reached", "wanted"),
@@ -112,16 +112,16 @@ class TestConsul:
         ids=["the same", "switched off", "switched on, or recorded by an earlier release", "never reached"],
     )
     def test_passes(self, reached: dict[str, Any] | None, wanted: dict[str, Any]) -> None:
-        assert self.said(reached, wanted) == []
+        assert self.refusals(reached, wanted) == []
 
 
 class TestUploads:
-    """The files that users uploaded are left behind only when that is asked for."""
+    """WordPress's uploads are lost only with startEmpty."""
 
     ON_SECOND: ClassVar = {"kind": "volume", "server": "db2"}
     ON_NFS: ClassVar = {"kind": "nfs"}
 
-    def said(self, reached: Any, identities: str, wanted: Any, **more: Any) -> list[str]:
+    def refusals(self, reached: Any, identities: str, wanted: Any, **more: Any) -> list[str]:
         before = {**declared("aaa"), "uploads": reached} if reached else declared("aaa")
         began = {**before, "attempt": "1", "in_flux": []}
         news = {**declared(identities), "settled": {"topology": before, "attempt": "1"}, **more}
@@ -152,17 +152,17 @@ class TestUploads:
     ]
 
     @pytest.mark.parametrize(
-        ("reached", "identities", "wanted", "told"),
+        ("reached", "identities", "wanted", "description"),
         [case[1:] for case in LEFT_BEHIND],
         ids=[case[0] for case in LEFT_BEHIND],
     )
     def test_are_not_left_behind_unless_that_is_asked_for(
-        self, reached: Any, identities: str, wanted: Any, told: str
+        self, reached: Any, identities: str, wanted: Any, description: str
     ) -> None:
-        (said,) = self.said(reached, identities, wanted)
-        assert said.startswith(f"{told} would leave the site without the files")
-        assert "wordpress.uploads.startEmpty" in said
-        assert self.said(reached, identities, wanted, start_empty=True) == []
+        (message,) = self.refusals(reached, identities, wanted)
+        assert message.startswith(f"{description} would leave the site without the files")
+        assert "wordpress.uploads.startEmpty" in message
+        assert self.refusals(reached, identities, wanted, start_empty=True) == []
 
     KEPT: ClassVar = [
         ("nothing changes", ON_SECOND, "aaa", ON_SECOND),
@@ -177,8 +177,8 @@ class TestUploads:
     @pytest.mark.parametrize(
         ("reached", "identities", "wanted"), [case[1:] for case in KEPT], ids=[case[0] for case in KEPT]
     )
-    def test_hold_up_nothing_else(self, reached: Any, identities: str, wanted: Any) -> None:
-        assert self.said(reached, identities, wanted) == []
+    def test_do_not_block_other_changes(self, reached: Any, identities: str, wanted: Any) -> None:
+        assert self.refusals(reached, identities, wanted) == []
 
     def test_a_larger_server_keeps_them(self) -> None:
         small, large = {"cpus": 2, "memory_mb": 4096}, {"cpus": 4, "memory_mb": 4096}
@@ -190,7 +190,7 @@ class TestUploads:
         olds = {**before, "attempt": "1", "in_flux": []}
         assert TopologyGuardProvider().check(olds, news).failures == []
 
-    def test_a_stack_that_was_never_reached_can_be_mended(self) -> None:
+    def test_may_move_before_the_first_complete_deployment(self) -> None:
         olds = {**declared("aaa"), "uploads": self.ON_SECOND, "attempt": "1", "in_flux": []}
         news = {**declared("aba"), "uploads": self.ON_NFS}
         assert TopologyGuardProvider().check(olds, news).failures == []
@@ -202,8 +202,10 @@ class TestUploads:
 
 
 class TestTlsBetweenMembers:
-    def said(self, reached: dict[str, Any] | None, wanted: str | None, **broken_off: str | None) -> list[str]:
-        began = {**declared("aaa"), **(reached or {}), "attempt": "1", "in_flux": [], **broken_off}
+    def refusals(
+        self, reached: dict[str, Any] | None, wanted: str | None, **interrupted: str | None
+    ) -> list[str]:
+        began = {**declared("aaa"), **(reached or {}), "attempt": "1", "in_flux": [], **interrupted}
         news = {**declared("aaa"), "tls": wanted}
         if reached is not None:
             news["settled"] = {"topology": {**declared("aaa"), **reached}, "attempt": "1"}
@@ -221,12 +223,12 @@ class TestTlsBetweenMembers:
             ("required", None, True),
         ],
     )
-    def test_comes_and_goes_step_by_step(
+    def test_is_enabled_and_disabled_through_optional(
         self, was: str | None, wanted: str | None, *, is_refused: bool
     ) -> None:
-        said = self.said({"tls": was}, wanted)
-        assert bool(said) is is_refused
-        assert all("set it to optional first" in one for one in said)
+        messages = self.refusals({"tls": was}, wanted)
+        assert bool(messages) is is_refused
+        assert all("set it to optional first" in one for one in messages)
 
     @pytest.mark.parametrize(
         ("broken_off", "wanted", "is_refused"),
@@ -238,11 +240,11 @@ class TestTlsBetweenMembers:
             (None, "optional", False),
         ],
     )
-    def test_a_change_that_broke_off_counts(
+    def test_an_interrupted_change_counts(
         self, broken_off: str | None, wanted: str | None, *, is_refused: bool
     ) -> None:
-        """Some members have had it, and would not reach those that go the other way."""
-        assert bool(self.said({"tls": "optional"}, wanted, tls=broken_off)) is is_refused
+        """Some members already have the change, and could not reach those that are reverted."""
+        assert bool(self.refusals({"tls": "optional"}, wanted, tls=broken_off)) is is_refused
 
-    def test_a_stack_that_was_never_reached_goes_where_it_likes(self) -> None:
-        assert self.said(None, "required") == []
+    def test_any_change_passes_before_the_first_complete_deployment(self) -> None:
+        assert self.refusals(None, "required") == []

@@ -12,14 +12,14 @@ from tests.unit.providers.topology.declared import declared
 
 
 class FakeStack:
-    """What the engine would keep of the guard and of TopologySettled, over several deployments."""
+    """What Pulumi would store of the guard and of TopologySettled, over several deployments."""
 
     def __init__(self) -> None:
         self.guard: dict[str, Any] = {}
         self.record: dict[str, Any] | None = None
 
     def refuses(self, identities: str) -> str | None:
-        """What a preview says."""
+        """The refusal of a preview, if any."""
         checked = TopologyGuardProvider().check(self.guard, self._inputs(identities))
         return checked.failures[0].reason if checked.failures else None
 
@@ -56,7 +56,7 @@ def test_a_killed_up_can_be_finished_and_then_the_next_begins() -> None:
     assert stack.refuses("bba") is None
 
 
-def test_a_killed_up_that_is_taken_back_still_has_to_settle() -> None:
+def test_a_killed_up_that_is_reverted_still_has_to_settle() -> None:
     stack = FakeStack()
     stack.up("aaa")
     stack.begins("baa")
@@ -156,7 +156,7 @@ def test_no_sequence_of_killed_ups_ever_has_more_in_flux_than_the_quorum_can_los
 
 
 class TestProtectedServers:
-    """What the engine would find out only after it has deleted what depends on them."""
+    """Pulumi itself would refuse only after it has deleted their dependents."""
 
     @staticmethod
     def refusal(
@@ -175,19 +175,19 @@ class TestProtectedServers:
     @pytest.mark.parametrize(
         ("before", "after", "kept"), [("aaaaa", "aaaa", ["db5"]), ("aaa", "aba", ["db2"])]
     )
-    def test_stay_until_they_were_registered_without_it(
+    def test_stay_until_they_were_deployed_without_protection(
         self, before: str, after: str, kept: list[str], now: list[str], settled: bool
     ) -> None:
-        said = self.refusal(before, after, protected=kept, now=now, settled=settled)
-        assert said is not None
-        assert said.startswith(f"servers.protect keeps {kept[0]} from")
+        message = self.refusal(before, after, protected=kept, now=now, settled=settled)
+        assert message is not None
+        assert message.startswith(f"servers.protect keeps {kept[0]} from")
 
     @pytest.mark.parametrize("settled", [True, False])
     @pytest.mark.parametrize(
         ("before", "after", "protected"),
         [("aaaaa", "aaaa", []), ("aaaaa", "aaaa", ["db1"]), ("aaa", "aaaa", ["db1", "db2", "db3"])],
     )
-    def test_hold_up_no_other_change(
+    def test_do_not_block_other_changes(
         self, before: str, after: str, protected: list[str], settled: bool
     ) -> None:
         assert self.refusal(before, after, protected=protected, now=protected, settled=settled) is None

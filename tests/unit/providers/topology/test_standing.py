@@ -1,4 +1,4 @@
-"""What the engine is answered when it asks, before a deletion, who would have to go as well."""
+"""The veto when Pulumi probes the dependents of a resource that it is about to replace."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from tests.unit.providers.topology.declared import declared
 
 
 def recorded(*services: str, carrying: int = 1) -> dict[str, Any]:
-    """The inputs as they lie in the state after a deployment; numbers travel as floats."""
+    """The inputs in the state after a deployment."""
     inputs = {
         "record": {"topology": declared("a" * len(services)), "attempt": "1"},
         **standing("n1", {name: f"id of {name}" for name in services}, dict.fromkeys(services, carrying)),
@@ -21,8 +21,8 @@ def recorded(*services: str, carrying: int = 1) -> dict[str, Any]:
     return checked.inputs
 
 
-def asked(state: dict[str, Any], *forgotten: str) -> None:
-    """The engine's question: the recorded inputs, without `check`, and unknown what came from the doomed."""
+def probe(state: dict[str, Any], *forgotten: str) -> None:
+    """Pulumi's probe: the recorded inputs without `check`, with the ids of replaced resources unknown."""
     news = state | dict.fromkeys(forgotten, UNKNOWN)
     assert news.keys() == state.keys()
     assert TopologySettledProvider().diff("settled", state, news).replaces == []
@@ -48,9 +48,11 @@ SHARED = recorded("galera", carrying=3)
         (SHARED, ["service_id galera"], "galera would be replaced, and 3 of 3 Galera members"),
     ],
 )
-def test_what_costs_the_quorum_is_refused(state: dict[str, Any], forgotten: list[str], words: str) -> None:
+def test_a_replacement_that_costs_the_quorum_is_refused(
+    state: dict[str, Any], forgotten: list[str], words: str
+) -> None:
     with pytest.raises(TakenAwayError, match=words) as refused:
-        asked(state, *forgotten)
+        probe(state, *forgotten)
     assert "`galera-swarm refresh`" in str(refused.value)
 
 
@@ -64,11 +66,11 @@ def test_what_costs_the_quorum_is_refused(state: dict[str, Any], forgotten: list
         (THREE, ["record"]),
     ],
 )
-def test_what_every_quorum_can_lose_may_go(state: dict[str, Any], forgotten: list[str]) -> None:
-    asked(state, *forgotten)
+def test_a_replacement_within_the_quorum_passes(state: dict[str, Any], forgotten: list[str]) -> None:
+    probe(state, *forgotten)
 
 
-def test_a_declaration_may_hold_ids_of_what_is_still_to_be_made() -> None:
+def test_a_declaration_may_hold_unknown_ids_of_new_resources() -> None:
     """A preview after the network was removed by hand, and the services with it."""
     provider = TopologySettledProvider()
     news = THREE | {key: UNKNOWN for key in THREE if "_id" in key}
@@ -81,11 +83,11 @@ def test_a_refresh_loses_none_of_the_ids() -> None:
     assert read.inputs == read.outs == THREE
 
 
-def test_a_service_that_left_is_not_asked_about_again() -> None:
+def test_a_removed_service_is_dropped_from_the_state() -> None:
     outs = TopologySettledProvider().update("settled", FIVE, THREE).outs
     assert outs == THREE
 
 
-def test_a_state_of_before_there_were_ids_changes_nothing() -> None:
+def test_an_older_state_without_ids_changes_nothing() -> None:
     old = {"record": THREE["record"]}
     assert TopologySettledProvider().diff("settled", old, THREE).changes is False

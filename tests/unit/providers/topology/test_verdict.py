@@ -124,19 +124,21 @@ def test_passes(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", REFUSED)
-def test_refused_with_the_way_out(case: str) -> None:
+def test_refused_with_a_remedy(case: str) -> None:
     old, new, way = REFUSED[case]
-    said = refusal(old, new)
-    assert said is not None
-    assert way in said
-    assert "\n" not in said
+    message = refusal(old, new)
+    assert message is not None
+    assert way in message
+    assert "\n" not in message
 
 
 def test_a_refusal_names_every_quorum_and_every_member() -> None:
-    said = refusal(topology(3, etcd="123"), topology(3, moved="13", etcd="123"))
-    assert said is not None
-    assert said.startswith("replacing db1 and db3 would take 2 of 3 Galera members and 2 of 3 swarm managers")
-    assert "2 of 3 etcd voters" in said
+    message = refusal(topology(3, etcd="123"), topology(3, moved="13", etcd="123"))
+    assert message is not None
+    assert message.startswith(
+        "replacing db1 and db3 would take 2 of 3 Galera members and 2 of 3 swarm managers"
+    )
+    assert "2 of 3 etcd voters" in message
 
 
 def test_the_first_deployment_passes() -> None:
@@ -180,10 +182,10 @@ def shaped(*shapes: dict[str, Any]) -> Topology:
     ],
     ids=str,
 )
-def test_the_sentence_says_what_happens_to_the_servers(shape: dict[str, Any], verb: str) -> None:
-    said = refusal(shaped({}, {}, {}), shaped(shape, shape, {}))
-    assert said is not None
-    assert said.startswith(f"{verb} db1 and db2 would take 2 of 3 Galera members")
+def test_the_refusal_names_what_happens_to_the_servers(shape: dict[str, Any], verb: str) -> None:
+    message = refusal(shaped({}, {}, {}), shaped(shape, shape, {}))
+    assert message is not None
+    assert message.startswith(f"{verb} db1 and db2 would take 2 of 3 Galera members")
     assert refusal(shaped({}, {}, {}), shaped(shape, {}, {})) is None
 
 
@@ -192,17 +194,17 @@ def test_a_larger_flavor_of_the_family_restarts_and_another_family_replaces() ->
         return shaped(*({"cpus": None, "memory_mb": None, "flavor": name} for name in names))
 
     before = flavor("B1_2X8X25", "B1_2X8X25", "B1_2X8X25")
-    said = refusal(before, flavor("B1_4X16X25", "C1_4X4X25", "B1_2X8X25"))
-    assert said is not None
-    assert said.startswith("replacing db2 and restarting db1 would take 2 of 3")
+    message = refusal(before, flavor("B1_4X16X25", "C1_4X4X25", "B1_2X8X25"))
+    assert message is not None
+    assert message.startswith("replacing db2 and restarting db1 would take 2 of 3")
 
 
-def test_the_same_shape_in_other_words_is_no_change() -> None:
+def test_the_same_shape_in_another_spelling_is_no_change() -> None:
     assert refusal(shaped({}, {}, {}), shaped(*[{"cpus": 2, "domain": "A.test "}] * 3)) is None
 
 
 class TestUnfinished:
-    """What an interrupted update leaves behind: the settled topology, one that began, servers in flux."""
+    """After an interrupted update: the settled topology, the attempted one, and the servers in flux."""
 
     SETTLED = topology(3)
 
@@ -213,21 +215,21 @@ class TestUnfinished:
     def test_it_may_be_finished(self) -> None:
         assert self.judged(topology(3, moved="1"), "1", topology(3, moved="1")) is None
 
-    def test_it_may_be_taken_back(self) -> None:
+    def test_it_may_be_reverted(self) -> None:
         assert self.judged(topology(3, moved="1"), "1", topology(3)) is None
 
     def test_nothing_else_may_move_meanwhile(self) -> None:
-        said = self.judged(topology(3, moved="1"), "1", topology(3, moved="12"))
-        assert said is not None
-        assert said.startswith("replacing db1 and db2 would take")
-        assert "db1 may still be down" in said
+        message = self.judged(topology(3, moved="1"), "1", topology(3, moved="12"))
+        assert message is not None
+        assert message.startswith("replacing db1 and db2 would take")
+        assert "db1 may still be down" in message
 
-    def test_nothing_else_may_move_after_it_was_taken_back(self) -> None:
-        said = self.judged(topology(3), "1", topology(3, moved="2"))
-        assert said is not None
-        assert said.startswith("replacing db2 and finishing the change of db1 would take 2 of 3")
+    def test_nothing_else_may_move_after_it_was_reverted(self) -> None:
+        message = self.judged(topology(3), "1", topology(3, moved="2"))
+        assert message is not None
+        assert message.startswith("replacing db2 and finishing the change of db1 would take 2 of 3")
 
-    def test_growth_that_did_not_finish_may_be_taken_back(self) -> None:
+    def test_unfinished_growth_may_be_reverted(self) -> None:
         assert self.judged(topology(5), "", topology(3)) is None
 
 
@@ -270,9 +272,11 @@ def test_servers_go_with_their_stepwise_members_as_far_as_the_managers_can(
     managers: int, passes: bool
 ) -> None:
     old, new = topology(7, managers), topology(3, 3)
-    said = refusal(replace(old, stepwise=frozenset({MEMBERS})), replace(new, stepwise=frozenset({MEMBERS})))
-    assert (said is None) == passes, said
-    assert passes or "swarm managers" in str(said)
+    message = refusal(
+        replace(old, stepwise=frozenset({MEMBERS})), replace(new, stepwise=frozenset({MEMBERS}))
+    )
+    assert (message is None) == passes, message
+    assert passes or "swarm managers" in str(message)
 
 
 def test_members_that_leave_stepwise_are_still_not_replaced_beyond_the_quorum() -> None:

@@ -114,8 +114,12 @@ def test_what_belongs_to_the_first_installation_changes_nothing_later() -> None:
 @pytest.mark.parametrize(
     ("answer", "reason", "waited"),
     [
-        (documents.said(documents.service("rollback_completed"), documents.task()), "rollback_completed", 0),
-        (documents.said(documents.service(replicas=2), documents.task()), "1 of 2 replicas run", 60),
+        (
+            documents.output(documents.service("rollback_completed"), documents.task()),
+            "rollback_completed",
+            0,
+        ),
+        (documents.output(documents.service(replicas=2), documents.task()), "1 of 2 replicas run", 60),
     ],
 )
 def test_replicas_are_waited_for_while_the_swarm_goes_on(
