@@ -1,4 +1,4 @@
-"""Driving the providers as the engine does: configured once, then method by method."""
+"""Drives the providers as Pulumi does: configured once, then method by method."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def configured(make: Callable[[], P], **cloud: Any) -> P:
 
 
 class FakeQuickClock(SystemClock):
-    """A clock on which ten seconds last one: the sandbox has long done what the provider waits for."""
+    """A clock that runs ten times as fast, since the sandbox finishes long before the provider polls."""
 
     def monotonic(self) -> float:
         return super().monotonic() * 10
@@ -41,7 +41,7 @@ class FakeQuickClock(SystemClock):
 
 
 class QuickGuests(VirtualGuestProvider):
-    """The provider of guests, whose pauses are short."""
+    """The guest provider with shorter pauses."""
 
     def connect(self, props: Mapping[str, Any], subject: str) -> Api:
         return connect(str(props["endpoint"]), from_config(self._cloud), subject, FakeQuickClock())
@@ -60,14 +60,13 @@ class FakeHurriedClock(SystemClock):
 
 
 class HurriedGuests(VirtualGuestProvider):
-    """The provider of guests, whose deadlines come soon."""
+    """The guest provider with deadlines that expire quickly."""
 
     def connect(self, props: Mapping[str, Any], subject: str) -> Api:
         return connect(str(props["endpoint"]), from_config(self._cloud), subject, FakeHurriedClock())
 
 
 def hurried_guests() -> HurriedGuests:
-    """The provider of guests in a hurry."""
     return configured(HurriedGuests, orderDoubtSeconds=3600)
 
 
@@ -77,7 +76,7 @@ def keys(**cloud: Any) -> SshKeyProvider:
 
 
 def guest_props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:
-    """A guest's inputs as the engine delivers them: numbers are floats."""
+    """A guest's inputs as Pulumi delivers them: numbers are floats."""
     return {
         "endpoint": cloud.url,
         "hostname": "db-1",

@@ -1,4 +1,4 @@
-"""What a stack costs on the stand-in: told before a run, and true after it."""
+"""A stack's cost in the sandbox: the estimate before a run matches the billing after it."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def there(*numbers: int, **more: Collection[str]) -> Moves:
 
 
 @pytest.mark.parametrize("hourly", [True, False])
-def test_what_is_ordered_costs_what_was_said(cloud: RunningCloud, hourly: bool) -> None:
+def test_an_order_costs_what_was_estimated(cloud: RunningCloud, hourly: bool) -> None:
     wanted = declared(cloud, 1, 2, hourly=hourly)
     before = asked(cloud, wanted)
     assert [cost.deed for cost in before] == ["ordered", "ordered"]
@@ -63,7 +63,7 @@ def test_what_is_ordered_costs_what_was_said(cloud: RunningCloud, hourly: bool) 
 
 
 @pytest.mark.parametrize(("first", "change"), CHANGES, ids=[str(change) for _, change in CHANGES])
-def test_a_server_that_is_changed_in_place_costs_what_was_said(
+def test_a_resize_costs_what_was_estimated(
     cloud: RunningCloud, first: dict[str, Any], change: dict[str, Any]
 ) -> None:
     provider, props = guests(), guest_props(cloud, **first)
@@ -81,7 +81,7 @@ def test_a_server_that_is_changed_in_place_costs_what_was_said(
     )
 
 
-def test_a_size_that_only_reads_otherwise_is_no_change(cloud: RunningCloud) -> None:
+def test_a_drifted_size_is_no_change(cloud: RunningCloud) -> None:
     guests().create(guest_props(cloud))
     (cost,) = asked(cloud, declared(cloud, 1, flavor="B1_4X8X25"), there(1))
     assert cost.deed == ""
@@ -127,7 +127,7 @@ def refused(
     preview: bool = False,
     **order: Any,
 ) -> str:
-    """What the guard says of a change under a maximum; empty when it lets the change pass."""
+    """The guard's refusal of a change under a maximum; empty if it passes."""
     hosts = [server["name"] for server in after["servers"]]
     news = {
         **after,
@@ -141,7 +141,7 @@ def refused(
 
 @pytest.fixture
 def monthly(cloud: RunningCloud) -> Decimal:
-    """What each of two servers costs that run."""
+    """Creates two servers, and returns the monthly cost of each."""
     for guest in declared(cloud, 1, 2):
         guests().create(guest.to_props())
     return month(asked(cloud, declared(cloud, 1)), "now")
@@ -150,18 +150,20 @@ def monthly(cloud: RunningCloud) -> Decimal:
 @pytest.mark.parametrize("preview", [False, True])
 def test_the_first_order_keeps_to_the_maximum(cloud: RunningCloud, preview: bool) -> None:
     price = int(month(asked(cloud, declared(cloud, 1)), "after"))
-    said = refused(cloud, 2 * price - 1, None, topology(1, 2), preview=preview)
-    assert f"cloud.maxMonthlyCost allows {2 * price - 1}; nothing was ordered" in said
+    message = refused(cloud, 2 * price - 1, None, topology(1, 2), preview=preview)
+    assert f"cloud.maxMonthlyCost allows {2 * price - 1}; nothing was ordered" in message
     assert refused(cloud, 2 * price + 2, None, topology(1, 2), preview=preview) == ""
     assert cloud.orders()["orders"] == 0
 
 
-def test_a_dearer_stack_is_refused_and_a_cheaper_one_is_not(cloud: RunningCloud, monthly: Decimal) -> None:
+def test_a_more_expensive_stack_is_refused_and_a_cheaper_one_is_not(
+    cloud: RunningCloud, monthly: Decimal
+) -> None:
     limit = int(2 * monthly) + 1
     assert refused(cloud, limit, topology(1, 2), topology(1, 2)) == ""
     assert "more than now" in refused(cloud, limit, topology(1, 2), topology(1, 2, 3))
     assert "more than now" in refused(cloud, limit, topology(1, 2, 3), topology(1, 2, 3)), "a killed run"
-    # One server alone is dearer than this maximum, and yet it is less than before.
+    # Even one server exceeds this maximum, but the stack gets cheaper.
     assert refused(cloud, 1, topology(1, 2), topology(1)) == ""
     assert refused(cloud, 1, topology(1, 2), topology(1, 2)) == ""
 
@@ -169,8 +171,8 @@ def test_a_dearer_stack_is_refused_and_a_cheaper_one_is_not(cloud: RunningCloud,
 def test_a_larger_server_keeps_to_the_maximum(cloud: RunningCloud, monthly: Decimal) -> None:
     guests().create(guest_props(cloud, hostname="db-3"))
     before, after = topology(1, 2, 3), topology(1, 2, 3, last="B1_4X8X25")
-    said = refused(cloud, int(3 * monthly) + 1, before, after, flavor="B1_4X8X25")
-    assert "more than now" in said
+    message = refused(cloud, int(3 * monthly) + 1, before, after, flavor="B1_4X8X25")
+    assert "more than now" in message
     assert refused(cloud, int(5 * monthly), before, after, flavor="B1_4X8X25") == ""
 
 
@@ -180,9 +182,9 @@ def test_what_cannot_be_priced_is_not_ordered_and_fails_no_preview(
     cloud.fault(method="verifyOrder", kind="fault", message="Price # 454616 does not exist.", times=0)
     limit = int(10 * monthly)
     assert refused(cloud, limit, topology(1, 2), topology(1, 2, 3), preview=True) == ""
-    said = refused(cloud, limit, topology(1, 2), topology(1, 2, 3))
-    assert "the price of db-3.example.com is not known" in said
-    assert "Price # 454616 does not exist." in said
+    message = refused(cloud, limit, topology(1, 2), topology(1, 2, 3))
+    assert "the price of db-3.example.com is not known" in message
+    assert "Price # 454616 does not exist." in message
     assert refused(cloud, limit, topology(1, 2), topology(1, 2)) == "", "nothing is ordered"
     assert refused(cloud, limit, topology(1, 2), topology(1)) == ""
 
@@ -203,7 +205,7 @@ def test_a_new_server_past_the_guard_is_not_ordered_under_a_maximum(cloud: Runni
 
 
 @pytest.mark.parametrize("hourly", [True, False])
-def test_what_runs_is_told_from_its_billing_items(cloud: RunningCloud, hourly: bool) -> None:
+def test_current_costs_come_from_the_billing_items(cloud: RunningCloud, hourly: bool) -> None:
     made = [guests().create(guest.to_props()) for guest in declared(cloud, 1, 2, hourly=hourly)]
     guests().create(guest_props(cloud, hostname="db-3"))
     outputs = {"servers": [{"hostname": f"db-{n}", "id": float(one.id)} for n, one in enumerate(made, 1)]}

@@ -23,7 +23,7 @@ from tests.contract.softlayer.harness import (
 
 
 def clean(outs: dict[str, Any]) -> dict[str, Any]:
-    """Outputs as the engine keeps them: nothing that is None."""
+    """Outputs as Pulumi stores them, without None."""
     return {key: value for key, value in outs.items() if value is not None}
 
 
@@ -158,7 +158,7 @@ def test_an_upgrade_whose_answer_is_lost_is_ordered_once(cloud: RunningCloud) ->
         ("setUserMetadata", ["by hand"], "user_data", "by hand"),
     ],
 )
-def test_a_hand_on_the_portal_shows_and_is_set_right(
+def test_a_manual_change_in_the_portal_shows_and_is_corrected(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient, method: str, argument: Any, field: str, value: Any
 ) -> None:
     provider, props = guests(), guest_props(cloud)
@@ -264,14 +264,14 @@ def test_an_update_orders_only_what_it_announced(cloud: RunningCloud) -> None:
     assert cloud.orders()["orders"] == orders
 
 
-def test_a_guest_is_not_forgotten_on_the_word_of_another_account(cloud: RunningCloud) -> None:
+def test_a_guest_is_not_forgotten_with_credentials_of_another_account(cloud: RunningCloud) -> None:
     provider, props = guests(), guest_props(cloud)
     created = provider.create(props)
     assert created.outs["account_id"] == 1
     elsewhere = clean(created.outs) | {"account_id": 2}
     assert provider.read(created.id, elsewhere).id == created.id
 
-    # What others in the state depend on is removed from it only together with them: the database, too.
+    # `pulumi state delete` would also drop the guest's dependents, including the database.
     for judge, may_be_removed in ((provider.read, False), (provider.delete, True)):
         with pytest.raises(
             AccountError, match=r"belongs to account 2, .* in account 1, .* kept in the state"

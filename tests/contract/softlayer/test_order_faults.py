@@ -149,7 +149,7 @@ def test_killed_while_its_order_is_on_the_way(cloud: RunningCloud) -> None:
 
 
 def test_an_orphan_and_the_next_run_order_once(cloud: RunningCloud) -> None:
-    """The next run begins while a process left behind by a killed engine is still in front of its order."""
+    """The next run begins while a process left behind by a killed Pulumi is still about to order."""
     cloud.fault(method="verifyOrder", kind="rate-limit", delay=1.0)
     props = guest_props(cloud)
     process = start_create(cloud, props)
@@ -159,7 +159,7 @@ def test_an_orphan_and_the_next_run_order_once(cloud: RunningCloud) -> None:
     assert_one_order_one_guest(cloud)
 
 
-def test_nothing_is_ordered_for_an_engine_that_is_gone(
+def test_nothing_is_ordered_after_pulumi_has_exited(
     cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     provider = guests()
@@ -201,7 +201,7 @@ def test_an_endpoint_that_answers_with_something_else_is_named(cloud: RunningClo
 
 
 @pytest.mark.parametrize("method", ["verifyOrder", "placeOrder"])
-def test_a_full_datacenter_gives_way_to_the_next(cloud: RunningCloud, method: str) -> None:
+def test_a_full_datacenter_falls_back_to_the_next(cloud: RunningCloud, method: str) -> None:
     cloud.fault(method=method, kind="capacity")
     props = guest_props(cloud, fallback_datacenters=["tor04", "tor05"])
     created = guests().create(props)

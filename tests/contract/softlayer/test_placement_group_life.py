@@ -17,7 +17,7 @@ from tests.contract.softlayer.harness import configured, guest_props, guests
 
 
 def props(cloud: RunningCloud, **more: Any) -> dict[str, Any]:
-    """A group's inputs as the engine delivers them."""
+    """A group's inputs as Pulumi delivers them."""
     return {"endpoint": cloud.url, "group_name": "stack-tor01-1", "datacenter": "tor01", **more}
 
 
@@ -71,16 +71,16 @@ def test_a_group_lies_behind_the_router_of_its_servers_vlan(
     assert shown(client)[0]["backendRouter"]["hostname"] == "bcr01a.tor01"
 
 
-def test_a_place_without_groups_is_said_before_anything_is_ordered(cloud: RunningCloud) -> None:
+def test_a_place_without_groups_is_refused_before_anything_is_ordered(cloud: RunningCloud) -> None:
     with pytest.raises(RefusedError, match=r"for VLAN 1200071 in tor04.*without servers\.spread"):
         configured(PlacementGroupProvider).create(props(cloud, datacenter="tor04", vlan_id=1200071.0))
 
 
 def test_a_datacenter_that_has_none_now_is_a_refusal(cloud: RunningCloud) -> None:
-    said = (
+    message = (
         "Backend router bcr01a.tor01 is not available for use by this placement group because of a service."
     )
-    cloud.fault(method="createObject", kind="fault", code="SoftLayer_Exception", message=said, times=0)
+    cloud.fault(method="createObject", kind="fault", code="SoftLayer_Exception", message=message, times=0)
     with pytest.raises(RefusedError, match=r"bcr01a\.tor01 is not available.*without servers\.spread"):
         configured(PlacementGroupProvider).create(props(cloud))
 
@@ -98,8 +98,8 @@ def test_new_guests_wait_for_the_places_of_cancelled_ones(
     reclaimed = threading.Timer(1.0, setattr, (cloud.driver, "fail", None))
     reclaimed.start()
     with ThreadPoolExecutor() as pool:
-        anew = [guest_props(cloud, hostname=name, **member) for name in names[:3]]
-        ids = {guest.id for guest in pool.map(guests().create, anew)}
+        replacements = [guest_props(cloud, hostname=name, **member) for name in names[:3]]
+        ids = {guest.id for guest in pool.map(guests().create, replacements)}
     reclaimed.join()
     assert not ids & {old.id for old in made}
     assert shown(client)[0]["guestCount"] == 4
@@ -136,7 +136,7 @@ def test_a_guest_enters_a_group_by_a_new_order_alone(cloud: RunningCloud) -> Non
 def test_a_server_that_was_ordered_without_the_group_is_not_taken_for_one_of_it(
     cloud: Any, client: Any
 ) -> None:
-    """A run was killed before it told its engine of the order, and then the group came into the config."""
+    """A run was killed before Pulumi recorded the order, and then the group was added to the config."""
     guests().create(guest_props(cloud))
     group = configured(PlacementGroupProvider).create(props(cloud))
     spread = {"placement_group_id": float(group.id), "spread_group": "tor01-1"}

@@ -1,4 +1,4 @@
-"""The question before everything else tells a silent endpoint, a wrong key and another server apart."""
+"""The preflight call distinguishes an unreachable endpoint, a wrong key, and a server that is not the API."""
 
 import socket
 import threading
@@ -22,7 +22,7 @@ def test_a_wrong_key_is_named_without_being_shown(cloud: RunningCloud) -> None:
     assert "not-the-key" not in found[1]
 
 
-def test_trouble_that_may_pass_is_left_to_the_calls(cloud: RunningCloud) -> None:
+def test_transient_errors_are_left_to_the_real_calls(cloud: RunningCloud) -> None:
     for script in ({"kind": "rate-limit"}, {"kind": "http", "status": 503}):
         cloud.fault(method="getCurrentUser", **script)
         assert preflight(cloud.url, "sandbox", "sandbox-key") is None
@@ -57,7 +57,7 @@ def web_page() -> Iterator[str]:
             self.wfile.write(body)
 
         def log_message(self, *_: object) -> None:
-            """Quiet."""
+            """Keeps the test output clean."""
 
     server = HTTPServer(("127.0.0.1", 0), FakePage)
     thread = threading.Thread(target=server.serve_forever, daemon=True)
@@ -67,7 +67,7 @@ def web_page() -> Iterator[str]:
     server.server_close()
 
 
-def test_a_page_in_place_of_the_api_is_told_apart(web_page: str) -> None:
+def test_a_web_page_is_not_taken_for_the_api(web_page: str) -> None:
     found = preflight(web_page, "sandbox", "sandbox-key")
     assert found is not None
     assert found[0] == "cloud.endpoint"

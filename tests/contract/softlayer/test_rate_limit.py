@@ -31,12 +31,14 @@ def test_processes_side_by_side_stay_below_the_limit(cloud: RunningCloud) -> Non
     assert cloud.call_count("Account", "getCurrentUser") == 60
 
 
-def test_a_lower_limit_is_said_once_and_kept(cloud: RunningCloud, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_lower_limit_is_reported_once_and_obeyed(
+    cloud: RunningCloud, capfd: pytest.CaptureFixture[str]
+) -> None:
     cloud.fault(kind="rate-limit", per_second=8, times=0)
     created = guests().create(guest_props(cloud))
     assert_one_order_one_guest(cloud)
     assert created.outs["tagged"] is True
-    said = [line for line in capfd.readouterr().err.splitlines() if "is rate-limiting" in line]
-    assert len(said) == 1
-    assert "Rate limit of 8 requests for every 1 second(s) exceeded" in said[0]
+    notices = [line for line in capfd.readouterr().err.splitlines() if "is rate-limiting" in line]
+    assert len(notices) == 1
+    assert "Rate limit of 8 requests for every 1 second(s) exceeded" in notices[0]
     assert fired(cloud) == 1

@@ -20,7 +20,7 @@ REFUSALS: list[tuple[dict[str, Any], type[CloudError]]] = [
 
 
 def clean(outs: dict[str, Any]) -> dict[str, Any]:
-    """Outputs as the engine keeps them: nothing that is None."""
+    """Outputs as Pulumi stores them, without None."""
     return {key: value for key, value in outs.items() if value is not None}
 
 
@@ -68,7 +68,7 @@ def test_no_other_plan_asks_the_cloud(cloud: RunningCloud, change: dict[str, Any
 
 
 def topology(identities: str) -> dict[str, Any]:
-    """One server for each letter; another letter is another server."""
+    """One server for each letter, which is its identity: changing the letter replaces the server."""
     names = [f"db-{number}" for number in range(1, len(identities) + 1)]
     servers = [
         {"name": name, "datacenter": "tor01", "identity": identity}
@@ -80,7 +80,7 @@ def topology(identities: str) -> dict[str, Any]:
 def judged(
     cloud: RunningCloud, before: str, after: str, *, settled: str | None = None, **order: Any
 ) -> list[str]:
-    """What the guard says of a change, given each server's order and perhaps an earlier, settled topology."""
+    """The guard's refusals of a change, given each server's order and optionally a settled topology."""
     orders = [guest_props(cloud, hostname=f"db-{number}", **order) for number in range(1, len(after) + 1)]
     record = {"topology": topology(settled), "attempt": "earlier"} if settled else None
     olds = {**topology(before), "attempt": "last"}
@@ -92,8 +92,8 @@ def judged(
 
 def test_the_guard_wants_all_orders_taken_before_the_first_server_is_touched(cloud: RunningCloud) -> None:
     cloud.fault(method="verifyOrder", hostname="db-4*", kind="capacity", times=0)
-    (said,) = judged(cloud, "aaaaa", "aaabb")
-    assert "guest db-4.example.com" in said
+    (message,) = judged(cloud, "aaaaa", "aaabb")
+    assert "guest db-4.example.com" in message
     assert cloud.call_count("Virtual_Guest", "deleteObject") == 0
 
 
@@ -126,6 +126,6 @@ def test_the_guard_asks_only_about_servers_that_surely_are_replaced(
 def test_a_change_that_no_quorum_would_survive_is_refused_without_asking_the_cloud(
     cloud: RunningCloud,
 ) -> None:
-    (said,) = judged(cloud, "aaa", "abb")
-    assert "quorum" in said
+    (message,) = judged(cloud, "aaa", "abb")
+    assert "quorum" in message
     assert cloud.call_count("Product_Order", "verifyOrder") == 0

@@ -1,4 +1,4 @@
-"""A security group's life against the sandbox: made once, its doors exchanged in place, gone at the end."""
+"""A security group's life against the sandbox: created once, its rules changed in place, and removed."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from tests.contract.stock import place, ready
 EGRESS = {"direction": "egress"}
 
 
-def door(port: float) -> dict[str, Any]:
-    """A port that is open to everybody."""
+def ingress(port: float) -> dict[str, Any]:
+    """A rule that opens a port to everybody."""
     return {"direction": "ingress", "protocol": "tcp", "portRangeMin": port, "portRangeMax": port}
 
 
 def props(cloud: RunningCloud, *rules: dict[str, Any]) -> dict[str, Any]:
-    """A group's inputs as the engine delivers them, checked."""
+    """A group's inputs after `check`."""
     given = {
         "endpoint": cloud.url,
         "group_name": "stack",
         "mark": MARK,
-        "rules": [*rules] or [door(22.0), EGRESS],
+        "rules": [*rules] or [ingress(22.0), EGRESS],
     }
     checked = SecurityGroupProvider().check({}, given)
     assert checked.failures == []
@@ -47,7 +47,7 @@ def test_made_read_changed_and_removed(cloud: RunningCloud, client: SoftLayer.AP
     read = provider.read(created.id, created.outs)
     assert read.inputs == props(cloud)
     assert provider.diff(created.id, read.outs, props(cloud)).changes is False
-    other = props(cloud, door(22.0), door(6446.0), EGRESS)
+    other = props(cloud, ingress(22.0), ingress(6446.0), EGRESS)
     assert provider.diff(created.id, read.outs, other).replaces == []
     updated = provider.update(created.id, read.outs, other)
     assert open_ports(client, created.id) == {22, 6446}
@@ -58,7 +58,7 @@ def test_made_read_changed_and_removed(cloud: RunningCloud, client: SoftLayer.AP
     assert provider.read(created.id, created.outs).id == ""
 
 
-def test_a_door_closed_by_hand_is_seen_and_opened_again(
+def test_a_rule_removed_by_hand_is_seen_and_restored(
     cloud: RunningCloud, client: SoftLayer.API.BaseClient
 ) -> None:
     provider = configured(SecurityGroupProvider)
@@ -78,10 +78,10 @@ def test_a_door_closed_by_hand_is_seen_and_opened_again(
     [
         [],
         [EGRESS],
-        [door(23.0)],
-        [{**door(22.0), "remoteIp": "192.0.2.0/24"}],
-        [{**door(22.0), "ethertype": "IPv6"}],
-        [{**door(22.0), "direction": "egress"}],
+        [ingress(23.0)],
+        [{**ingress(22.0), "remoteIp": "192.0.2.0/24"}],
+        [{**ingress(22.0), "ethertype": "IPv6"}],
+        [{**ingress(22.0), "direction": "egress"}],
     ],
     ids=str,
 )

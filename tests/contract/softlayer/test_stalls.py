@@ -1,10 +1,10 @@
-"""A cloud that takes a call and never answers is given up on, each call after its own timeout."""
+"""Calls that the cloud accepts but never answers time out."""
 
 from typing import Any
 
 import pytest
 
-from providers.softlayer import preflight as question
+from providers.softlayer import preflight as preflight_module
 from providers.softlayer.preflight import preflight
 from tests.contract.conftest import RunningCloud
 from tests.contract.softlayer.harness import assert_one_order_one_guest, guest_props, guests
@@ -23,10 +23,10 @@ def test_a_read_without_an_answer_is_asked_again(cloud: RunningCloud, method: st
 
 
 @pytest.mark.parametrize(("stalls", "problem"), [(1, None), (2, "cloud.endpoint")])
-def test_the_first_question_waits_for_no_answer_twice_and_no_longer(
+def test_preflight_tries_twice_and_then_gives_up(
     cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch, stalls: int, problem: str | None
 ) -> None:
-    monkeypatch.setattr(question, "PATIENCE_SECONDS", 0.3)
+    monkeypatch.setattr(preflight_module, "PATIENCE_SECONDS", 0.3)
     cloud.fault(method="getCurrentUser", kind="stall", times=stalls)
     found = preflight(cloud.url, cloud.username, cloud.api_key)
     assert (found and found[0]) == problem

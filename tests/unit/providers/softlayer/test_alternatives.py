@@ -1,4 +1,4 @@
-"""What a refused order is told: what the account offers in the place of what is gone."""
+"""The alternatives that are suggested when an order is refused."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ OPTIONS = {
 
 
 @pytest.mark.parametrize(
-    ("more", "said"),
+    ("more", "expected"),
     [
         ({"datacenter": "tor04", "os_code": "DEBIAN_13_64"}, ["order them as flavor B1_2X4X25"]),
         (
@@ -33,13 +33,15 @@ OPTIONS = {
         ({"flavor": "B1_2X6X25", "cpus": None, "memory_mb": None}, ["no flavor B1_2X6X25, but B1_2X8X25"]),
     ],
 )
-def test_what_is_gone_is_named_with_what_there_is(more: dict[str, Any], said: list[str]) -> None:
-    told = alternatives(lambda *_: OPTIONS, declared(**more))
-    for part in said:
-        assert part in told
+def test_an_unavailable_choice_is_named_with_the_alternatives(
+    more: dict[str, Any], expected: list[str]
+) -> None:
+    hint = alternatives(lambda *_: OPTIONS, declared(**more))
+    for part in expected:
+        assert part in hint
 
 
-def test_nothing_is_said_where_nothing_is_gone_or_known() -> None:
+def test_no_hint_if_all_is_available_or_the_options_are_unknown() -> None:
     wanted = declared(
         datacenter="tor04", os_code="UBUNTU_24_64", flavor="B1_2X8X25", cpus=None, memory_mb=None
     )

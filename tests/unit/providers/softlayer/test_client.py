@@ -1,4 +1,4 @@
-"""The client's manners: what is repeated, for how long, and how fast requests go out."""
+"""The client's retries, their time limits, and its rate limiting."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.unit.providers.softlayer.fakes import FAILURES, REFUSALS, FakeClock
 
 
 class FakeCall:
-    """A call that fails as often as told, then answers."""
+    """A call that fails `failures` times, then succeeds."""
 
     def __init__(self, failures: int, exc: Exception) -> None:
         self.failures = failures
@@ -43,14 +43,14 @@ def api_with(call: FakeCall, clock: FakeClock) -> Api:
 
 
 @pytest.mark.parametrize("name", ["rate limit", "429", "500", "lost before commit"])
-def test_what_may_pass_is_repeated(name: str) -> None:
+def test_transient_errors_are_retried(name: str) -> None:
     call = FakeCall(4, REFUSALS[name])
     assert api_with(call, FakeClock()).call("reading it", "Account", "getObject") == "answer"
     assert call.count == 5
 
 
 @pytest.mark.parametrize("name", ["capacity", "no such price", "bad key"])
-def test_what_will_not_pass_is_not_repeated(name: str) -> None:
+def test_permanent_errors_are_not_retried(name: str) -> None:
     call = FakeCall(1, REFUSALS[name])
     with pytest.raises(errors.CloudError):
         api_with(call, FakeClock()).call("reading it", "Account", "getObject")
@@ -64,7 +64,7 @@ def test_what_will_not_pass_is_not_repeated(name: str) -> None:
         ("500", errors.BrokenCallError, 80, 120),
     ],
 )
-def test_patience_ends(name: str, error: type[Exception], least: float, most: float) -> None:
+def test_retries_time_out(name: str, error: type[Exception], least: float, most: float) -> None:
     clock = FakeClock()
     with pytest.raises(error) as raised:
         api_with(FakeCall(10**6, REFUSALS[name]), clock).call("reading it", "Account", "getObject")
@@ -80,14 +80,14 @@ def test_waits_grow_and_differ() -> None:
 
 
 @pytest.mark.parametrize("exc", [TransportError(0, "reset"), SoftLayerAPIError("SoftLayer_Exception", "x")])
-def test_once_is_once(exc: Exception) -> None:
+def test_once_never_retries(exc: Exception) -> None:
     call = FakeCall(1, exc)
     result, fault = api_with(call, FakeClock()).once("Product_Order", "placeOrder", {})
     assert (result, call.count) == (None, 1)
     assert fault is not None
 
 
-def test_a_refusal_because_of_the_rate_is_said_once(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_rate_limit_is_reported_once(capsys: pytest.CaptureFixture[str]) -> None:
     def refuse(request: Any) -> Any:
         raise request
 
@@ -97,9 +97,9 @@ def test_a_refusal_because_of_the_rate_is_said_once(capsys: pytest.CaptureFixtur
     for _ in range(3):
         with pytest.raises(SoftLayerAPIError):
             send(SoftLayerAPIError("SoftLayer_Exception_WebService_RateLimitExceeded", text))
-    said = capsys.readouterr().err
-    assert said.count("\n") == 1
-    assert "is rate-limiting this API user (Rate limit of 5 requests" in said
+    stderr = capsys.readouterr().err
+    assert stderr.count("\n") == 1
+    assert "is rate-limiting this API user (Rate limit of 5 requests" in stderr
     assert clock.now >= 2, "after a refusal the rest of that second is let pass"
 
 
@@ -117,7 +117,7 @@ def test_an_endpoint_that_nobody_serves_is_named() -> None:
 @pytest.mark.parametrize(
     "answer", [None, "", {}, "text", [None], [{"hostname": "db-1"}], [{"id": 1}, "text"]]
 )
-def test_an_answer_that_is_no_list_of_objects_is_not_taken_for_an_empty_one(answer: Any) -> None:
+def test_a_malformed_response_is_not_taken_for_an_empty_list(answer: Any) -> None:
     api = api_with(FakeCall(0, ValueError()), FakeClock())
     api._call = lambda *_, **__: answer  # type: ignore[assignment]
     with pytest.raises(
@@ -127,7 +127,7 @@ def test_an_answer_that_is_no_list_of_objects_is_not_taken_for_an_empty_one(answ
 
 
 @pytest.mark.parametrize("answer", [[], [{"id": 1}]])
-def test_a_list_is_one(answer: list[dict[str, Any]]) -> None:
+def test_a_well_formed_list_is_returned(answer: list[dict[str, Any]]) -> None:
     api = api_with(FakeCall(0, ValueError()), FakeClock())
     api._call = lambda *_, **__: answer  # type: ignore[assignment]
     assert api.listing("looking", "Account", "getVirtualGuests", mask="id", filters=None) == answer

@@ -1,4 +1,4 @@
-"""Where credentials come from, and what is said when they are missing."""
+"""Where credentials come from, and the errors when they are missing."""
 
 from __future__ import annotations
 

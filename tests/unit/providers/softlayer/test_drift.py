@@ -1,4 +1,4 @@
-"""What a refresh finds otherwise than declared: kept apart from the state where it would cost the server."""
+"""Drift found by a refresh is kept out of the inputs if correcting it would replace or restart the server."""
 
 from __future__ import annotations
 
@@ -38,15 +38,15 @@ def preset(name: str) -> dict[str, Any]:
         (PLAIN, {"blockDevices": SMALLER}, {"disks": (25, 10)}),
     ],
 )
-def test_what_only_another_guest_or_a_restart_would_bring_stays_as_declared_and_is_shown(
+def test_drift_that_needs_a_replacement_or_restart_is_only_reported(
     inputs: Any, shown: dict[str, Any], drift: dict[str, Any]
 ) -> None:
     kept, found = apart(observe({**live(inputs), **shown}, inputs), inputs)
     assert kept == inputs
     assert found == drift
-    (field, value), (said,) = next(iter(drift.items())), warnings(inputs, found)
+    (field, value), (message,) = next(iter(drift.items())), warnings(inputs, found)
     for part in (inputs.fqdn, field, str(value), str(getattr(inputs, field)), "left as it is"):
-        assert part in said
+        assert part in message
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_what_only_another_guest_or_a_restart_would_bring_stays_as_declared_and_
         (PLAIN, {"blockDevices": [{"device": "0", "diskImage": {"capacity": 25}}]}, {"disks": (25,)}),
     ],
 )
-def test_what_can_be_set_right_in_place_goes_into_the_state(
+def test_drift_that_can_be_fixed_in_place_goes_into_the_state(
     inputs: Any, shown: dict[str, Any], change: dict[str, Any]
 ) -> None:
     kept, found = apart(observe({**live(inputs), **shown}, inputs), inputs)

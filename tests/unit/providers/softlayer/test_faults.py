@@ -1,4 +1,4 @@
-"""What each failure of a call means, and what the user is told."""
+"""The classification of failed calls, and their error messages."""
 
 from __future__ import annotations
 
@@ -79,13 +79,13 @@ def test_the_message_names_resource_action_and_remedy_on_one_line(exc: Exception
     assert len(message) < 700
 
 
-def test_the_errors_tell_refused_from_unknown() -> None:
+def test_refused_and_unknown_outcomes_raise_different_errors() -> None:
     refused = classify(api_error("_Public", "Price # 1 does not exist.")).error("x", "y", ENDPOINT)
     unknown = classify(TransportError(0, "reset")).error("x", "y", ENDPOINT)
     assert isinstance(refused, errors.RefusedError)
     assert isinstance(unknown, errors.BrokenCallError)
 
 
-def test_a_page_of_html_is_cut_to_a_bearable_length() -> None:
+def test_a_page_of_html_is_truncated() -> None:
     page = "500 Server Error :: " + "<div>\n" * 2000
     assert len(classify(TransportError(500, page)).text) <= 300

@@ -1,4 +1,4 @@
-"""The diff table: what each changed field asks for, and that unknown values never ask for a new guest."""
+"""The diff table: the effect of each changed field. Unknown values never cause a replacement."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PROVIDER = VirtualGuestProvider()
 
 @pytest.fixture(autouse=True)
 def verified(monkeypatch: pytest.MonkeyPatch) -> list[dict[str, Any]]:
-    """The orders that were verified with a cloud that takes them all."""
+    """The orders that were verified; the fake cloud accepts them all."""
     asked: list[dict[str, Any]] = []
     monkeypatch.setattr(guest_provider, "ensure_orderable", lambda _cloud, props: asked.append(dict(props)))
     return asked
@@ -32,7 +32,7 @@ FLAVORED = declared(cpus=None, memory_mb=None, flavor="B1_2X8X25")
 
 
 def state(inputs: GuestInputs, **more: Any) -> dict[str, Any]:
-    """Outputs as the engine keeps them: numbers are floats."""
+    """Outputs as Pulumi stores them: numbers are floats."""
     props = {
         **inputs.to_props(),
         "guest_id": 100,
@@ -112,7 +112,7 @@ def test_in_place(inputs: GuestInputs, field: str, value: Any) -> None:
 
 
 @pytest.mark.parametrize(("inputs", "field", "value"), REPLACED)
-def test_replaced_and_the_old_one_goes_first_once_the_order_is_taken(
+def test_a_replacement_deletes_first_and_verifies_its_order(
     inputs: GuestInputs, field: str, value: Any, verified: list[dict[str, Any]]
 ) -> None:
     news = {**inputs.to_props(), field: value}
@@ -130,7 +130,7 @@ def test_only_orders_of_replacements_are_verified(
     assert verified == []
 
 
-#: Declared before, found in the cloud by a refresh, declared now, and what that asks for.
+#: The field, its old declaration, the value that a refresh found, the new declaration, and the effect.
 DRIFTED = [
     ("public_vlan_id", 5, 7, 5, "nothing"),
     ("public_vlan_id", 5, 7, 7, "update"),
@@ -153,7 +153,7 @@ DRIFTED = [
 
 
 @pytest.mark.parametrize(("field", "was", "found", "now", "asks"), DRIFTED)
-def test_what_the_cloud_tells_otherwise_asks_for_nothing_until_the_declaration_changes(
+def test_drift_has_no_effect_until_the_declaration_changes(
     field: str, was: Any, found: Any, now: Any, asks: str
 ) -> None:
     before = dataclasses.replace(FLAVORED if field == "flavor" else PLAIN, **{field: was})
@@ -174,7 +174,7 @@ def test_what_the_cloud_tells_otherwise_asks_for_nothing_until_the_declaration_c
     ],
     ids=["past the guard", "judged", "not told", "not known yet", "a new server"],
 )
-def test_a_change_that_the_guard_did_not_judge_is_refused(
+def test_a_change_that_bypasses_the_guard_is_refused(
     olds: dict[str, Any], unjudged: Any, refused: bool
 ) -> None:
     result = PROVIDER.check(olds, {**PLAIN.to_props(), "datacenter": "ams03", "unjudged": unjudged})
@@ -188,7 +188,7 @@ def test_untouched(inputs: GuestInputs, field: str, value: Any) -> None:
     assert (result.changes, result.replaces) == (False, [])
 
 
-def test_to_a_flavor_is_another_guest() -> None:
+def test_switching_to_a_flavor_replaces() -> None:
     result = PROVIDER.diff(
         "100", state(PLAIN), {**FLAVORED.to_props(), "disks": [25, 100], "tags": ["db"], "ssh_key_ids": [7]}
     )
@@ -222,7 +222,7 @@ def test_an_unknown_inside_a_list_is_unknown() -> None:
 
 
 @pytest.mark.parametrize("unknown", [{"ssh_key_ids": [UNKNOWN]}, {"notes": UNKNOWN}])
-def test_a_known_change_of_identity_replaces_beside_an_unknown_one_and_asks_nobody(
+def test_a_replacement_with_an_unknown_input_verifies_no_order(
     unknown: dict[str, Any], verified: list[dict[str, Any]]
 ) -> None:
     news = {**PLAIN.to_props(), **unknown, "datacenter": "ams03"}

@@ -88,7 +88,7 @@ GUESTS = st.builds(
 
 
 @given(GUESTS)
-def test_properties_go_out_and_come_back(inputs: GuestInputs) -> None:
+def test_properties_round_trip(inputs: GuestInputs) -> None:
     assert GuestInputs.from_props(inputs.to_props()) == inputs
 
 

@@ -1,4 +1,4 @@
-"""The way to the API and back: what is ordered is read back as what was declared."""
+"""The round trip through the API's format: an ordered guest reads back as it was declared."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def test_what_was_ordered_reads_back_as_declared(inputs: GuestInputs) -> None:
         ({"datacenter": {"name": "ams03"}}, "datacenter", "ams03"),
     ],
 )
-def test_a_hand_on_the_portal_shows(change: dict[str, Any], field: str, value: Any) -> None:
+def test_a_manual_change_in_the_portal_shows(change: dict[str, Any], field: str, value: Any) -> None:
     inputs = declared()
     assert getattr(observe({**live(inputs), **change}, inputs), field) == value
 

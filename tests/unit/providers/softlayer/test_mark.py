@@ -1,4 +1,4 @@
-"""The mark on an order's user data: put on, taken off, never confused with the user's text."""
+"""The ownership tag in an order's user data: adding it, removing it, and keeping the user's text intact."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The most that a stack may cost, case by case of its table."""
+"""The maximum monthly cost, for each case of the table in providers/softlayer/maximum.py."""
 
 from __future__ import annotations
 

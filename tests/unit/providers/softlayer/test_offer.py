@@ -1,4 +1,4 @@
-"""What a preview says of a stack's price."""
+"""The cost lines of a preview."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def account() -> FakeAccount:
     return FakeAccount(FakeClock())
 
 
-def there(
+def add_running(
     account: FakeAccount, *numbers: int, mark: str = "galera-swarm:test", fee: str | None = ".05"
 ) -> None:
     """Servers that run by the hour; without a fee, the user may not see their billing items."""
@@ -56,8 +56,8 @@ def test_each_server_and_the_sum(account: FakeAccount) -> None:
     assert account.calls["placeOrder"] == 0
 
 
-def test_a_stack_that_stays_costs_what_it_costs(account: FakeAccount) -> None:
-    there(account, 1, 2, 3)
+def test_an_unchanged_stack_shows_its_current_cost(account: FakeAccount) -> None:
+    add_running(account, 1, 2, 3)
     assert lines(api_on(account), guests(), moves(1, 2, 3), 200) == [
         "the stack, before tax: 109.50 USD per month, as before, cloud.maxMonthlyCost 200"
     ]
@@ -65,8 +65,8 @@ def test_a_stack_that_stays_costs_what_it_costs(account: FakeAccount) -> None:
 
 
 def test_what_is_replaced_goes_or_is_somebody_elses(account: FakeAccount) -> None:
-    there(account, 1, 2, 4)
-    there(account, 3, mark="another")
+    add_running(account, 1, 2, 4)
+    add_running(account, 3, mark="another")
     assert lines(api_on(account), guests(), moves(1, 2, 4, replaced=frozenset({"db-2"}))) == [
         f"db-2.example.com would be ordered again: {PRICE}",
         f"db-3.example.com would be ordered: {PRICE}",
@@ -75,17 +75,17 @@ def test_what_is_replaced_goes_or_is_somebody_elses(account: FakeAccount) -> Non
     ]
 
 
-def test_a_price_that_cannot_be_had_is_told_with_its_reason(account: FakeAccount) -> None:
-    there(account, 1)
+def test_an_unavailable_price_is_reported_with_its_reason(account: FakeAccount) -> None:
+    add_running(account, 1)
     account.fail["verifyOrder"] = [TransportError(500, "500 Server Error")]
-    said = lines(api_on(account), [*guests(1), declared(hostname="db-2", cpus=16), *guests(3)], moves(1))
-    assert said[:3] == [
+    output = lines(api_on(account), [*guests(1), declared(hostname="db-2", cpus=16), *guests(3)], moves(1))
+    assert output[:3] == [
         "db-2.example.com would be ordered: at an unknown price",
         f"db-3.example.com would be ordered: {PRICE}",
         "the stack without the unknown prices, before tax: 36.50 → 73.00 USD per month (+36.50)",
     ]
-    assert said[3].startswith("the price of db-2.example.com is not known: ")
-    assert "500 Server Error" in said[3]
+    assert output[3].startswith("the price of db-2.example.com is not known: ")
+    assert "500 Server Error" in output[3]
     assert account.calls["verifyOrder"] == 2, "nothing is asked again"
 
 
@@ -93,29 +93,29 @@ def test_an_account_without_prices_says_so(account: FakeAccount, monkeypatch: py
     monkeypatch.setattr(
         account, "_verifyOrder", lambda order: {**order, "prices": [{"id": 1}]}, raising=False
     )
-    said = lines(api_on(account), guests(1), moves())
-    assert said[-1].endswith("the API verifies its order and shows this user no price")
+    output = lines(api_on(account), guests(1), moves())
+    assert output[-1].endswith("the API verifies its order and shows this user no price")
 
 
-def test_who_may_not_see_billing_items_still_learns_the_difference(account: FakeAccount) -> None:
-    there(account, 1, 2, fee=None)
+def test_a_user_without_access_to_billing_items_still_sees_the_difference(account: FakeAccount) -> None:
+    add_running(account, 1, 2, fee=None)
     names = "db-1.example.com, db-2.example.com"
     assert lines(api_on(account), guests(1, 2), moves(1, 2)) == [
         f"the present price of {names} is not known: {UNSEEN}"
     ]
-    said = lines(api_on(account), guests(), moves(1, 2), 500)
-    assert said[1] == (
+    output = lines(api_on(account), guests(), moves(1, 2), 500)
+    assert output[1] == (
         "the stack without the unknown prices, before tax: 0.00 → 36.50 USD per month (+36.50),"
         " cloud.maxMonthlyCost 500"
     )
-    assert said[2].startswith(
+    assert output[2].startswith(
         "`up` would refuse this: cloud.maxMonthlyCost allows 500, and the new cost is unknown"
     )
-    assert len(said) == 3
+    assert len(output) == 3
 
 
-def test_a_server_on_its_way_costs_what_was_ordered(account: FakeAccount) -> None:
-    there(account, 1, fee=None)
+def test_a_server_being_provisioned_costs_what_was_ordered(account: FakeAccount) -> None:
+    add_running(account, 1, fee=None)
     account.guests[100]["provisionDate"] = None
     assert lines(api_on(account), guests(1, 2), moves(), 100) == [
         f"db-2.example.com would be ordered: {PRICE}",
@@ -128,11 +128,11 @@ def test_an_account_that_does_not_answer_stops_nothing(
 ) -> None:
     account.fail["getVirtualGuests"] = [TransportError(0, "Connection reset by peer")]
     monkeypatch.setattr(offer, "connect", lambda *_: api_on(account))
-    (said,) = offer.offer(guests(), moves(), maximum=None, username="u", api_key="k")
-    assert said.startswith("the stack's cost is unknown: ")
+    (line,) = offer.offer(guests(), moves(), maximum=None, username="u", api_key="k")
+    assert line.startswith("the stack's cost is unknown: ")
 
 
-def test_only_a_fault_of_the_cloud_is_borne(account: FakeAccount) -> None:
+def test_lines_raises_if_the_account_cannot_be_listed(account: FakeAccount) -> None:
     account.fail["getVirtualGuests"] = [TransportError(0, "Connection reset by peer")]
     with pytest.raises(errors.CloudError):
         lines(api_on(account), guests(), moves())

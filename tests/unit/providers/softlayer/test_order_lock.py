@@ -1,4 +1,4 @@
-"""The right to order a name: one holder on a machine, freed with its process."""
+"""The order lock: one holder per name on a machine, released when its process ends."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The order recipe: whatever happens to an order, one guest and one order at the most."""
+"""Whatever happens to an order, there is at most one order and one guest."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def account() -> FakeAccount:
 
 
 def nothing() -> None:
-    """Whoever asked for the order is still there."""
+    """A `still_wanted` that never objects."""
 
 
 @pytest.mark.parametrize(
@@ -35,7 +35,7 @@ def nothing() -> None:
         (["rate limit", "lost after commit"], 2, True),
     ],
 )
-def test_one_guest_comes_of_it(
+def test_exactly_one_guest_results(
     account: FakeAccount, script: list[str], orders_sent: int, adopted: bool
 ) -> None:
     account.script = script
@@ -182,7 +182,7 @@ def test_a_cancelled_guest_holds_no_name(account: FakeAccount, shown: dict[str, 
     assert account.calls["placeOrder"] == 1
 
 
-def test_the_order_of_a_renamed_guest_is_history(account: FakeAccount) -> None:
+def test_the_order_of_a_renamed_guest_is_ignored(account: FakeAccount) -> None:
     inputs = declared()
     renamed = account.add("db-9", "example.com", userData=[{"value": sign("", inputs.mark)}])
     account.orders.append(order_record(500, renamed, account.clock))
@@ -191,7 +191,7 @@ def test_the_order_of_a_renamed_guest_is_history(account: FakeAccount) -> None:
     assert account.calls["placeOrder"] == 1
 
 
-def test_two_marked_guests_of_one_name_are_for_the_user(account: FakeAccount) -> None:
+def test_two_marked_guests_of_one_name_stop_the_run(account: FakeAccount) -> None:
     for _ in range(2):
         account.add("db-1", "example.com", userData=[{"value": sign("", "galera-swarm:test")}])
     with pytest.raises(errors.OrderDoubtError, match="ids 100, 101"):
@@ -205,7 +205,7 @@ def test_our_own_guest_is_known_by_its_age_while_it_shows_no_user_data(account: 
     assert len(account.guests) == 1
 
 
-def test_nothing_is_bought_for_an_engine_that_is_gone(account: FakeAccount) -> None:
+def test_nothing_is_bought_after_pulumi_has_exited(account: FakeAccount) -> None:
     def gone() -> None:
         raise errors.AbandonedError
 

@@ -1,4 +1,4 @@
-"""When a guest counts as ready, idle or gone, and what a wait that ends in vain says."""
+"""When a guest counts as ready, idle or gone, and the messages when a wait times out."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The pace of requests: even after a burst, one for all processes, slower where the cloud names its limit."""
+"""The rate limiter: even after a burst, shared by all processes, and slower after the cloud names a limit."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ FIVE = "Rate limit of 5 requests for every 1 second(s) exceeded."
 
 
 class FakeSharedClock(FakeClock):
-    """A clock of several processes: who sleeps does not hold up the others; `waits` say when each may go."""
+    """A clock for several processes: sleeping blocks nobody, and `gone` records when each sleeper would
+    wake."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -18,7 +18,7 @@ from tests.unit.providers.softlayer.fakes import declared
 
 
 class FakeEngine(Mocks):
-    """Knows every resource as the cloud would answer."""
+    """Pulumi mocks that return plausible outputs for every resource."""
 
     def __init__(self) -> None:
         self.inputs: dict[str, dict[str, Any]] = {}

@@ -22,7 +22,7 @@ def test_a_refresh_of_200_servers_is_one_list() -> None:
     assert account.calls == {"getVirtualGuests": 1}
 
 
-def test_who_reads_again_gets_news() -> None:
+def test_a_second_read_is_fresh() -> None:
     account, (first, second) = account_with(2)
     api, roll = api_on(account), RollCall("galera-swarm:test")
     roll.read(api, first)
@@ -34,7 +34,7 @@ def test_who_reads_again_gets_news() -> None:
     assert (roll.read(api, second) or {})["notes"] == "new", "an answer of long ago is none"
 
 
-def test_who_is_not_listed_is_asked_for() -> None:
+def test_an_unlisted_guest_is_read_by_id() -> None:
     account, (shown, hidden, gone) = account_with(3)
     api, roll = api_on(account), RollCall("galera-swarm:test")
     listed = {shown: account.guests[shown]}

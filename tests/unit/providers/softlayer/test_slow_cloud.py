@@ -1,4 +1,4 @@
-"""A cloud that answers slowly, once not at all, or for another reason than usual."""
+"""Edge cases of the cloud: slow responses, a single failure, and unusual refusals."""
 
 from typing import Any
 
@@ -34,14 +34,16 @@ def test_a_refresh_lists_all_servers_once_however_long_that_takes(seconds: int) 
 
 
 def judged(account: FakeAccount, maximum: int, monkeypatch: pytest.MonkeyPatch) -> str | None:
-    """What the guard says of one order that may fall back to another datacenter."""
+    """The guard's refusal, if any, of one order with a fallback datacenter."""
     monkeypatch.setattr(budget, "connect", lambda *_: api_on(account))
     order = declared(fallback_datacenters=("sao01",)).to_props()
     return budget.too_dear(CLOUD, {"maximum": maximum, "preview": False}, [order], Moves())
 
 
 @pytest.mark.parametrize("fault", ["429", "500", "lost before commit"])
-def test_one_fault_does_not_let_a_dear_datacenter_pass(fault: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_one_fault_does_not_let_an_expensive_datacenter_pass(
+    fault: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     account, asked = FakeAccount(FakeClock()), [0]
     account._generateOrderTemplate = lambda wanted: {
         "useHourlyPricing": True,
@@ -72,14 +74,14 @@ def test_a_full_datacenter_is_priced_by_the_one_that_takes_its_place(monkeypatch
     assert judged(account, 1000, monkeypatch) is None
 
 
-def test_what_keeps_a_group_is_told_in_the_clouds_own_words() -> None:
-    account, said = FakeAccount(FakeClock()), "Security group 7 is named by a rule of security group 9."
+def test_a_blocked_removal_is_reported_with_the_clouds_message() -> None:
+    account, message = FakeAccount(FakeClock()), "Security group 7 is named by a rule of security group 9."
 
     def call(_service: str, method: str, *_: Any, **__: Any) -> Any:
         if method == "getObject":
             return {"id": 7}
         kind = "SoftLayer_Exception_Public"
-        raise SoftLayerAPIError(kind, said)
+        raise SoftLayerAPIError(kind, message)
 
     account.call = call
     with pytest.raises(CloudError, match="named by a rule of security group 9"):

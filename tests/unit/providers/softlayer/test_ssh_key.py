@@ -1,4 +1,4 @@
-"""An SSH key that the API answers senselessly for is not taken for gone."""
+"""A malformed API response does not make an SSH key count as gone."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PROPS = {
 
 @pytest.fixture
 def answers(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
-    """What the API says to the next question: an answer, or an exception."""
+    """The API's next response: a result, or an exception."""
     script: list[Any] = []
     account = FakeAccount(FakeClock())
 
@@ -35,7 +35,7 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
 
 
 @pytest.mark.parametrize("senseless", [None, {}, [], "", {"id": 8, "label": "a"}, {"label": "a"}])
-def test_an_answer_without_form_is_no_word_about_the_key(answers: list[Any], senseless: Any) -> None:
+def test_a_malformed_response_is_an_error(answers: list[Any], senseless: Any) -> None:
     answers.append(senseless)
     for judge in (SshKeyProvider().read, SshKeyProvider().delete):
         with pytest.raises(errors.BrokenCallError, match="has an unexpected format"):

@@ -1,4 +1,4 @@
-"""What an account has of a stack: what shows its mark, what cannot yet, and what only an order tells of."""
+"""Finding a stack's traces in an account: marked guests, guests too new for a mark, and pending orders."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_an_order_without_a_guest(
     assert [order.order_id for order in traces(account).orders] == ([7] if found else [])
 
 
-def test_an_order_of_several_names_is_told_for_each(account: FakeAccount) -> None:
+def test_an_order_of_several_names_is_listed_for_each(account: FakeAccount) -> None:
     items = [{"hostName": f"DB-{number}", "domainName": "example.com"} for number in (1, 1, 2)]
     account.orders = [order_record(7, None, account.clock, items=items)]
     assert [order.fqdn for order in traces(account).orders] == ["db-1.example.com", "db-2.example.com"]
@@ -111,7 +111,7 @@ def test_the_order_of_a_guest(
     assert not traces(account, str(guest["id"])).orders
 
 
-def test_who_may_see_no_bills_is_not_told_of_a_server_that_is_up(account: FakeAccount) -> None:
+def test_the_order_of_a_running_server_is_ignored_without_billing_access(account: FakeAccount) -> None:
     account.add("db-1", "example.com", **OURS)
     account.orders = [order_record(7, None, account.clock)]
     assert traces(account).orders == ()
