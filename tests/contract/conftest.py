@@ -111,7 +111,7 @@ class RunningCloud:
 
 @pytest.fixture(autouse=True)
 def own_temporary_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What the provider's processes share lies with the test, and goes with it."""
+    """Keeps the provider's lock and rate limit files in the test's own directory."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setenv("TMPDIR", str(tmp_path))
 

@@ -57,11 +57,11 @@ def until(condition: Callable[[], Any], *, seconds: float = READY_SECONDS) -> An
 def ready(client: SoftLayer.API.BaseClient, guest_id: int) -> dict[str, Any]:
     """Await the end of all transactions; returns the guest."""
 
-    def look() -> Any:
+    def poll() -> Any:
         guest = client.call("Virtual_Guest", "getObject", id=guest_id, mask=LOOKUP)
         return guest if guest["provisionDate"] and "activeTransaction" not in guest else None
 
-    found: dict[str, Any] = until(look)
+    found: dict[str, Any] = until(poll)
     return found
 
 

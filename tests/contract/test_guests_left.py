@@ -24,17 +24,17 @@ def state(cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     known: list[str] = []
     given = {"endpoint": cloud.url, "username": USERNAME, "apiKey": API_KEY}
 
-    def engine(_environment: object, *words: str) -> str:
+    def fake_pulumi(_environment: object, *words: str) -> str:
         servers = {"domain": "example.com"}
-        said: Mapping[str, Any] = {
+        output: Mapping[str, Any] = {
             "galera-swarm:cloud": {"value": json.dumps(given), "secret": True},
             "galera-swarm:servers": {"value": json.dumps(servers), "objectValue": servers, "secret": False},
         }
         if words[:2] == ("stack", "export"):
-            said = {"deployment": {"resources": [{"type": GUEST_TYPE, "id": one} for one in known]}}
-        return json.dumps(said)
+            output = {"deployment": {"resources": [{"type": GUEST_TYPE, "id": one} for one in known]}}
+        return json.dumps(output)
 
-    monkeypatch.setattr("client.stack.pulumi", engine)
+    monkeypatch.setattr("client.stack.pulumi", fake_pulumi)
     return known
 
 
@@ -102,7 +102,7 @@ def begin(file: Path) -> int:
     return command.main(["begin", "--stack", STACK, "--config-file", str(file)])
 
 
-def test_before_a_state_the_account_is_asked_without_the_engine(
+def test_without_a_state_the_account_is_queried_without_pulumi(
     cloud: RunningCloud,
     config_file: Path,
     monkeypatch: pytest.MonkeyPatch,

@@ -1,4 +1,4 @@
-"""The stock `slcli` shows what the account has cost so far, and is told what the stand-in does not have."""
+"""The stock `slcli` shows the account's costs so far, and gets a clear error for unimplemented features."""
 
 from collections.abc import Callable
 from typing import Any
@@ -42,7 +42,7 @@ def test_the_open_invoice_shows_what_guests_cost(
         ("dns zone-create example.com", "the service SoftLayer_Dns_Domain"),
     ],
 )
-def test_what_the_stand_in_lacks_is_not_said_of_the_cloud(
+def test_an_unimplemented_feature_is_attributed_to_the_sandbox(
     slcli: Callable[..., Any], words: str, lacking: str
 ) -> None:
     with pytest.raises(Exception, match=f"The sandbox does not implement {lacking}"):

@@ -30,7 +30,7 @@ def web(client: SoftLayer.API.BaseClient) -> int:
 
 
 def capacities(client: SoftLayer.API.BaseClient, guest_id: int) -> dict[str, int]:
-    """The size of each disk by the API's word."""
+    """The size of each disk according to the API."""
     devices = client.call(
         "Virtual_Guest", "getBlockDevices", id=guest_id, mask="device,diskImage[capacity,type]"
     )

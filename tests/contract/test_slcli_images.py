@@ -64,7 +64,7 @@ def test_disks_beside_an_image_are_refused_in_the_clouds_words(
     assert cloud.orders()["orders"] == 1
 
 
-def test_a_server_is_installed_anew_from_an_image(
+def test_a_server_is_reinstalled_from_an_image(
     slcli: Callable[..., Any], cloud: RunningCloud, client: SoftLayer.API.BaseClient, web: int
 ) -> None:
     capture(slcli, client, web)

@@ -1,8 +1,8 @@
-"""Every command of the stock `slcli` with its common arguments: it works, or is told what the stand-in lacks.
+"""Every command of the stock `slcli`, with its common arguments, works or is refused as unimplemented.
 
-`slcli_commands.txt` has them in the order in which they run on one account, each with its outcome: `works`;
-`refused`, by a sentence that says so of the stand-in and not of the cloud; `client`, where the client gives
-up by itself, since the account has no such thing or by a fault of its own. `wait` lets transactions end.
+`slcli_commands.txt` lists them in the order in which they run on one account, each with its outcome: `works`;
+`refused`, with a message that blames the sandbox and not the cloud; or `client`, if the client itself gives
+up, because the account has no such object or through its own bug. `wait` lets transactions end.
 """
 
 import re
@@ -26,7 +26,7 @@ LATER = {
     "sg": ("Network_SecurityGroup", "getAllObjects"),
     "invoice": ("Account", "getInvoices"),
 }
-"""What commands before made, and where to look for it."""
+"""Objects that earlier commands create, and the call that lists each."""
 
 
 def commands() -> list[tuple[str, str]]:
@@ -78,10 +78,10 @@ class Account:
 def outcome(slcli: Callable[..., Any], words: Iterator[str]) -> str:
     """How a command ended."""
     try:
-        said, ended = str(slcli(*words, answer="y\ny\n")), "works"
+        output, ended = str(slcli(*words, answer="y\ny\n")), "works"
     except (SoftLayer.SoftLayerError, AssertionError, TypeError) as error:
-        said, ended = str(error), "client"
-    return "refused" if "The sandbox does not implement" in said else ended
+        output, ended = str(error), "client"
+    return "refused" if "The sandbox does not implement" in output else ended
 
 
 def test_each_command_ends_as_the_table_says(

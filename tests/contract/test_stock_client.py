@@ -104,7 +104,7 @@ def test_an_api_key_is_accepted_by_http_basic(cloud: RunningCloud) -> None:
         (("Account", "getVirtualGuests"), "the property 'colour' of SoftLayer_Virtual_Guest"),
     ],
 )
-def test_what_the_stand_in_lacks_is_not_said_of_the_cloud(
+def test_an_unimplemented_feature_is_attributed_to_the_sandbox(
     client: SoftLayer.API.BaseClient, call: tuple[Any, ...], lacking: str
 ) -> None:
     """`slcli` prints an error by its `str`."""
@@ -114,7 +114,7 @@ def test_what_the_stand_in_lacks_is_not_said_of_the_cloud(
     assert "not valid" not in str(refusal.value)
 
 
-def test_a_client_at_the_wrong_address_is_told_the_right_ones(cloud: RunningCloud) -> None:
+def test_a_client_at_the_wrong_path_gets_the_right_ones_in_the_error(cloud: RunningCloud) -> None:
     rest = RestTransport(endpoint_url=cloud.url.replace("xmlrpc", "mobile"), timeout=5)
     client = SoftLayer.API.BaseClient(transport=rest, config_file=os.devnull)
     with pytest.raises(SoftLayer.SoftLayerAPIError, match=r"/mobile/.*, but /xmlrpc/v3\.1 and /rest/v3\.1"):
@@ -151,7 +151,7 @@ def test_a_guest_in_a_transaction_is_not_ready_and_not_cancelled(
             client.call("Virtual_Guest", method, id=guest_id)
 
 
-def test_a_transaction_lasts_as_long_as_it_was_told_to(start_cloud: Callable[..., RunningCloud]) -> None:
+def test_a_transaction_lasts_at_least_the_provision_time(start_cloud: Callable[..., RunningCloud]) -> None:
     client = start_cloud(provision_seconds=0.3).client()
     begun = time.monotonic()
     guest_id = place(client)

@@ -51,7 +51,7 @@ with serve(**options, provision_seconds=0.1, username="sandbox", api_key="sandbo
     sys.stdin.read()
 """
 
-# What guests of the same wish have in common, down to their prices.
+# The properties that identically ordered guests share, down to their prices.
 LIKENESS = (
     "mask[datacenter[name],maxCpu,maxMemory,hourlyBillingFlag,localDiskFlag,operatingSystemReferenceCode,"
     "supplementalCreateObjectOptions,blockDevices[device,diskImage[capacity]],networkComponents[maxSpeed,name],"

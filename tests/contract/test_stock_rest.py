@@ -16,7 +16,7 @@ from tests.contract.stock import place, ready, wanted
 
 @pytest.fixture
 def rest(cloud: RunningCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SoftLayer.API.BaseClient:
-    """A client as people make theirs, which takes REST for the endpoint's sake."""
+    """A client built from a config file, which picks REST because of the endpoint's path."""
     for name in ("SL_USERNAME", "SL_API_KEY", "https_proxy", "HTTPS_PROXY"):
         monkeypatch.delenv(name, raising=False)
     config = tmp_path / "rest.conf"
@@ -98,7 +98,7 @@ def test_the_verb_stands_for_the_method(cloud: RunningCloud) -> None:
         ("SoftLayer_Account.json?objectMask=mask[", API_KEY, 500, "WebService_ObjectMask", "not well formed"),
     ],
 )
-def test_refusals_have_a_status_a_code_and_a_sentence(
+def test_refusals_have_a_status_a_code_and_a_message(
     cloud: RunningCloud, path: str, key: str, status: int, code: str, message: str
 ) -> None:
     found, answer = ask(cloud, "GET", path, key=key)

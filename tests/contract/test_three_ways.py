@@ -1,4 +1,4 @@
-"""What users do to servers ends the same on each way: by the program, by the stock package, by `slcli`."""
+"""Operations on servers have the same result through the provider, the stock package and `slcli`."""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -88,10 +88,10 @@ def test_a_cancelled_server_is_gone(cloud: RunningCloud, tmp_path: Path, way: ty
     ("actions", "state"),
     [(["reboot"], "RUNNING"), (["power-off"], "HALTED"), (["power-off", "power-on"], "RUNNING")],
 )
-def test_the_program_is_at_peace_with_a_server_that_others_switch(
+def test_the_provider_plans_no_change_after_others_switch_the_power(
     cloud: RunningCloud, tmp_path: Path, way: type[Manager] | type[Slcli], actions: list[str], state: str
 ) -> None:
-    """It has no such command itself."""
+    """The provider has no power commands of its own."""
     provider, props = guests(), guest_props(cloud)
     created = provider.create(props)
     user = way(cloud, tmp_path)
@@ -104,7 +104,7 @@ def test_the_program_is_at_peace_with_a_server_that_others_switch(
 
 @contextmanager
 def refused(words: str) -> Iterator[None]:
-    """The API's own words reach the user, whatever the way adds to them."""
+    """The API's own message reaches the user, whatever the client adds to it."""
     with pytest.raises((CloudError, SoftLayer.SoftLayerAPIError)) as refusal:
         yield
     assert words in str(refusal.value)

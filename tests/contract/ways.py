@@ -1,6 +1,6 @@
-"""The three ways on which users reach the cloud: the program's provider, the stock package and its `slcli`.
+"""The three clients of the cloud: the program's provider, the stock package, and its `slcli`.
 
-All order the same server and are asked the same, so that what they leave behind can be compared.
+All order the same server and offer the same operations, so that their results can be compared.
 """
 
 from collections.abc import Callable
@@ -34,11 +34,11 @@ SERVER = {
     "tags": [],
     "notes": "",
 }
-"""What an order leaves on each way, as `left` shows it."""
+"""The server that each client's order creates, as `left` shows it."""
 
 
 class Way(Protocol):
-    """One way. Every method returns when the cloud has done it; a refusal is raised as the way raises it."""
+    """One client. Every method returns when the cloud is done, and raises the client's own errors."""
 
     def __init__(self, cloud: RunningCloud, place: Path, api_key: str = API_KEY) -> None: ...
 
@@ -68,7 +68,7 @@ class Way(Protocol):
 
 
 class Program:
-    """The provider, as the engine drives it."""
+    """The provider, driven as Pulumi drives it."""
 
     def __init__(self, cloud: RunningCloud, place: Path, api_key: str = API_KEY) -> None:
         self._cloud = cloud
@@ -179,7 +179,7 @@ class Manager:
         assert self._servers.cancel_instance(guest_id)
 
     def power(self, guest_id: int, action: str) -> None:
-        """What `slcli` has words for is a call of the API here."""
+        """The API call behind each of `slcli`'s power commands."""
         methods = {"power-off": "powerOffSoft", "power-on": "powerOn", "reboot": "rebootDefault"}
         assert self._client.call("Virtual_Guest", methods[action], id=guest_id)
 
@@ -204,12 +204,12 @@ class Slcli:
 
     def shown(self, guest_id: int) -> tuple[str, str, str, str] | None:
         try:
-            told = self._run("vs", "detail", str(guest_id))
+            detail = self._run("vs", "detail", str(guest_id))
         except SoftLayer.SoftLayerAPIError as refusal:
             if refusal.faultCode != _NOT_FOUND:
                 raise
             return None
-        return told["hostname"], told["datacenter"], told["preset"], told["public_ip"]
+        return detail["hostname"], detail["datacenter"], detail["preset"], detail["public_ip"]
 
     def tag(self, guest_id: int, *names: str) -> None:
         self._run("vs", "edit", str(guest_id), *(word for name in names for word in ("--tag", name)))
@@ -229,7 +229,7 @@ class Slcli:
         self._run("vs", "cancel", str(guest_id))
 
     def power(self, guest_id: int, action: str) -> None:
-        """Switch it off or on, or start it anew."""
+        """Power the server off or on, or reboot it."""
         self._run("vs", action, str(guest_id))
 
 

@@ -1,1 +1,1 @@
-"""The stand-in cloud's API without a server: masks, filters, orders, the wire."""
+"""Unit tests of the sandbox's API, without an HTTP server: masks, filters, orders and the wire format."""

@@ -1,4 +1,4 @@
-"""The Aerospike stand-in's pure parts: its configuration file, and which node carries which partition."""
+"""The pure parts of the sandbox's fake Aerospike: its configuration file, and partition assignment."""
 
 from pathlib import Path
 
@@ -44,14 +44,14 @@ def test_every_partition_has_its_copies_on_nodes_that_stay(
 
 
 @given(bits=st.integers(0, 2**40), count=st.integers(0, 41))
-def test_the_first_of_a_set_are_some_of_it(bits: int, count: int) -> None:
+def test_first_returns_a_subset_of_the_given_size(bits: int, count: int) -> None:
     taken = partitions.first(bits, count)
     assert taken & ~bits == 0
     assert taken.bit_count() == min(count, bits.bit_count())
 
 
-def test_a_recluster_waits_for_what_each_node_says_since_it_was_asked() -> None:
-    """A word from before, still on its way, says nothing about a node that was quiesced meanwhile."""
+def test_a_recluster_waits_for_a_fresh_heartbeat_from_each_node() -> None:
+    """A heartbeat sent before the request does not show whether its node was quiesced since."""
     first, second = (
         Cluster(
             Pulse(number, 1, f"n{number}", "", is_quiescing=False, made=Made(), held=0),

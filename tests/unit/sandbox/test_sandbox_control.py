@@ -1,4 +1,4 @@
-"""What the control answers while orders come in."""
+"""The control plane's responses while orders come in."""
 
 from collections.abc import Callable
 from typing import Any
@@ -12,7 +12,7 @@ from sandbox.api.faults import Faults
 from tests.unit.sandbox.orders import order
 
 
-def test_the_counters_are_told_while_an_order_is_committed(
+def test_the_counters_can_be_read_while_an_order_is_committed(
     cloud: Cloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The order comes between the two reads of the database, whichever of them is the first."""
@@ -33,7 +33,7 @@ def test_the_counters_are_told_while_an_order_is_committed(
 
     for name in ("orders", "all_guests"):
         monkeypatch.setattr(cloud.store, name, then_order(name))
-    status, told = Control(cloud, Faults(), CallLog()).answer("GET", "/control/orders", b"")
+    status, counters = Control(cloud, Faults(), CallLog()).answer("GET", "/control/orders", b"")
     assert status == 200
-    assert told["orderedByName"]["db-1.example.com"] == 1
+    assert counters["orderedByName"]["db-1.example.com"] == 1
     assert set(reads) == {"orders", "all_guests"}

@@ -146,12 +146,12 @@ def test_comparisons_agree_with_numbers(values: list[int], limit: int) -> None:
         ({"serverRoom": {"name": {"operation": "x"}}}, "values of the property 'serverRoom'"),
     ],
 )
-def test_a_property_that_nobody_knows_is_refused(wanted: dict[str, Any], lacking: str) -> None:
+def test_an_unknown_property_is_refused(wanted: dict[str, Any], lacking: str) -> None:
     with pytest.raises(ApiError, match=f"The sandbox does not implement {lacking}"):
         chosen(GUESTS, wanted)
 
 
-def test_paging_sorts_by_id_what_has_none() -> None:
+def test_paging_by_id_works_for_types_without_an_id() -> None:
     page = {"id": {"operation": "orderBy", "options": [{"name": "sort", "value": ["ASC"]}]}}
     assert len(apply([{"name": "a"}, {"name": "b"}], page, "Network_Pod")) == 2
 

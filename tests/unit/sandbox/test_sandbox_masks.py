@@ -75,20 +75,20 @@ def test_a_mask_that_is_not_well_formed_is_refused(mask: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("mask", "said"),
+    ("mask", "expected"),
     [
         ("mask[colour]", "sandbox does not implement the property 'colour' of SoftLayer_Virtual_Guest"),
         (
             "mask[datacenter[colour]]",
             "sandbox does not implement the property 'colour' of SoftLayer_Location",
         ),
-        # Wrong in the cloud too, so in its words.
+        # Invalid in the real cloud too, so these use its message.
         ("id.name", "Property 'name' not valid for 'id'"),
         ("mask[primaryIpAddress[x]]", "Property 'x' not valid for 'primaryIpAddress'"),
     ],
 )
-def test_an_unknown_property_is_refused(mask: str, said: str) -> None:
-    with pytest.raises(ApiError, match=said) as refusal:
+def test_an_unknown_property_is_refused(mask: str, expected: str) -> None:
+    with pytest.raises(ApiError, match=expected) as refusal:
         show(mask)
     assert refusal.value.code == "SoftLayer_Exception_WebService_ObjectMask"
 

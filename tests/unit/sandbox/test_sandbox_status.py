@@ -81,12 +81,12 @@ def test_the_whole_screen(cloud: Cloud, screen: Callable[..., str]) -> None:
 
 
 def refuse(verb: str, path: str) -> Any:
-    """What a control request comes to when the API does not run."""
+    """A control request when the API is not running."""
     message = f"{verb} {path}: nothing listens"
     raise NotRunningError(message)
 
 
-def test_the_screen_without_an_api_shows_what_the_engine_knows(screen: Callable[..., str]) -> None:
+def test_the_screen_without_an_api_shows_what_docker_knows(screen: Callable[..., str]) -> None:
     name = LAYOUT.container(100002)
     record = {
         "Config": {"Labels": {"galera-swarm.guest": "100002", "galera-swarm.fqdn": "db-2.example.org"}},
@@ -105,7 +105,7 @@ def test_the_screen_without_an_api_shows_what_the_engine_knows(screen: Callable[
     )
 
 
-def test_the_screen_of_nothing(screen: Callable[..., str]) -> None:
+def test_the_screen_of_an_empty_sandbox(screen: Callable[..., str]) -> None:
     assert screen(refuse, FakeDocker(), None) == (
         "exit 3\n"
         "API       not running; start it with 'galera-swarm sandbox up'\n"

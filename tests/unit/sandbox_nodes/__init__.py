@@ -1,1 +1,1 @@
-"""The servers' parts that need no engine: command lines, decisions, names, archives."""
+"""Unit tests of sandbox/nodes and sandbox/cli, without Docker: command lines, decisions, names, archives."""

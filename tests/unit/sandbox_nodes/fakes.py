@@ -1,4 +1,4 @@
-"""An engine that only remembers what it was asked."""
+"""A fake Docker that records its commands."""
 
 import json
 import subprocess
@@ -41,10 +41,10 @@ class FakeDocker(Docker):
                 return self._done(*answer)
         return self._done(0, "", "")
 
-    def said(self, *words: str) -> list[list[str]]:
+    def called(self, *words: str) -> list[list[str]]:
         """The commands that began with these words."""
         return [command for command in self.commands if tuple(command[: len(words)]) == words]
 
     @staticmethod
-    def _done(status: int, output: str, complaint: str) -> subprocess.CompletedProcess[bytes]:
-        return subprocess.CompletedProcess([], status, output.encode(), complaint.encode())
+    def _done(status: int, output: str, stderr: str) -> subprocess.CompletedProcess[bytes]:
+        return subprocess.CompletedProcess([], status, output.encode(), stderr.encode())

@@ -1,4 +1,4 @@
-"""Where Debian's packages come from, by people's own files."""
+"""Finding Debian's mirrors in a machine's own apt configuration."""
 
 import shutil
 from pathlib import Path
@@ -162,7 +162,7 @@ def test_a_list_of_mirrors_stands_for_its_first(etc: Path) -> None:
 
 
 @needs_apt
-def test_a_mirror_with_https_brings_the_authorities_that_the_machine_trusts(etc: Path) -> None:
+def test_a_mirror_with_https_gets_the_machines_ca_certificates(etc: Path) -> None:
     (etc / "ours.pem").write_text("an authority")
     (etc / "apt.conf.d" / "ca").write_text(
         f'Acquire {{ https::CaInfo "{etc}/ours.pem"; Check-Valid-Until "false"; Languages "none"; }};'
@@ -198,14 +198,14 @@ def test_builds_and_servers_use_the_machines_proxy(
     (etc / "apt.conf.d" / "proxy").write_text(setting)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
-    way = config_for(TRIXIE)
-    assert way.proxies == ({"http_proxy": here} if here else {})
-    assert here is None or here.encode() not in b"".join(way.files.values())
+    config = config_for(TRIXIE)
+    assert config.proxies == ({"http_proxy": here} if here else {})
+    assert here is None or here.encode() not in b"".join(config.files.values())
     assert apt.settings_on_server(TRIXIE) == (f'Acquire::http::Proxy "{there}";\n' if there else "")
 
 
 @needs_apt
-def test_sources_that_apt_cannot_read_are_no_reason_to_go_elsewhere(etc: Path) -> None:
+def test_unreadable_sources_are_an_error_rather_than_a_fallback(etc: Path) -> None:
     (etc / "sources.list").write_text("deb http://mirror.example.com/debian\n")
     with pytest.raises(HostError, match="apt cannot say where Debian's packages are: E: "):
         config_for(TRIXIE)
@@ -216,7 +216,7 @@ def test_a_machine_without_apt_gets_debians_own_address(monkeypatch: pytest.Monk
     assert config_for(TRIXIE).lines == OFFICIAL
 
 
-def test_once_the_lists_are_there_an_archive_says_itself_that_it_is_debians() -> None:
+def test_an_archives_label_identifies_it_as_debians() -> None:
     known = [
         Source("http://packages.example.com/debian", "bookworm", "Their packages"),
         Source("http://mirror.example.com/debian", "bookworm-backports", "Debian Backports"),

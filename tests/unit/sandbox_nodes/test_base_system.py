@@ -15,12 +15,12 @@ from sandbox.nodes.layout import Layout
 from sandbox.nodes.progress import Progress
 from tests.unit.sandbox_nodes.fakes import FakeDocker
 
-WAY = AptConfig(sources=(Source("http://me:secret@mirror.example.com/debian", "trixie"),))
+CONFIG = AptConfig(sources=(Source("http://me:secret@mirror.example.com/debian", "trixie"),))
 
 
 @pytest.fixture
 def layout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Layout:
-    monkeypatch.setattr(apt, "config_for", lambda release: WAY)
+    monkeypatch.setattr(apt, "config_for", lambda release: CONFIG)
     layout = Layout(tmp_path)
     layout.state.mkdir()
     return layout
@@ -30,15 +30,15 @@ def bases(docker: FakeDocker, layout: Layout) -> BaseSystems:
     return BaseSystems(docker, layout, Progress(io.StringIO()))
 
 
-def test_a_stock_system_is_given_the_machines_way_once(layout: Layout) -> None:
+def test_the_stock_image_gets_the_machines_apt_configuration_once(layout: Layout) -> None:
     records: dict[tuple[str, str], dict[str, Any]] = {("image", "debian:trixie-slim"): {}}
     docker = FakeDocker(records=records)
     tag, _ = bases(docker, layout).ensure(TRIXIE)
-    (command,) = docker.said("build")
+    (command,) = docker.called("build")
     assert {"--build-arg=BASE=debian:trixie-slim", f"--tag={tag}"} <= set(command)
     records["image", tag] = {}
     assert bases(docker, layout).ensure(TRIXIE)[0] == tag
-    assert len(docker.said("build")) == 1
+    assert len(docker.called("build")) == 1
 
 
 def test_another_mirror_makes_another_base(layout: Layout, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -59,7 +59,7 @@ def test_without_registry_and_mmdebstrap_the_one_command_is_named(
 
 
 @pytest.mark.parametrize(
-    ("said", "words"),
+    ("stderr", "words"),
     [
         (
             "W: GPG error: http://x trixie InRelease: the public key is not available: NO_PUBKEY 6ED0E7",
@@ -77,12 +77,12 @@ def test_without_registry_and_mmdebstrap_the_one_command_is_named(
     ],
 )
 def test_what_mmdebstrap_lacks_is_named_with_its_remedy(
-    layout: Layout, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, said: str, words: str
+    layout: Layout, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stderr: str, words: str
 ) -> None:
     program = tmp_path / "mmdebstrap"
     program.write_text(
         "#!/bin/sh\ncat >&2 <<'END'\nI: running apt-get update...\n"
-        f"{said}\nE: mmdebstrap failed to run\nEND\nexit 25\n"
+        f"{stderr}\nE: mmdebstrap failed to run\nEND\nexit 25\n"
     )
     program.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
@@ -93,7 +93,7 @@ def test_what_mmdebstrap_lacks_is_named_with_its_remedy(
 
 
 @pytest.mark.parametrize("is_installed", [True, False])
-def test_an_apt_that_does_not_trust_debian_is_told_of_its_keys(
+def test_mmdebstrap_is_given_debians_keyring_if_it_is_installed(
     layout: Layout, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_installed: bool
 ) -> None:
     keys, program = tmp_path / "debian.gpg", tmp_path / "mmdebstrap"
@@ -104,8 +104,8 @@ def test_an_apt_that_does_not_trust_debian_is_told_of_its_keys(
     monkeypatch.setattr(base_system, "KEYS", keys)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     bases(FakeDocker(program="false"), layout).ensure(TRIXIE)
-    told = f"[signed-by={keys}] " if is_installed else ""
-    assert (tmp_path / "told").read_text() == f"deb {told}{WAY.sources[0].uri} trixie main\n"
+    option = f"[signed-by={keys}] " if is_installed else ""
+    assert (tmp_path / "told").read_text() == f"deb {option}{CONFIG.sources[0].uri} trixie main\n"
 
 
 def test_a_mirror_that_apt_reaches_directly_is_reached_so(

@@ -47,19 +47,19 @@ def test_there_is_help_everywhere(words: list[str], capsys: pytest.CaptureFixtur
 
 
 @pytest.mark.parametrize("name", ["mariadb:99", "docker.io/library/mariadb:11.8.99"])
-def test_an_image_that_nobody_has_ends_up_before_anything_is_built(tmp_path: Path, name: str) -> None:
+def test_an_unavailable_image_fails_up_before_anything_is_built(tmp_path: Path, name: str) -> None:
     docker, layout, progress = FakeDocker(program="false"), Layout(tmp_path), Progress(io.StringIO())
     options = Namespace(image=["haproxy:3.0", name], os=[])
     with pytest.raises(HostError, match=r"only mariadb:11\.8, mariadb:10\.11, .* can be built here"):
         lifecycle.make_images(options, Images(docker, layout, progress), Registry(docker, layout), progress)
-    assert docker.said("build") == []
+    assert docker.called("build") == []
 
 
 @pytest.mark.parametrize(
     ("is_published", "is_here", "expected"),
     [(True, True, ["ours:1"]), (True, False, []), (False, True, []), (False, False, [])],
 )
-def test_an_image_of_ones_own_is_served_anew_when_it_was_made_anew(
+def test_a_local_image_is_published_again_in_case_it_was_rebuilt(
     tmp_path: Path, is_published: bool, is_here: bool, expected: list[str]
 ) -> None:
     """The registry has it, and does not run yet."""
@@ -83,19 +83,19 @@ def test_an_image_of_ones_own_is_served_anew_when_it_was_made_anew(
 def test_the_system_that_is_made_ready_is_the_one_that_an_order_gets(
     tmp_path: Path, code: str, release: Release, words: str
 ) -> None:
-    layout, said = Layout(tmp_path), io.StringIO()
+    layout, output = Layout(tmp_path), io.StringIO()
     layout.state.mkdir()
     layout.published.write_text('{"mariadb:11.8": "1"}')
     there = [NODES[release], REGISTRY]
     records = {("image", one.tag): {"Config": {"Labels": {CONTENT_LABEL: one.content}}} for one in there}
-    docker, progress = FakeDocker(program="false", records=records), Progress(said)
+    docker, progress = FakeDocker(program="false", records=records), Progress(output)
     options = Namespace(image=[], os=[code])
     node, _ = lifecycle.make_images(
         options, Images(docker, layout, progress), Registry(docker, layout), progress
     )
     assert node == NODES[release].tag
-    assert words in said.getvalue()
-    assert bool(words) is bool(said.getvalue())
+    assert words in output.getvalue()
+    assert bool(words) is bool(output.getvalue())
 
 
 @pytest.mark.parametrize(
@@ -195,13 +195,13 @@ def test_a_pid_file_of_another_process_is_not_ours(tmp_path: Path) -> None:
 
 
 class FakeBusyServer(FakeDocker):
-    """A server whose processes come too fast for the first two attempts to freeze it."""
+    """A server that starts processes too fast for the first two attempts to freeze it."""
 
     def attempt(
         self, *arguments: str, purpose: str, stdin: bytes | None = None, timeout_seconds: float = 60.0
     ) -> subprocess.CompletedProcess[bytes]:
         done = super().attempt(*arguments, purpose=purpose, stdin=stdin, timeout_seconds=timeout_seconds)
-        caught = len(self.said("pause")) > 2
+        caught = len(self.called("pause")) > 2
         return self._done(0, "", "") if caught else done
 
 
@@ -209,14 +209,14 @@ def test_a_busy_server_is_frozen_in_the_end() -> None:
     busy = (1, "", "Error response from daemon: OCI runtime pause failed: unable to freeze: unknown")
     docker = FakeBusyServer(answers={"pause": busy})
     faults.NODE_ACTIONS["freeze"](docker, LAYOUT, 7)
-    assert docker.said("pause") == [["pause", LAYOUT.container(7)]] * 3
+    assert docker.called("pause") == [["pause", LAYOUT.container(7)]] * 3
 
 
 def test_a_server_that_cannot_be_frozen_is_named() -> None:
     docker = FakeDocker(answers={"pause": (1, "", "Container 7 is not running")})
     with pytest.raises(DockerError, match="Cannot freeze server 7: Container 7 is not running"):
         faults.NODE_ACTIONS["freeze"](docker, LAYOUT, 7)
-    assert len(docker.said("pause")) == 1
+    assert len(docker.called("pause")) == 1
 
 
 def test_processes_with_another_provision_time_serve_differently() -> None:
@@ -270,7 +270,7 @@ def test_servers_come_from_the_api(api: type[FakeControl]) -> None:
     ("answer", "words"),
     [((400, {"error": "no field 'knd'"}), "no field 'knd'"), ((200, b"<html>"), "does not answer as")],
 )
-def test_a_refusal_is_told_in_the_apis_words(
+def test_a_refusal_is_reported_with_the_apis_message(
     api: type[FakeControl], answer: tuple[int, Any], words: str
 ) -> None:
     api.answer = answer
@@ -284,7 +284,7 @@ def test_without_an_api_the_command_that_starts_it_is_named(monkeypatch: pytest.
         control.control("GET", "health")
 
 
-def test_without_an_api_the_engine_knows_the_servers(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_an_api_the_servers_come_from_docker(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(control, "API_PORT", 1)
     name = LAYOUT.container(100002)
     record = {

@@ -51,7 +51,7 @@ def test_a_loop_device_is_found_by_the_file_behind_it(
     assert (tmp_path / "losetup.log").read_text().startswith("--associated ")
 
 
-def test_a_loop_device_that_cannot_be_made_is_told_with_the_disk(tmp_path: Path) -> None:
+def test_a_failure_to_attach_names_the_disk(tmp_path: Path) -> None:
     disks = Disks(tmp_path, losetup="false")
     disks.ensure(7, "xvdc", 1)
     with pytest.raises(HostError, match=r"7-xvdc\.img.*losetup --find"):

@@ -1,4 +1,4 @@
-"""Failures of the docker command become sentences."""
+"""Failures of the docker command become one-line errors."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ def program(path: Path, text: str) -> Docker:
     return Docker(str(path))
 
 
-def test_a_failure_names_the_purpose_and_the_engines_word(tmp_path: Path) -> None:
+def test_a_failure_names_the_purpose_and_dockers_error(tmp_path: Path) -> None:
     docker = program(tmp_path / "docker", "echo 'Error response from daemon: no space left' >&2; exit 1")
     with pytest.raises(DockerError, match=r"^Cannot start server 7: no space left$"):
         docker.run("start", "x", purpose="start server 7")

@@ -1,4 +1,4 @@
-"""The driver's steps, with an engine that only remembers them."""
+"""The driver's docker commands, recorded by a fake."""
 
 import io
 import tarfile
@@ -50,7 +50,7 @@ def test_a_new_server_is_made_connected_filled_and_started_in_this_order(driver:
 def test_a_server_is_made_of_the_system_that_was_ordered(driver: DockerDriver, code: str) -> None:
     driver.create(spec(os_code=code))
     driver.reload(spec(os_code=code))
-    assert [command[-1] for command in fake(driver).said("create")] == [f"{code.lower()}:1"] * 2
+    assert [command[-1] for command in fake(driver).called("create")] == [f"{code.lower()}:1"] * 2
 
 
 def test_a_server_without_public_address_is_on_one_network(driver: DockerDriver) -> None:
@@ -79,7 +79,7 @@ def test_destroying_takes_container_volume_disks_and_mark(driver: DockerDriver) 
     driver._disks.ensure(7, "xvdc", 1)
     driver.power(7, "off")
     driver.destroy(7)
-    assert fake(driver).said("rm", "--force", "--volumes")
+    assert fake(driver).called("rm", "--force", "--volumes")
     assert not driver._disks.files(7)
     assert list(driver.layout.halted.iterdir()) == []
 
@@ -127,25 +127,25 @@ def test_power_of_an_unknown_server_is_refused(driver: DockerDriver) -> None:
         ("dead", "HALTED"),
     ],
 )
-def test_states_have_the_clouds_words(driver: DockerDriver, state: str, expected: str) -> None:
+def test_states_have_the_clouds_names(driver: DockerDriver, state: str, expected: str) -> None:
     put(driver, state)
     assert driver.power_state(7) == expected
     assert driver.power_state(8) == "HALTED"
 
 
-def test_a_listing_asks_the_engine_once(driver: DockerDriver) -> None:
+def test_a_listing_queries_docker_once(driver: DockerDriver) -> None:
     put(driver, "running")
     for guest_id in range(20):
         driver.power_state(guest_id)
     assert verbs(driver) == ["ps"]
 
 
-def test_recovery_starts_what_fell_but_not_what_was_switched_off(driver: DockerDriver) -> None:
+def test_recovery_starts_crashed_servers_but_not_powered_off_ones(driver: DockerDriver) -> None:
     put(driver, "running")
     driver.power(7, "off")
     fake(driver).answers["ps"] = (0, "7 exited\n8 exited\n9 running\n10 created\n11 paused\n12 dead\n", "")
     assert driver.recover() == [8, 12]
-    assert len(fake(driver).said("start")) == 2
+    assert len(fake(driver).called("start")) == 2
 
 
 def test_reloading_keeps_the_further_disks(driver: DockerDriver) -> None:
@@ -160,7 +160,7 @@ def test_reloading_keeps_the_further_disks(driver: DockerDriver) -> None:
 def test_a_disk_is_added_to_a_running_server_at_once(driver: DockerDriver) -> None:
     put(driver, "running")
     driver.add_disk(7, "/dev/xvdc", 5)
-    (command,) = fake(driver).said("exec")
+    (command,) = fake(driver).called("exec")
     assert command[-1] == "[ -b /dev/xvdc ] || mknod -m 0660 /dev/xvdc b 7 7"
 
 
@@ -171,7 +171,7 @@ def test_a_disk_is_added_to_a_halted_server_for_its_next_start(driver: DockerDri
     assert driver._disks.file(7, "xvdc").exists()
 
 
-def test_a_disk_of_another_size_gives_way_while_the_server_is_down(driver: DockerDriver) -> None:
+def test_a_disk_of_another_size_is_replaced_while_the_server_is_down(driver: DockerDriver) -> None:
     put(driver, "running")
     driver._disks.ensure(7, "xvdc", 5)
     with driver._disks.file(7, "xvdc").open("r+b") as stream:
@@ -195,14 +195,14 @@ def test_a_port_is_switched_now_and_for_later_starts(
 ) -> None:
     put(driver, state)
     driver.switch_port(7, public=True, up=up)
-    assert [command[3:7] for command in fake(driver).said("exec")] == expected
+    assert [command[3:7] for command in fake(driver).called("exec")] == expected
     handed = fake(driver).inputs[0]
     assert handed is not None
     with tarfile.open(fileobj=io.BytesIO(handed)) as tar:
         assert tar.getmember("etc/sandbox/off-eth1").size == (0 if up else 4)
 
 
-def test_rescue_is_told_to_the_init_before_the_server_starts_again(driver: DockerDriver) -> None:
+def test_the_rescue_flag_is_copied_in_before_the_server_restarts(driver: DockerDriver) -> None:
     put(driver, "running")
     driver.power(7, "rescue")
     assert verbs(driver)[:3] == ["kill", "wait", "cp"]
@@ -217,7 +217,7 @@ def test_an_image_is_made_while_the_server_is_down(driver: DockerDriver) -> None
     driver.capture(7, 3, ("/dev/xvdc",))
     assert verbs(driver) == ["stop", "commit", "cp", "start"]
     driver.create(spec(guest_id=8, disks_gb=(25, 2), image_id=3))
-    (made,) = fake(driver).said("create")
+    (made,) = fake(driver).called("create")
     assert made[-1] == driver.layout.image(3)
     assert driver._disks.file(8, "xvdc").open("rb").read(4) == b"rows"
     assert driver._disks.file(8, "xvdc").stat().st_size == 2 * 1024**3
@@ -233,7 +233,7 @@ def test_a_server_that_was_off_stays_off_when_it_is_captured(driver: DockerDrive
     assert "start" not in verbs(driver)
 
 
-def test_the_engines_refusal_names_the_server(driver: DockerDriver) -> None:
+def test_dockers_error_names_the_server(driver: DockerDriver) -> None:
     fake(driver).answers["create"] = (
         1,
         "",

@@ -55,7 +55,7 @@ def test_without_go_the_remedy_is_named(tmp_path: Path, monkeypatch: pytest.Monk
         go_programs.build_context(source(tmp_path), tmp_path / "context")
 
 
-#: What is inside of an image whose own version cannot be had.
+#: The version inside images whose own version cannot be built.
 OLDER = {"hashicorp/consul:2.1": "1.14.11", "hashicorp/consul:1.19.2": "1.14.11"}
 #: They have no open-source licence.
 UNFREE = {f"github.com/hashicorp/consul/{part}" for part in ("envoyextensions", "troubleshoot")}
@@ -69,6 +69,6 @@ def test_an_image_is_made_of_the_modules_of_its_own_version(one: ImageSource) ->
     assert not UNFREE.intersection(modules.split())
 
 
-def test_every_go_mod_is_somebodys() -> None:
+def test_every_go_mod_belongs_to_an_image() -> None:
     used = {one.path / one.modules / "go.mod" for one in SERVICES if one.modules}
     assert used == set(SOURCES.rglob("go.mod"))

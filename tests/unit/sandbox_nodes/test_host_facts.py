@@ -41,13 +41,13 @@ def test_a_good_machine_has_no_problems() -> None:
         ({"loop_devices": False}, ["modprobe loop"]),
     ],
 )
-def test_each_lack_is_told_with_its_remedy(changes: dict[str, Any], words: list[str]) -> None:
+def test_each_problem_is_reported_with_its_remedy(changes: dict[str, Any], words: list[str]) -> None:
     found = problems(replace(GOOD, **changes))
     assert len(found) == 1
     assert all(word in found[0] for word in words)
 
 
-def test_all_lacks_are_told_at_once() -> None:
+def test_all_problems_are_reported_at_once() -> None:
     assert len(problems(replace(GOOD, root=False, local=False, rootless=True, loop_devices=False))) == 4
 
 
@@ -101,7 +101,7 @@ def test_a_bounding_set_lacks_exactly_the_bits_that_are_not_set(numbers: set[int
     }
 
 
-def test_gathering_reads_the_engines_own_words() -> None:
+def test_gathering_parses_dockers_output() -> None:
     docker = FakeDocker(
         answers={
             "version": (0, '{"Version": "24.0.7", "ApiVersion": "1.43"}', ""),

@@ -1,4 +1,4 @@
-"""Images of other registries: served by HTTPS in their names, to servers that trust just that."""
+"""Images of other registries are served by HTTPS under those registries' names, which the servers trust."""
 
 import ssl
 from pathlib import Path
@@ -58,7 +58,7 @@ def test_the_container_reads_the_store_and_is_on_the_private_network_only(layout
 
 
 @pytest.mark.parametrize(
-    ("record", "said"),
+    ("record", "expected"),
     [
         (None, ["run"]),
         ({"Config": {"Image": IMAGE}, "State": {"Status": "exited"}}, ["start"]),
@@ -67,11 +67,11 @@ def test_the_container_reads_the_store_and_is_on_the_private_network_only(layout
     ],
 )
 def test_it_runs_from_the_registrys_image(
-    layout: Layout, record: dict[str, object] | None, said: list[str]
+    layout: Layout, record: dict[str, object] | None, expected: list[str]
 ) -> None:
     docker = FakeDocker(records={("container", layout.https_container): record} if record else {})
     https_registry.ensure(docker, layout, IMAGE)
-    assert [command[0] for command in docker.commands if command[1] != "inspect"] == said
+    assert [command[0] for command in docker.commands if command[1] != "inspect"] == expected
 
 
 @pytest.mark.parametrize(

@@ -30,9 +30,9 @@ NODE = NODES[BOOKWORM]
 
 @pytest.fixture
 def layout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Layout:
-    """Where Debian's packages come from is nothing to these tests, and this machine's apt is slow to tell."""
-    way = AptConfig(sources=(Source("http://mirror.example.com/debian", "trixie"),))
-    monkeypatch.setattr(apt, "config_for", lambda release: way)
+    """A layout with a fixed apt configuration, since the real one is irrelevant here and slow to read."""
+    config = AptConfig(sources=(Source("http://mirror.example.com/debian", "trixie"),))
+    monkeypatch.setattr(apt, "config_for", lambda release: config)
     layout = Layout(tmp_path)
     layout.state.mkdir()
     return layout
@@ -72,11 +72,11 @@ def test_own_images_are_tagged_by_their_content_and_services_by_their_known_name
     assert all(source.tag == source.upstream for source in SERVICES)
 
 
-def test_a_source_of_two_names_is_told_which_one_it_is_built_under(layout: Layout) -> None:
+def test_a_source_with_two_names_gets_the_name_as_a_build_argument(layout: Layout) -> None:
     docker = FakeDocker(records={("image", "debian:bookworm-slim"): image(None)})
     (enterprise,) = [source for source in SERVICES if "enterprise" in source.tag]
     store(docker, layout).ensure(enterprise)
-    assert f"--build-arg=IMAGE={enterprise.tag}" in docker.said("build")[-1]
+    assert f"--build-arg=IMAGE={enterprise.tag}" in docker.called("build")[-1]
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ def test_the_names_that_running_stacks_use_stay() -> None:
     assert released <= {source.upstream for source in SERVICES}
 
 
-def test_an_image_that_is_there_is_only_looked_at(layout: Layout) -> None:
+def test_an_existing_image_is_only_inspected(layout: Layout) -> None:
     docker = FakeDocker(records={("image", NODE.tag): image(NODE.content)})
     assert store(docker, layout).ensure(NODE) == NODE.tag
     assert len(docker.commands) == 1
@@ -110,15 +110,15 @@ def test_an_image_that_is_there_is_only_looked_at(layout: Layout) -> None:
 def test_an_image_of_the_same_name_that_somebody_pulled_is_used(layout: Layout) -> None:
     docker = FakeDocker(records={("image", "mariadb:11.8"): image(None)})
     store(docker, layout).ensure(DATABASE)
-    assert not docker.said("build")
+    assert not docker.called("build")
 
 
-def test_an_image_of_older_source_is_built_anew(layout: Layout) -> None:
+def test_an_image_of_older_source_is_rebuilt(layout: Layout) -> None:
     docker = FakeDocker(
         records={("image", "mariadb:11.8"): image("old"), ("image", "debian:trixie-slim"): image(None)}
     )
     store(docker, layout).ensure(DATABASE)
-    _base, command = docker.said("build")
+    _base, command = docker.called("build")
     assert "--network=host" in command
     assert "--tag=mariadb:11.8" in command
     assert any(word.startswith("--build-arg=BASE=galera-swarm-trixie:") for word in command)
@@ -126,12 +126,14 @@ def test_an_image_of_older_source_is_built_anew(layout: Layout) -> None:
 
 
 @pytest.mark.parametrize(("other_names", "goes"), [([], True), (["mine:1"], False)])
-def test_what_a_new_build_takes_the_name_of_goes(layout: Layout, other_names: list[str], goes: bool) -> None:
+def test_a_replaced_image_is_removed_unless_it_has_another_name(
+    layout: Layout, other_names: list[str], goes: bool
+) -> None:
     former = image("old")
     records = {("image", DATABASE.tag): former, ("image", "sha256:1"): former | {"RepoTags": other_names}}
     docker = FakeDocker(records=records | {("image", "debian:trixie-slim"): image(None)})
     store(docker, layout).ensure(DATABASE)
-    assert docker.said("image", "rm") == ([["image", "rm", "sha256:1"]] if goes else [])
+    assert docker.called("image", "rm") == ([["image", "rm", "sha256:1"]] if goes else [])
 
 
 @pytest.mark.parametrize("label", [None, "built"])
@@ -150,7 +152,7 @@ def test_whoever_wants_stock_images_only_gets_them_or_an_error(
     else:
         with pytest.raises(HostError, match=r"mariadb:11\.8 cannot be pulled"):
             store(docker, layout).ensure(source)
-    assert not docker.said("build")
+    assert not docker.called("build")
 
 
 def test_the_sandboxs_own_images_are_built_all_the_same(
@@ -167,7 +169,7 @@ def test_a_new_build_takes_older_ones_of_the_same_source_away(layout: Layout) ->
         answers={"image ls": (0, f"galera-swarm-node:old\n{NODE.tag}\n", "")},
     )
     store(docker, layout).ensure(NODE)
-    assert docker.said("image", "rm") == [["image", "rm", "galera-swarm-node:old"]]
+    assert docker.called("image", "rm") == [["image", "rm", "galera-swarm-node:old"]]
 
 
 @pytest.mark.parametrize(

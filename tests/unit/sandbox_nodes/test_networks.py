@@ -24,7 +24,7 @@ def test_the_private_network_comes_first_by_name_and_leads_nowhere() -> None:
 def test_networks_have_subnet_gateway_and_label() -> None:
     docker = FakeDocker()
     ensure_networks(docker, LAYOUT)
-    commands = docker.said("network", "create")
+    commands = docker.called("network", "create")
     assert [command[-1] for command in commands] == [PRIVATE_NETWORK, PUBLIC_NETWORK]
     assert all(f"--label={LAYOUT.label}" in command for command in commands)
     assert all("--label=galera-swarm.checkout=/checkout" in command for command in commands)
@@ -36,7 +36,7 @@ def test_networks_that_are_there_stay() -> None:
     labels = {"galera-swarm.sandbox": LAYOUT.sandbox_id}
     docker = FakeDocker(records={("network", plan.name): {"Labels": labels} for plan in PLANS})
     ensure_networks(docker, LAYOUT)
-    assert not docker.said("network", "create")
+    assert not docker.called("network", "create")
 
 
 @pytest.mark.parametrize(
@@ -54,10 +54,10 @@ def test_somebody_elses_network_is_not_touched(labels: dict[str, str] | None, wo
     docker = FakeDocker(records={("network", PRIVATE_NETWORK): {"Labels": labels}})
     with pytest.raises(HostError, match=words):
         ensure_networks(docker, LAYOUT)
-    assert not docker.said("network", "create")
+    assert not docker.called("network", "create")
 
 
-def test_addresses_in_use_are_told_with_the_network() -> None:
+def test_a_subnet_in_use_is_reported_with_the_network() -> None:
     answers = {"network create": (1, "", "Error response from daemon: Pool overlaps with other one")}
     with pytest.raises(DockerError, match=r"galera-swarm-private.*10\.141\.0\.0/24: Pool overlaps"):
         ensure_networks(FakeDocker(answers=answers), LAYOUT)
@@ -67,4 +67,4 @@ def test_only_labelled_networks_are_removed() -> None:
     docker = FakeDocker(answers={"network ls": (0, f"{PRIVATE_NETWORK}\n", "")})
     remove_networks(docker, LAYOUT.label)
     assert f"--filter=label={LAYOUT.label}" in docker.commands[0]
-    assert docker.said("network", "rm") == [["network", "rm", PRIVATE_NETWORK]]
+    assert docker.called("network", "rm") == [["network", "rm", PRIVATE_NETWORK]]

@@ -1,4 +1,4 @@
-"""Taking away what the sandboxes of other checkouts hold."""
+"""`down --others`: removing the sandboxes of other checkouts."""
 
 import subprocess
 import sys
@@ -19,7 +19,7 @@ OURS = checkout_layout().sandbox_id
 def down_others(
     monkeypatch: pytest.MonkeyPatch, docker: FakeDocker, processes: Mapping[int, Path] = MappingProxyType({})
 ) -> int:
-    """Of the processes of this machine, none but these are seen."""
+    """Runs `down --others`, with `processes` as the only API processes found."""
     monkeypatch.setattr(lifecycle, "Docker", lambda: docker)
     monkeypatch.setattr(serving, "elsewhere", lambda _layout: processes)
     options = build_parser().parse_args(["down", "--others"])
@@ -39,8 +39,8 @@ def test_a_checkout_that_is_gone_is_found_by_its_labels(
     )
     assert down_others(monkeypatch, docker) == 0
     wanted = f"--filter=label={gone.label}"
-    assert docker.said("rm") == [["rm", "--force", "--volumes", "abc"]]
-    assert docker.said("ps", "--all", "--quiet") == [["ps", "--all", "--quiet", wanted]]
+    assert docker.called("rm") == [["rm", "--force", "--volumes", "abc"]]
+    assert docker.called("ps", "--all", "--quiet") == [["ps", "--all", "--quiet", wanted]]
     assert not gone.checkout.exists()
 
 
@@ -62,7 +62,7 @@ def test_our_own_sandbox_is_left_alone(
 ) -> None:
     docker = FakeDocker(answers={"ps --all --format": (0, f"{OURS}\t\n", "")})
     assert down_others(monkeypatch, docker) == 0
-    assert not docker.said("rm")
+    assert not docker.called("rm")
     assert "no other checkout" in capsys.readouterr().err
 
 

@@ -46,7 +46,7 @@ def test_privileged_is_taken_where_the_capabilities_do_not_work(tmp_path: Path, 
     assert profile.privileged
 
 
-def test_when_nothing_works_everything_that_is_missing_is_told(tmp_path: Path) -> None:
+def test_when_nothing_works_all_reasons_are_reported(tmp_path: Path) -> None:
     docker = engine((0, ALL.replace("yes vxlan", "no vxlan"), ""), (1, "", "privileged is forbidden"))
     with pytest.raises(HostError, match=r"no vxlan.*privileged is forbidden"):
         choose_profile(docker, Layout(tmp_path), FACTS, "node:1")

@@ -1,4 +1,4 @@
-"""Lines about what is being done, so that nobody has to wonder whether it still is."""
+"""Progress lines, which repeat while a long step runs."""
 
 import io
 import re
@@ -10,8 +10,8 @@ from sandbox.nodes import progress
 from sandbox.nodes.progress import Progress
 
 
-class Heard(io.StringIO):
-    """What was printed; the block may go on once enough lines were."""
+class Captured(io.StringIO):
+    """Captures the output, and sets `enough` once it has that many lines."""
 
     def __init__(self, lines: int) -> None:
         super().__init__()
@@ -36,20 +36,20 @@ class Heard(io.StringIO):
         (0.001, "building it (usually 0 s)", r"  building it: \d+ s"),
     ],
 )
-def test_a_long_step_is_told_of_again(
+def test_a_long_step_is_reported_repeatedly(
     usual: float | None, first: str, then: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(progress, "EVERY_SECONDS", 0.01)
-    heard = Heard(3)
-    with Progress(heard).during("building it", usual):
-        assert heard.enough.wait(30)
-    assert heard.lines[0] == first
-    assert all(re.fullmatch(then, line) for line in heard.lines[1:]), heard.lines
+    captured = Captured(3)
+    with Progress(captured).during("building it", usual):
+        assert captured.enough.wait(30)
+    assert captured.lines[0] == first
+    assert all(re.fullmatch(then, line) for line in captured.lines[1:]), captured.lines
 
 
 def test_a_step_that_fails_ends_its_lines() -> None:
-    heard, before = Heard(1), threading.active_count()
-    with pytest.raises(ValueError, match="no way"), Progress(heard).during("building it"):
+    captured, before = Captured(1), threading.active_count()
+    with pytest.raises(ValueError, match="no way"), Progress(captured).during("building it"):
         raise ValueError("no way")  # noqa: EM101, TRY003 -- any error
-    assert heard.lines == ["building it"]
+    assert captured.lines == ["building it"]
     assert threading.active_count() == before

@@ -35,8 +35,8 @@ def manager(monkeypatch: pytest.MonkeyPatch) -> FakeManager:
     @contextmanager
     def any_manager(*_: object, **__: object) -> Iterator[tuple[FakeManager, None]]:
         if not one.answers:
-            said = "no manager answers"
-            raise NoManagerError(said)
+            message = "no manager answers"
+            raise NoManagerError(message)
         yield one, None
 
     monkeypatch.setattr(heartbeat, "any_manager", any_manager)
