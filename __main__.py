@@ -1,4 +1,4 @@
-"""The whole program: from the stack's config to members seen Synced over SQL, one room for each step."""
+"""The Pulumi program: load and validate the stack's configuration, then declare its resources."""
 
 from pathlib import Path
 
@@ -10,5 +10,6 @@ from components.offer import show_offer
 from components.stack import deploy
 from settings import load
 
-settings = load(pulumi.get_stack(), root=Path(__file__).resolve().parent, further=(CLOUD_ACCOUNT, IMAGE_TAGS))
-deploy(settings, onlooker=show_offer)
+root = Path(__file__).resolve().parent
+settings = load(pulumi.get_stack(), root=root, extra_checks=(CLOUD_ACCOUNT, IMAGE_TAGS))
+deploy(settings, on_plan=show_offer)

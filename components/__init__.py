@@ -1,1 +1,1 @@
-"""One module for each thing a user can name: servers, swarm, overlay network, Galera."""
+"""The Pulumi components of a stack: servers, swarm, overlay network, Galera and the optional services."""

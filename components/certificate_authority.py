@@ -1,4 +1,4 @@
-"""The stack's private authority, and the certificates that its services ask it for."""
+"""The stack's private CA, and the certificates that it issues to services."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -7,30 +7,30 @@ import pulumi
 
 from providers.pki import Authority, AuthorityArgs, Certificate, CertificateArgs, parted
 
-#: Characters that a certificate has for a common name.
+#: The maximum length of an X.509 common name.
 _LONGEST_NAME = 64
 
 
 @dataclass(frozen=True, kw_only=True)
 class CertificateAuthorityArgs:
-    """stack_name: stands in the issuer, so that people can tell the authorities of their stacks apart."""
+    """stack_name: appears in the issuer, to tell the CAs of several stacks apart."""
 
     stack_name: str
 
 
 class CertificateAuthority(pulumi.ComponentResource):
-    """One for each stack that has a service with TLS; `Ground.authority` makes it when first asked for."""
+    """The stack's CA. `Infrastructure.authority` creates it when the first service needs a certificate."""
 
     certificate: pulumi.Output[str]
-    """PEM, for everybody who has to trust the stack's services; two while it changes to another key."""
+    """The CA certificate to trust, as PEM. Holds two certificates during a key rotation."""
     signer: pulumi.Output[str]
-    """PEM, the one behind the certificates that are issued now."""
+    """The CA certificate that currently signs, as PEM."""
     oldest_id: pulumi.Output[str]
-    """Changes once an old key is not trusted any more."""
+    """Changes when a rotation drops the old key."""
     clients: dict[str, pulumi.Output[str]]
-    """When each certificate ends that no server shows, by its name; ISO 8601."""
+    """The expiry of each client-only certificate by name, in ISO 8601."""
     ends: dict[str, pulumi.Output[str]]
-    """The same of every certificate."""
+    """The expiry of every certificate by name, in ISO 8601."""
 
     def __init__(
         self, name: str, args: CertificateAuthorityArgs, opts: pulumi.ResourceOptions | None = None
@@ -60,10 +60,10 @@ class CertificateAuthority(pulumi.ComponentResource):
         as_long_as_itself: bool = False,
         opts: pulumi.ResourceOptions | None = None,
     ) -> Certificate:
-        """A certificate with its own key.
+        """Issue a certificate with its own key.
 
-        Its parent is whoever asks (`opts`). Renewal changes both outputs, and so rolls what uses them.
-        as_long_as_itself: it lives, and is renewed, as the authority is.
+        `opts` sets its parent. Renewal changes certificate and key, and so restarts the services using them.
+        as_long_as_itself: give it the CA's lifetime and renewal period.
         """
         valid_days, renew_days = CertificateArgs.valid_days, CertificateArgs.renew_days
         if as_long_as_itself:

@@ -1,4 +1,4 @@
-"""Whether the cloud of the settings answers and takes their credentials, told with their other problems."""
+"""A settings check that the cloud's API is reachable and accepts the credentials."""
 
 from collections.abc import Iterator
 
@@ -9,7 +9,7 @@ from settings.problems import show
 
 
 def answers(context: Context) -> Iterator[Problem]:
-    """Asks the cloud once. Trouble that may pass is no problem of the settings."""
+    """Call the API once. Transient failures are not reported as problems."""
     if context.listed:
         return
     cloud = context.config.cloud

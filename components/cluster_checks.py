@@ -10,7 +10,7 @@ import pulumi
 from components.galera import Cluster
 from components.galera.script_bundle import python_bundle
 from components.galera.tls import trusted_by_own_clients
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
@@ -81,20 +81,20 @@ def agent_config(members: str, root_password: str, authority: str | None) -> str
     return json.dumps({"name": members, "password": root_password, "authority": authority or ""})
 
 
-def declare_cluster_checks(ground: Ground, galera: Cluster) -> ClusterChecks | None:
-    """Its SQL is MariaDB's."""
-    settings = ground.settings
+def declare_cluster_checks(infra: Infrastructure, galera: Cluster) -> ClusterChecks | None:
+    """Declare the checks agent. MariaDB only, since its SQL is specific to that."""
+    settings = infra.settings
     if settings.database.flavor != "mariadb":
         return None
     args = ClusterChecksArgs(
         members=f"{settings.database.cluster_name}-members",
-        image=ground.pinned("backup-agent", settings.backup.agent_image),
+        image=infra.pinned("backup-agent", settings.backup.agent_image),
         root_password=galera.root_password,
-        authority=trusted_by_own_clients(ground),
-        managers=ground.managers,
-        network_id=ground.network.network_id,
-        search_domains=ground.search_domains,
+        authority=trusted_by_own_clients(infra),
+        managers=infra.managers,
+        network_id=infra.network.network_id,
+        search_domains=infra.search_domains,
     )
     pulumi.export("checks", {"service": NAME})
     after = pulumi.ResourceOptions(depends_on=[galera])
-    return ClusterChecks(NAME, args, pulumi.ResourceOptions.merge(ground.on_swarm, after))
+    return ClusterChecks(NAME, args, pulumi.ResourceOptions.merge(infra.on_swarm, after))

@@ -1,4 +1,4 @@
-"""What a service's container is given from around it, in the form in which the provider reads it back."""
+"""Files, mounts and health checks of a container, in the form that the Docker provider reads back."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -19,7 +19,7 @@ class Health:
     retries: int = 5
 
 
-#: No check, not even the image's own or that of an earlier spec, which leaving it out would keep.
+#: Disables the check. Omitting it would keep the image's check, or that of an earlier spec.
 NO_HEALTH_CHECK = Health(command=[], interval="0s", timeout="0s", retries=0)
 
 
@@ -36,7 +36,7 @@ class Volume:
 
 
 def config(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecConfigArgs:
-    """A file that anybody may read."""
+    """A file from a Docker config, which is not secret."""
     return docker.ServiceTaskSpecContainerSpecConfigArgs(
         config_id=file.object_id,
         config_name=file.object_name,
@@ -48,7 +48,7 @@ def config(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecConfigArgs:
 
 
 def secret(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecSecretArgs:
-    """A file that the container has in memory only."""
+    """A file from a Docker secret, which is mounted from memory."""
     return docker.ServiceTaskSpecContainerSpecSecretArgs(
         secret_id=file.object_id,
         secret_name=file.object_name,
@@ -60,7 +60,7 @@ def secret(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecSecretArgs:
 
 
 def mount(volume: Volume) -> docker.ServiceTaskSpecContainerSpecMountArgs:
-    """Where the volume lies; without options nothing is said of its driver."""
+    """A volume mount. The driver is named only if there are options."""
     options = docker.ServiceTaskSpecContainerSpecMountVolumeOptionsArgs(
         driver_name="local", driver_options=dict(volume.options)
     )
@@ -74,14 +74,14 @@ def mount(volume: Volume) -> docker.ServiceTaskSpecContainerSpecMountArgs:
 
 
 def bind(source: str, target: str) -> docker.ServiceTaskSpecContainerSpecMountArgs:
-    """A file of the server, which has to be there when the container starts."""
+    """A read-only bind mount of a server's file, which must exist when the container starts."""
     return docker.ServiceTaskSpecContainerSpecMountArgs(
         type="bind", source=source, target=target, read_only=True
     )
 
 
 def healthcheck(health: Health) -> docker.ServiceTaskSpecContainerSpecHealthcheckArgs:
-    """The check; one without a command switches that of the image off."""
+    """A health check. An empty command disables the image's own."""
     return docker.ServiceTaskSpecContainerSpecHealthcheckArgs(
         tests=["CMD", *health.command] if health.command else ["NONE"],
         interval=health.interval,

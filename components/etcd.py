@@ -1,7 +1,7 @@
-"""An etcd cluster: one pinned service for each server, TLS everywhere, members that come and go one by one.
+"""An etcd cluster with TLS: a service per member, each pinned to a server, changed one at a time.
 
-The first member is born alone; every further one joins as a learner and votes once it has caught up. First
-start, a replaced server and growth are the same chain: added, started, proven, and only then the next member.
+The first member bootstraps alone; the others join as learners and vote once they have caught up. The first
+start, a replaced server and a scale-up use the same steps per member: add it, start it, check readiness.
 """
 
 import hashlib
@@ -12,7 +12,7 @@ from typing import Any
 import pulumi
 
 from components.certificate_authority import CertificateAuthority
-from components.ground import Ground, ServiceHost
+from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Port, SwarmService, SwarmServiceArgs, Volume, spec_digest
 from providers.etcd import (
@@ -37,17 +37,17 @@ _DATA = "/var/lib/etcd"
 _AUTHORITY = "/etc/etcd/tls/authority.pem"
 _CERTIFICATE = "/etc/etcd/tls/certificate.pem"
 _KEY = "/run/secrets/etcd_key.pem"
-#: etcd's own 100 and 1000 are made for a quiet local network; virtual servers pause for longer.
+#: etcd's defaults of 100 and 1000 suit a quiet local network; virtual servers pause for longer.
 _HEARTBEAT_MS, _ELECTION_MS = 200, 2000
 
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdArgs:
-    """What the cluster is made of; the units are in the names.
+    """The cluster's configuration and placement.
 
-    hosts: in the order in which members join; the first one begins the cluster.
-    cluster_token: tells this stack's cluster from others on the same network.
-    client_port, peer_port: on the servers.
+    hosts: in the order in which members join; the first bootstraps the cluster.
+    cluster_token: distinguishes this cluster from others on the same network.
+    client_port, peer_port: published on the servers.
     """
 
     hosts: Sequence[ServiceHost]
@@ -64,13 +64,13 @@ class EtcdArgs:
 
 
 class Etcd(pulumi.ComponentResource):
-    """Members that all vote, each seen healthy before the next was touched."""
+    """The voting members. Each has to be healthy before the next one changes."""
 
     peers: list[EtcdPeer]
     endpoints: list[pulumi.Output[str]]
     """Where clients reach the members: `https://<private address>:<port>`."""
     members: list[EtcdMember]
-    """The proofs, in the order of the hosts."""
+    """The readiness checks, in the order of the hosts."""
     cluster_id: pulumi.Output[str]
     version: pulumi.Output[str]
     authority_certificate: pulumi.Output[str]
@@ -109,9 +109,10 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _member(self, index: int) -> EtcdMember:
-        """One member added, its service and its proof, after the proof of the one before.
+        """Add a member, start its service and check it, after the previous member's readiness check.
 
-        The first one looks into every server, and they may become ready minutes apart: so has the release.
+        The first member inspects every server, and they may become ready minutes apart. Depending on the
+        release check, which waits for all of them, covers that.
         """
         host, name = self._args.hosts[index], member_name(self._name, index)
         ready = [*host.ready, self._release]
@@ -147,7 +148,7 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _settings(self, index: int) -> pulumi.Output[str]:
-        """etcd's configuration, all but what is decided when the member is added."""
+        """etcd's configuration, except for what is decided when the member is added."""
         args = self._args
         tls = {
             "cert-file": _CERTIFICATE,
@@ -202,7 +203,7 @@ class Etcd(pulumi.ComponentResource):
                 "ETCDCTL_CACERT": _AUTHORITY,
                 "ETCDCTL_CERT": _CERTIFICATE,
                 "ETCDCTL_KEY": _KEY,
-                # The configuration lies in the volume, so that another one has to be seen here.
+                # The configuration is in the volume, so its digest is what triggers a restart.
                 "GALERA_SWARM_SETTINGS": settings.apply(_digest),
             },
             server=host.hostname,
@@ -220,7 +221,7 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _certificate(self, index: int, name: str) -> Certificate:
-        """Of one member, for the addresses at which it is reached."""
+        """A member's certificate, for all of its names and addresses."""
         return self._args.authority.issue(
             f"{name}-certificate",
             common_name=name,
@@ -230,30 +231,31 @@ class Etcd(pulumi.ComponentResource):
         )
 
     def _identity(self, name: str, issued: Certificate) -> list[SwarmFile]:
-        """The certificate and its key, as the member finds them."""
+        """The member's certificate and key as container files."""
         child = pulumi.ResourceOptions(parent=self)
-        shown = SwarmFileArgs(path=_CERTIFICATE, content=issued.certificate)
+        certificate = SwarmFileArgs(path=_CERTIFICATE, content=issued.certificate)
         key = SwarmFileArgs(path=_KEY, content=issued.private_key, mode=0o400, salt=self._salt)
-        return [SwarmFile(f"{name}-certificate", shown, child), SwarmFile(f"{name}-key", key, child)]
+        return [SwarmFile(f"{name}-certificate", certificate, child), SwarmFile(f"{name}-key", key, child)]
 
 
-def declare_etcd(ground: Ground) -> Etcd:
-    """The stack's etcd cluster, on its first servers."""
-    settings = ground.settings
+def declare_etcd(infra: Infrastructure) -> Etcd:
+    """Declare the stack's etcd cluster on its first servers."""
+    settings = infra.settings
     section = settings.etcd
-    hosts = [*ground.hosts.values()][: section.members]
+    hosts = [*infra.hosts.values()][: section.members]
     if settings.database.mode == "homogeneous":
-        # Its members wait for etcd, and the engine of a server without one for them.
-        pairs = zip(hosts, ground.servers, ground.swarm.nodes, strict=False)
+        # Galera members wait for etcd, and the Docker settings of servers without a member wait for them.
+        # Depending on the whole server would be a cycle.
+        pairs = zip(hosts, infra.servers, infra.swarm.nodes, strict=False)
         hosts = [replace(host, ready=[*server.ready, node]) for host, server, node in pairs]
     return Etcd(
         "etcd",
         EtcdArgs(
             hosts=hosts,
-            image=ground.pinned("etcd", section.image),
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
-            authority=ground.authority,
+            image=infra.pinned("etcd", section.image),
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
+            authority=infra.authority,
             cluster_token=f"galera-swarm-{settings.stack}",
             client_port=section.client_port,
             peer_port=section.peer_port,
@@ -261,14 +263,15 @@ def declare_etcd(ground: Ground) -> Etcd:
             compaction_hours=section.compaction_hours,
             memory_mb=section.memory_mb,
         ),
-        ground.on_swarm,
+        infra.on_swarm,
     )
 
 
-def export_etcd(ground: Ground, etcd: Etcd) -> None:
-    """The stack's output, and a client's certificate of its own; once every other client has one."""
-    hosts = ground.servers[: len(etcd.members)]
-    client = ground.authority.issue(
+def export_etcd(infra: Infrastructure, etcd: Etcd) -> None:
+    """Issue a client certificate and export etcd's outputs. Call it last: they list all client
+    certificates."""
+    hosts = infra.servers[: len(etcd.members)]
+    client = infra.authority.issue(
         "etcd-client", common_name="client", usages=["client"], opts=pulumi.ResourceOptions(parent=etcd)
     )
     pulumi.export(
@@ -291,7 +294,7 @@ def export_etcd(ground: Ground, etcd: Etcd) -> None:
                 lambda states: f"{sum(state == 'Voter' for state in states)} of {len(states)} members vote"
             ),
             "authority": etcd.authority_certificate,
-            "clientCertificates": ground.authority.clients,
+            "clientCertificates": infra.authority.clients,
         },
     )
     pulumi.export(

@@ -28,7 +28,7 @@ def existing_fleet(settings: Settings) -> Fleet:
     """The listed servers. Everything waits for their survey, which ends the run if it finds a problem."""
     listed = _Listed(settings)
     identities: list[ServerIdentity] = [
-        # Another datacenter replaces no server here.
+        # Changing the datacenter does not replace an existing server.
         {"name": name, "datacenter": "", "identity": listed.of(name, lambda one: one.server_id), "shape": {}}
         for name in listed.names
     ]
@@ -54,7 +54,7 @@ class _Listed:
         self.survey: pulumi.Output[Survey] = pulumi.Output.from_input(self._surveyed())
 
     def of(self, name: str, read: Callable[[Surveyed], pulumi.Input[T]]) -> pulumi.Output[T]:
-        """Something of one server; unknown in a preview that does not know its address yet."""
+        """An output read from one server's survey; unknown in a preview until its address is known."""
         found = self.survey
         if name in self._pending:
             found = self._pending[name].apply(lambda _: self.survey)

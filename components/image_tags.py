@@ -1,4 +1,4 @@
-"""Whether new images can be had at all, told with the other problems of the settings and before any order."""
+"""A settings check that new images exist in their registries, before any server is ordered."""
 
 from collections.abc import Iterator
 
@@ -9,26 +9,26 @@ from settings.problems import show
 
 
 def exist(context: Context) -> Iterator[Problem]:
-    """Asks the registries of images that the stack does not run yet.
+    """Query the registries for images that the stack does not run yet.
 
-    Not for a stand-in cloud, which brings its own images, not for existing servers, which may have them
-    already, and not Docker Hub where the servers ask a mirror first, which may have more.
+    Skipped for the sandbox, which has its own images, for existing servers, which may have them already, and
+    for Docker Hub if the servers use a mirror, which may have more.
     """
     config = context.config
     if config.cloud.is_on_this_machine or context.listed:
         return
     running = set((context.running or {}).values())
-    # To a stranger, a registry may say that a private image does not exist.
+    # A registry may tell an anonymous client that a private image does not exist.
     private = {registry_named(account.registry) for account in config.host.registry_auth}
-    asked = {
+    new_images = {
         key: image
         for key, image in config.images.items()
         if image not in running and "@" not in image and split(image)[0] not in private
         if not (config.host.registry_mirrors and split(image)[0] == HUB)
     }
-    gone = missing(dict.fromkeys(asked.values()))
-    for key, image in asked.items():
-        if image in gone:
+    not_found = missing(dict.fromkeys(new_images.values()))
+    for key, image in new_images.items():
+        if image in not_found:
             registry, name, tag = split(image)
             text = f"{registry} has no tag {tag} of {name}: name one that it has"
             yield Problem(key=key, value=show(image), text=text)

@@ -1,4 +1,4 @@
-"""The seam between where a server comes from and everything that is done with it."""
+"""The interface between a server's origin (ordered or existing) and everything that is done with it."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -54,12 +54,12 @@ class Source:
 class Fleet:
     """All servers of a stack, from one origin.
 
-    identities: each server as the topology guard judges it, in order. orders: as the guard verifies them.
-    sources: declares what the servers share, after the guard, and gives each server's source, in order.
-    key_file: the one SSH key of all servers, if they have one.
+    identities: each server for the topology guard, in order. orders: the cloud orders that it verifies.
+    sources: declares what the servers share, after the guard, and returns each server's source, in order.
+    key_file: the SSH key of all servers, if they share one.
     mtu: of the network between them; None for Docker's default.
-    hardware: of each server by its name, where it is measured.
-    joint_firewall: whether each server's firewall has to know a new server before that one may join.
+    hardware: by server name, if it is measured.
+    joint_firewall: whether every server's firewall must admit a new server before it can join.
     lost: servers that the swarm and the database have already given up.
     """
 

@@ -8,14 +8,14 @@ containers until a periodic sync, 30 s or a multiple of it later.
 import pulumi
 
 from components.galera import Cluster
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, SwarmService, SwarmServiceArgs
 
 NAME = "network-anchor"
 _NOBODY = "65534"
 
 
-def declare_network_anchor(ground: Ground, galera: Cluster) -> SwarmService:
+def declare_network_anchor(infra: Infrastructure, galera: Cluster) -> SwarmService:
     """Runs the members' image, which every server has. It changes after them, so never at the same time."""
     return SwarmService(
         NAME,
@@ -25,9 +25,9 @@ def declare_network_anchor(ground: Ground, galera: Cluster) -> SwarmService:
             command=["bash", "-c", "trap 'exit 0' TERM; sleep infinity & wait"],
             user=_NOBODY,
             everywhere=True,
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
             health=NO_HEALTH_CHECK,
         ),
-        pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
     )

@@ -1,4 +1,4 @@
-"""What a preview shows of money: what the stack costs, and what an `up` would make of that."""
+"""Shows in a preview what the stack costs, and how an `up` would change that."""
 
 import asyncio
 import functools
@@ -14,7 +14,7 @@ from settings import Settings
 
 
 def show_offer(settings: Settings, topology: TopologyArgs, deployed: pulumi.StackReference) -> object:
-    """In a preview, one line for each server whose price changes, and the stack's; else nothing."""
+    """In a preview, log a line for each server whose price changes, and the stack's total."""
     if not pulumi.runtime.is_dry_run() or settings.config.servers.existing:
         return None
 
@@ -22,7 +22,7 @@ def show_offer(settings: Settings, topology: TopologyArgs, deployed: pulumi.Stac
         change = moves([(record or {}).get("topology")], Topology.from_props(topology.props()))
         guests = [keyless_order(settings, server) for server in settings.servers]
         cloud = settings.cloud
-        asked = functools.partial(
+        query = functools.partial(
             offer,
             guests,
             change,
@@ -30,10 +30,10 @@ def show_offer(settings: Settings, topology: TopologyArgs, deployed: pulumi.Stac
             username=cloud.username,
             api_key=cloud.api_key.get_secret_value(),
         )
-        lines = await asyncio.get_running_loop().run_in_executor(None, asked)
+        lines = await asyncio.get_running_loop().run_in_executor(None, query)
         for line in lines:
             pulumi.log.info(line)
         return lines
 
-    said: pulumi.Output[list[str]] = deployed.get_output("topology").apply(show)
-    return said
+    logged: pulumi.Output[list[str]] = deployed.get_output("topology").apply(show)
+    return logged

@@ -1,4 +1,4 @@
-"""Servers from SoftLayer: ordered, and met over SSH for the first time."""
+"""Servers ordered from SoftLayer, and the first SSH contact with them."""
 
 import functools
 from collections.abc import Mapping, Sequence
@@ -28,7 +28,7 @@ def ordered_fleet(settings: Settings, deployed: pulumi.StackReference) -> Fleet:
         identities=[server_identity(server) for server in settings.servers],
         orders=[keyless_order(settings, server).to_props() for server in settings.servers],
         sources=functools.partial(_sources, settings, pair, deployed),
-        key_file=str(_near(pair.path, settings.root)),
+        key_file=str(_relative(pair.path, settings.root)),
         mtu=settings.network.mtu,
     )
 
@@ -36,7 +36,7 @@ def ordered_fleet(settings: Settings, deployed: pulumi.StackReference) -> Fleet:
 def _sources(
     settings: Settings, pair: SshKeyPair, deployed: pulumi.StackReference, guard: TopologyGuard
 ) -> list[Source]:
-    judged = pulumi.ResourceOptions(depends_on=[guard])
+    after_guard = pulumi.ResourceOptions(depends_on=[guard])
     key = SshKey(
         "ssh-key",
         SshKeyArgs(
@@ -45,12 +45,12 @@ def _sources(
             public_key=pair.public,
             notes=f"galera-swarm, stack {settings.stack}",
         ),
-        judged,
+        after_guard,
     )
-    groups, doors = placement_groups(settings, judged), security_group(settings, judged)
+    groups, security_group_id = placement_groups(settings, after_guard), security_group(settings, after_guard)
     sources = []
     for server in settings.servers:
-        order = guest_args(settings, server, key.key_id, groups, doors)
+        order = guest_args(settings, server, key.key_id, groups, security_group_id)
         unjudged = guard.servers.apply(functools.partial(is_unjudged, server))
         sources.append(
             Source(
@@ -70,7 +70,7 @@ def _order(
     unjudged: pulumi.Input[bool],
     opts: pulumi.ResourceOptions,
 ) -> Machine:
-    """unjudged: whether the run leaves out the guard, which has not judged this server as it is declared."""
+    """Order a guest. unjudged: whether a targeted run skips the guard, which has not checked this change."""
     name, recorded = str(order.hostname), deployed.get_output("servers")
     guest = VirtualGuest(name, order, opts, unjudged=unjudged)
     public_ip = _address(guest, guest.public_ip, recorded, "publicIp")
@@ -105,42 +105,42 @@ def _order(
 
 def _address(
     guest: VirtualGuest,
-    told: pulumi.Output[str],
+    current: pulumi.Output[str],
     recorded: pulumi.Input[Sequence[Mapping[str, Any]] | None],
     field: str,
 ) -> pulumi.Output[str]:
-    """The guest's address; in a preview what was recorded for the same guest.
+    """The guest's address; in a preview, the one recorded for the same guest.
 
-    A dynamic provider cannot say which outputs an update leaves alone, so a preview takes all of them for
-    unknown, and with them everything on the server. An address never changes without the guest's id.
+    A dynamic provider cannot declare which outputs an update keeps, so a preview treats them all as unknown,
+    and with them everything on the server. An address never changes without the guest's ID.
     """
     if not pulumi.runtime.is_dry_run():
-        return told
+        return current
 
     def known(pair: Sequence[Any]) -> pulumi.Output[str]:
         identity, servers = pair
         for server in servers or ():
             if str(int(server["id"])) == str(identity) and server.get(field):
                 return pulumi.Output.from_input(str(server[field]))
-        return told
+        return current
 
     return pulumi.Output.all(guest.id, recorded).apply(known)
 
 
 def _ssh_options(host_key: str, key: Path, root: Path, *, alone: bool) -> list[str]:
-    """Options with which OpenSSH opens the server by its recorded host key, with no file of known hosts.
+    """OpenSSH options that verify the server by its recorded host key, without a known_hosts file.
 
-    They are inputs of the Docker provider in running stacks: another word would show as a change of it.
+    They are inputs of the Docker provider in running stacks, so any edit would show as a change of it.
     """
     options = (
         *("IdentitiesOnly=yes", "BatchMode=yes", "ConnectTimeout=15", "ServerAliveInterval=15"),
         *("StrictHostKeyChecking=yes", "UserKnownHostsFile=/dev/null"),
         f"KnownHostsCommand=/bin/echo * {host_key}",
     )
-    words = [word for option in options for word in ("-o", option)]
-    return ["-i", str(_near(key, root) if alone else key), *words, *(_NO_USER_FILES if alone else ())]
+    arguments = [argument for option in options for argument in ("-o", option)]
+    return ["-i", str(_relative(key, root) if alone else key), *arguments, *(_NO_USER_FILES if alone else ())]
 
 
-def _near(path: Path, root: Path) -> Path:
+def _relative(path: Path, root: Path) -> Path:
     """Relative to the project if it is inside: Pulumi starts plugins there, so a project can be moved."""
     return path.relative_to(root) if path.is_relative_to(root) else path

@@ -1,4 +1,4 @@
-"""The outputs that every stack has: what users, `make status` and the next deployment read."""
+"""The outputs that every stack has, read by users, by `status` and by the next deployment."""
 
 from typing import Any
 
@@ -20,19 +20,19 @@ def export(
     authority: pulumi.Input[str] | None,
     key_file: str | None,
 ) -> None:
-    """What every stack gives out; `access` is what `make status` needs to look for itself.
+    """Export the common outputs. `access` is what commands need to reach the servers.
 
-    authority: the certificate by which clients know the members; None where these show none of its.
-    key_file: the SSH key of all servers; None where each has its own login.
+    authority: the CA certificate with which clients verify the members; None if they need none.
+    key_file: the SSH key of all servers; None if each has its own login.
     """
     pulumi.export("servers", [_server(server) for server in servers])
     pulumi.export("swarm", {"managers": swarm.managers, "workers": swarm.workers})
     pulumi.export("database", _database(settings, galera, authority))
     if authority:
-        pulumi.export("databaseAuthority", authority)  # as it goes into a file
+        pulumi.export("databaseAuthority", authority)  # plain PEM, to be saved to a file
     pulumi.export("databaseRootPassword", pulumi.Output.secret(galera.root_password))
     pulumi.export("databaseUserPasswords", sql.passwords)
-    hosts = [_door(settings, server, node) for server, node in zip(servers, swarm.nodes, strict=True)]
+    hosts = [_access(settings, server, node) for server, node in zip(servers, swarm.nodes, strict=True)]
     pulumi.export("access", {"keyFile": key_file, "hosts": hosts})
 
 
@@ -60,17 +60,17 @@ def _database(settings: Settings, galera: Cluster, authority: pulumi.Input[str] 
     }
 
 
-def _door(settings: Settings, server: Server, node: SwarmNode) -> pulumi.Output[dict[str, Any]]:
+def _access(settings: Settings, server: Server, node: SwarmNode) -> pulumi.Output[dict[str, Any]]:
     """How a server is reached, and the members on it. `member` is the first of them.
 
     A server that keeps its own host name is known in the swarm by `nodeId`, and its services by `number`.
     """
     members = [one for one in settings.members if one.server.name == server.hostname]
     number = next(one.number for one in settings.servers if one.name == server.hostname)
-    told = {
+    entry = {
         "hostname": server.hostname,
         "member": members[0].name if members else None,
         "members": [{"member": one.name, "service": one.service} for one in members],
         **({"nodeId": node.id, "number": number} if server.engine.plan.existing else {}),
     }
-    return server.machine.access.apply(lambda access: {**access, **told})
+    return server.machine.access.apply(lambda access: {**access, **entry})

@@ -1,11 +1,11 @@
-"""The overlay network on which the services of the stack meet."""
+"""The overlay network that connects the stack's services."""
 
 from dataclasses import dataclass
 
 import pulumi
 import pulumi_docker as docker
 
-#: Swarm numbers each network and tells the number among its options, where the plugin reads it back.
+#: Swarm assigns each network a VXLAN ID and adds it to its options, where the provider reads it back.
 _NUMBERED_BY_SWARM = 'options.["com.docker.network.driver.overlay.vxlanid_list"]'
 
 
@@ -51,7 +51,7 @@ class OverlayNetwork(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(
                 parent=self,
                 ignore_changes=[_NUMBERED_BY_SWARM] if driver_options else None,
-                # Only before a deletion does the engine ask who stands on the network (providers/topology).
+                # Pulumi asks for the network's dependents only before a deletion (providers/topology).
                 delete_before_replace=True,
             ),
         )

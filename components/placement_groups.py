@@ -7,9 +7,9 @@ from settings import Settings
 
 
 def placement_groups(settings: Settings, opts: pulumi.ResourceOptions) -> dict[str, pulumi.Output[int]]:
-    """The id of each group, by the name that its servers give it; none where nobody asked for them."""
+    """Declare the placement groups that the servers name, and return their IDs by name."""
     first = {server.spread_group: server for server in reversed(settings.servers) if server.spread_group}
-    made: dict[str, pulumi.Output[int]] = {}
+    ids: dict[str, pulumi.Output[int]] = {}
     for name in sorted(first):
         server = first[name]
         group = PlacementGroup(
@@ -23,5 +23,5 @@ def placement_groups(settings: Settings, opts: pulumi.ResourceOptions) -> dict[s
             opts,
         )
         # Known in a preview as long as the group is not new, whatever else of it changes.
-        made[name] = group.id.apply(int)
-    return made
+        ids[name] = group.id.apply(int)
+    return ids

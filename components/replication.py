@@ -12,7 +12,7 @@ from components.backup import FIGURES
 from components.galera import Cluster
 from components.galera.script_bundle import python_bundle
 from components.galera.tls import trusted_by_own_clients
-from components.ground import Ground, ServiceHost
+from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
 from providers.replication import PROGRAM, ReplicationStarted, ReplicationStartedArgs, agent_name
@@ -31,7 +31,7 @@ class ReplicationArgs:
     """hosts, members: the members' servers and names, in order. image: any with Python 3.11 and bash.
 
     authority: verifies the members. declared: the accounts of `database.users`, as `user@host`.
-    domain: the GTID domain that the members are configured with. absent: members that are gone for good.
+    domain: the GTID domain that the members are configured with. absent: permanently lost members.
     """
 
     source: ReplicationSource
@@ -133,24 +133,26 @@ def agent_config(
     return json.dumps(config)
 
 
-def declare_replication(ground: Ground, galera: Cluster, accounts: pulumi.Resource) -> Replication | None:
-    """After the declared databases and users, which the agents then leave alone."""
-    settings = ground.settings
+def declare_replication(
+    infra: Infrastructure, galera: Cluster, accounts: pulumi.Resource
+) -> Replication | None:
+    """Declare the agents. They start after the declared databases and users, which they leave alone."""
+    settings = infra.settings
     source = settings.database.replicate_from
     if source is None:
         return None
     args = ReplicationArgs(
         source=source,
-        hosts=[ground.hosts[member.server.name] for member in settings.members],
+        hosts=[infra.hosts[member.server.name] for member in settings.members],
         members=[member.name for member in settings.members],
-        image=ground.pinned("backup-agent", settings.backup.agent_image),
+        image=infra.pinned("backup-agent", settings.backup.agent_image),
         root_password=galera.root_password,
-        authority=trusted_by_own_clients(ground),
+        authority=trusted_by_own_clients(infra),
         declared=[f"{user.name}@{user.host}" for user in settings.database.users],
         domain=cluster_domain(settings.my_cnf),
-        managers=ground.managers,
-        network_id=ground.network.network_id,
-        search_domains=ground.search_domains,
+        managers=infra.managers,
+        network_id=infra.network.network_id,
+        search_domains=infra.search_domains,
         has_metrics=settings.monitoring.enabled,
         absent=settings.database.absent,
     )
@@ -160,4 +162,4 @@ def declare_replication(ground: Ground, galera: Cluster, accounts: pulumi.Resour
     ]
     pulumi.export("replication", {"source": list(source.host), "port": source.port, "agents": agents})
     after = pulumi.ResourceOptions(depends_on=[galera, accounts])
-    return Replication("replication", args, pulumi.ResourceOptions.merge(ground.on_swarm, after))
+    return Replication("replication", args, pulumi.ResourceOptions.merge(infra.on_swarm, after))

@@ -11,9 +11,9 @@ from settings import Settings
 
 
 def doors(plan: FirewallPlan) -> list[dict[str, Any]]:
-    """The rules of the servers' own firewall for the public interface, SSH first, as the cloud writes them.
+    """The server firewall's public ports as security group rules, SSH first.
 
-    IPv4 alone: no server is ordered with an IPv6 address.
+    IPv4 only: no server is ordered with an IPv6 address.
     """
     ports = dict.fromkeys((*plan.ssh_ports, *plan.public_ports))
     tcp = [
@@ -24,7 +24,7 @@ def doors(plan: FirewallPlan) -> list[dict[str, Any]]:
 
 
 def security_group(settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.Output[int] | None:
-    """The id of the group; none where nobody asked for it."""
+    """Declare the security group and return its ID; None unless it is enabled."""
     if not settings.config.servers.security_group:
         return None
     group = SecurityGroup(

@@ -47,8 +47,8 @@ class Server(pulumi.ComponentResource):
     private_ip: pulumi.Output[str]
     datacenter: str
     shape: pulumi.Output[str]
-    """Changes with what the cloud can change of the guest in place. It reboots the guest for that, so every
-    proof that something runs there has it among its triggers."""
+    """Changes with an in-place resize. That reboots the guest, so every readiness check of a service on the
+    server has it among its triggers."""
     server_id: pulumi.Output[str]
     """Unknown only while the server is being replaced: the trigger of everything done on it."""
     ssh: SshInputs
@@ -56,12 +56,12 @@ class Server(pulumi.ComponentResource):
     host: Host
     """The preparation without the images, for what can begin while they are still being pulled."""
     prepared: pulumi.Output[str]
-    """Changes when the host was prepared anew."""
+    """Changes when the host is prepared again."""
     ready: list[pulumi.Resource]
-    """What a service on it waits for. Whoever waits for the server itself also waits for its engine's
-    settings, which come after the database where it carries no member."""
+    """What a service on it depends on. Depending on the server itself also waits for its Docker settings,
+    which come after the database on a server without a member."""
     engine: EngineSettingsArgs
-    """The engine's settings, to be applied in an order that only the owner of its containers knows."""
+    """The Docker daemon's settings. The owner of its containers applies them, in a safe order."""
 
     def __init__(self, name: str, args: ServerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:server:Server", name, None, opts)
@@ -84,7 +84,7 @@ class Server(pulumi.ComponentResource):
         return Revisions(f"{name}-revisions", now, pulumi.ResourceOptions(parent=self))
 
     def _prepare(self, name: str, args: ServerArgs) -> None:
-        """Everything over SSH; the engine's settings are only described, for whoever owns its containers."""
+        """Prepare the host over SSH. Docker's settings are only described here; see `engine`."""
         connection = self.machine.connection
         self.host = Host(
             name,

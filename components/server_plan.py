@@ -1,4 +1,4 @@
-"""What the settings say of a server, as the order and the preparation that come of it."""
+"""Translates a server's settings into its cloud order and its host preparation plan."""
 
 import hashlib
 import json
@@ -70,13 +70,13 @@ def guest_args(
 
 
 def keyless_order(settings: Settings, server: Server) -> GuestInputs:
-    """The order without what changes no price and is not there before the first `up`."""
+    """The order for a price query: without the SSH key and placement group, which may not exist yet."""
     unmade = {"ssh_key_ids": None, "spread_group": None}
     return GuestInputs.from_props({**vars(guest_args(settings, server, 0)), **unmade})
 
 
 def host_plan(settings: Settings, server: Server) -> HostPlan:
-    """Preparation, the same for each server with the same operating system."""
+    """The preparation plan, which is the same for all servers with the same operating system."""
     host = settings.host
     return HostPlan(
         system_update=host.update_packages,
@@ -131,21 +131,22 @@ def _disk_plan(disk: DataDisk, server: Server) -> DiskPlan:
             if device
             else DiskPlan(filesystem="none")
         )
-    # btrfs was once every system's default, so only another one than that may meet a disk in use.
+    # btrfs used to be the default everywhere, so only a newer default may find a disk with another
+    # filesystem.
     filesystem = disk.filesystem_on(server.os)
     is_chosen = disk.filesystem is not None or filesystem == "btrfs"
     return DiskPlan(filesystem=filesystem, device=disk.device, is_chosen=is_chosen)
 
 
 def instance_type(server: Server) -> str:
-    """The engine's label of that name: the flavor, or what kind of guest it is."""
+    """The value of the Docker daemon's label `instance_type`: the flavor, or the kind of guest."""
     return server.flavor or ("local_disk_guest" if server.local_disk else "public_cloud")
 
 
 def server_identity(server: Server) -> ServerIdentity:
-    """The server as the guard judges it: what makes it another one, and what restarts or renames it.
+    """The server for the topology guard: a digest of what replaces it, and what restarts or renames it.
 
-    The SSH key is no part of it: a server takes another one while it runs.
+    The SSH key is left out, since it can be changed on a running server.
     """
     facts = {key: getattr(server, key) for key in _REPLACING}
     facts |= {key: value for key in _REPLACING_IF_SET if (value := getattr(server, key))}
@@ -156,21 +157,21 @@ def server_identity(server: Server) -> ServerIdentity:
         "memory_mb": server.memory_mb,
         "flavor": server.flavor,
         "disks": list(server.disks_gb),
-        # Left out where they do not, as it was before this was told.
+        # Omitted if false, so that records from before this key existed stay equal.
         **({"has_local_disks": True} if has_local_disks(server.local_disk, server.flavor) else {}),
     }
     return {"name": server.name, "datacenter": server.datacenter, "identity": digest, "shape": shape}
 
 
 def is_unjudged(server: Server, judged: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether the guard has not judged the server as it is declared now, since the run leaves the guard out.
+    """Whether a targeted run skips the guard, which has not checked the server as it is now declared.
 
-    judged: the servers of the guard's own state, which such a run gives back as they were.
+    judged: the servers in the guard's state, which such a run returns unchanged.
     """
     return all(changed(server_identity(server), one) for one in judged)
 
 
-#: Left out of the digest where they are not used, so that it stays what it was before there were such keys.
+#: Left out of the digest when unset, so that digests from before these keys existed stay the same.
 _REPLACING_IF_SET = ("public_subnet", "private_subnet", "dedicated_host", "transient", "spread_group")
 _REPLACING = (
     "name",

@@ -1,6 +1,4 @@
-"""The SSH key with which the program opens its servers: a file beside the checkout, its public half in
-the cloud.
-"""
+"""The SSH key for ordered servers: a file in the project, whose public half is uploaded to the cloud."""
 
 import os
 from dataclasses import dataclass
@@ -15,7 +13,7 @@ _RSA_BITS = 3072
 
 @dataclass(frozen=True, kw_only=True)
 class SshKeyPair:
-    """Both halves as text in OpenSSH's form; `path` is where the private one lies."""
+    """Both keys in OpenSSH's format. path: the private key's file."""
 
     path: Path
     public: str
@@ -49,9 +47,7 @@ def key_pair(path: Path, comment: str) -> SshKeyPair:
 
 
 def _make(path: Path) -> None:
-    """Two programs that start at once must end with one key: the file appears whole, and the first one
-    wins.
-    """
+    """Generate the key. The file is linked into place whole, so of two concurrent runs the first wins."""
     path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
     is_rsa = "rsa" in path.name.lower()
     key = rsa.generate_private_key(65537, _RSA_BITS) if is_rsa else Ed25519PrivateKey.generate()

@@ -1,4 +1,4 @@
-"""The way of the data in one place: settings → servers → swarm → network → members seen Synced → outputs."""
+"""Declares a whole stack, in order: servers, swarm, overlay network, database, other services, outputs."""
 
 import os
 from collections import Counter
@@ -14,8 +14,8 @@ from components.etcd import declare_etcd, export_etcd
 from components.existing_servers import existing_fleet
 from components.galera import Cluster, SqlObjects, SqlObjectsArgs, declare_database
 from components.galera.tls import demand_tls, trusted_by_clients
-from components.ground import Ground
 from components.host import EngineSettings, Neighbours, NeighboursArgs
+from components.infrastructure import Infrastructure
 from components.load_balancer import declare_load_balancer
 from components.machine import Fleet
 from components.monitoring import declare_monitoring, try_monitoring
@@ -37,29 +37,32 @@ from providers.topology import (
     TopologySettledArgs,
 )
 from settings import Settings
+from settings.renamed import renamed_keyword
 
-#: Told the settings, the topology they ask for, and the stack as it was last deployed.
-Onlooker = Callable[[Settings, TopologyArgs, pulumi.StackReference], object]
+#: Called with the settings, the planned topology, and a reference to the stack as last deployed.
+PlanCallback = Callable[[Settings, TopologyArgs, pulumi.StackReference], object]
+Onlooker = PlanCallback  # The former name.
 
 
-def deploy(settings: Settings, onlooker: Onlooker = lambda *_: None) -> Ground:
-    """Declare every resource of the stack and export its outputs. What it stands on is there for more."""
+@renamed_keyword("onlooker", "on_plan")
+def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infrastructure:
+    """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
     refuse_hindrances(os.environ)
-    # The stack's own outputs tell what the last deployment reached.
+    # The stack's own outputs record what the last deployment achieved.
     here = f"{pulumi.get_organization()}/{pulumi.get_project()}/{settings.stack}"
     deployed = pulumi.StackReference("deployed", here)
     fleet = (
         existing_fleet(settings) if settings.config.servers.existing else ordered_fleet(settings, deployed)
     )
     topology = _topology(settings, fleet)
-    onlooker(settings, topology, deployed)
+    on_plan(settings, topology, deployed)
     guard = _guard(settings, fleet, topology, deployed)
     servers = _servers(settings, fleet, guard)
-    _introduce(servers, settings)
+    _hosts_files(servers, settings)
     swarm = _swarm(settings, fleet, servers)
     after_swarm = pulumi.ResourceOptions(depends_on=[swarm.nodes[0]])
     on_swarm = pulumi.ResourceOptions(provider=swarm_api(servers[0], deployed, after_swarm))
-    ground = Ground(
+    infra = Infrastructure(
         settings=settings,
         servers=servers,
         swarm=swarm,
@@ -67,32 +70,34 @@ def deploy(settings: Settings, onlooker: Onlooker = lambda *_: None) -> Ground:
         on_swarm=on_swarm,
         hardware=fleet.hardware,
     )
-    etcd = declare_etcd(ground) if settings.etcd.enabled else None
-    trial = try_monitoring(ground) if settings.monitoring.enabled else None
-    galera = declare_database(ground, etcd, trial.done if trial else ())
-    anchor = declare_network_anchor(ground, galera)
+    etcd = declare_etcd(infra) if settings.etcd.enabled else None
+    trial = try_monitoring(infra) if settings.monitoring.enabled else None
+    galera = declare_database(infra, etcd, trial.done if trial else ())
+    anchor = declare_network_anchor(infra, galera)
     sql = _sql_objects(settings, servers, galera)
-    checks = declare_cluster_checks(ground, galera)
-    carrying = {member.server.name for member in settings.members}
-    rest = _settings_of_the_rest([one for one in servers if one.hostname not in carrying], galera)
-    consul = declare_consul(ground, galera) if settings.consul.enabled else None
+    checks = declare_cluster_checks(infra, galera)
+    member_servers = {member.server.name for member in settings.members}
+    other_engines = _other_engine_settings(
+        [one for one in servers if one.hostname not in member_servers], galera
+    )
+    consul = declare_consul(infra, galera) if settings.consul.enabled else None
     balancer, clients = None, list[pulumi.Resource]()
     if settings.load_balancer.enabled:
-        balancer = declare_load_balancer(ground, galera, site_plan(settings))
+        balancer = declare_load_balancer(infra, galera, site_plan(settings))
         if settings.wordpress.enabled:
-            clients.append(declare_wordpress(ground, galera, balancer))
-    aerospike = declare_aerospike(ground) if settings.aerospike.enabled else None
-    replication = declare_replication(ground, galera, sql)
-    backup = declare_backup(ground, galera, deployed, after=[replication] if replication else [])
+            clients.append(declare_wordpress(infra, galera, balancer))
+    aerospike = declare_aerospike(infra) if settings.aerospike.enabled else None
+    replication = declare_replication(infra, galera, sql)
+    backup = declare_backup(infra, galera, deployed, after=[replication] if replication else [])
     if trial:
-        clients.append(declare_monitoring(ground, trial, galera, balancer, consul).asks_members)
-    demands = demand_tls(ground, [galera, sql, *clients, *filter(None, (backup, replication, checks))])
-    further = [one for one in (anchor, etcd, aerospike, consul, backup, replication, checks) if one]
-    _settle(ground, topology, guard, galera, [galera, sql, *swarm.nodes, *rest, *further, *demands])
-    export(settings, servers, swarm, galera, sql, trusted_by_clients(ground), fleet.key_file)
+        clients.append(declare_monitoring(infra, trial, galera, balancer, consul).asks_members)
+    demands = demand_tls(infra, [galera, sql, *clients, *filter(None, (backup, replication, checks))])
+    services = [one for one in (anchor, etcd, aerospike, consul, backup, replication, checks) if one]
+    _settle(infra, topology, guard, galera, [galera, sql, *swarm.nodes, *other_engines, *services, *demands])
+    export(settings, servers, swarm, galera, sql, trusted_by_clients(infra), fleet.key_file)
     if etcd:
-        export_etcd(ground, etcd)
-    return ground
+        export_etcd(infra, etcd)
+    return infra
 
 
 def _topology(settings: Settings, fleet: Fleet) -> TopologyArgs:
@@ -122,7 +127,7 @@ def _topology(settings: Settings, fleet: Fleet) -> TopologyArgs:
 def _guard(
     settings: Settings, fleet: Fleet, topology: TopologyArgs, deployed: pulumi.StackReference
 ) -> TopologyGuard:
-    """What a change may take away is judged before anything is touched."""
+    """Declare the guard, which checks what a change would remove before anything is touched."""
     settled, start_empty = deployed.get_output("topology"), settings.wordpress.uploads.start_empty
     args = TopologyGuardArgs(
         **vars(topology),
@@ -136,21 +141,21 @@ def _guard(
 
 
 def _settle(
-    ground: Ground,
+    infra: Infrastructure,
     topology: TopologyArgs,
     guard: TopologyGuard,
     galera: Cluster,
     after: list[pulumi.Resource],
 ) -> None:
-    """What the next run is judged by is written down once all of it is there."""
+    """Record the topology once all of it is deployed. The next run's guard compares against this record."""
     settled = TopologySettled(
         "topology-settled",
         TopologySettledArgs(
             topology=topology,
             attempt=guard.attempt,
-            network_id=ground.network.network_id,
+            network_id=infra.network.network_id,
             services={name: service.service_id for name, service in galera.services.items()},
-            members=Counter(member.service for member in ground.settings.members),
+            members=Counter(member.service for member in infra.settings.members),
         ),
         pulumi.ResourceOptions(depends_on=after),
     )
@@ -175,8 +180,8 @@ def _servers(settings: Settings, fleet: Fleet, guard: TopologyGuard) -> list[Ser
     ]
 
 
-def _introduce(servers: list[Server], settings: Settings) -> None:
-    """Each server learns the private addresses of all, unless its /etc/hosts is somebody else's."""
+def _hosts_files(servers: list[Server], settings: Settings) -> None:
+    """Write all private addresses to each server's /etc/hosts, except on existing servers."""
     addresses = pulumi.Output.all(*[server.private_ip for server in servers])
     entries = addresses.apply(
         lambda known: [
@@ -198,15 +203,15 @@ def _introduce(servers: list[Server], settings: Settings) -> None:
 
 
 def _sql_objects(settings: Settings, servers: list[Server], galera: Cluster) -> SqlObjects:
-    # Members of one port, since these objects know one.
-    carrying = {one.server.name for one in settings.members if one.port == settings.database.port}
+    # Only members on the main port, since these resources take a single port.
+    member_servers = {one.server.name for one in settings.members if one.port == settings.database.port}
     return SqlObjects(
         "sql",
         SqlObjectsArgs(
             cluster=galera,
             databases=settings.database.databases,
             users=settings.database.users,
-            servers=[server.ssh for server in servers if server.hostname in carrying],
+            servers=[server.ssh for server in servers if server.hostname in member_servers],
             port=settings.database.port,
             root_password=galera.root_password,
             flavor=settings.database.flavor,
@@ -215,8 +220,8 @@ def _sql_objects(settings: Settings, servers: list[Server], galera: Cluster) -> 
     )
 
 
-def _settings_of_the_rest(servers: list[Server], galera: Cluster) -> list[pulumi.Resource]:
-    """Engine settings of the servers without a member: after all members, and one server after another."""
+def _other_engine_settings(servers: list[Server], galera: Cluster) -> list[pulumi.Resource]:
+    """Apply Docker's settings to servers without a member: one at a time, after all members."""
     before: list[pulumi.Resource] = [galera]
     for server in servers:
         before = [

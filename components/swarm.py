@@ -1,4 +1,4 @@
-"""The swarm: made on the first server, joined by the others on private addresses."""
+"""The swarm: initialised on the first server, and joined by the others over private addresses."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -21,15 +21,15 @@ MANAGEMENT_PORT = 2377
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmArgs:
-    """Who is in it.
+    """The swarm's nodes and settings.
 
     servers: all servers, managers first.
     managers: how many of them are managers, an odd number up to seven.
     data_path_port: UDP port of the overlay traffic; None for Docker's 4789.
-    address_pool, address_pool_mask: where networks without a subnet of their own are cut from, and how large
-        each is; None for Docker's 10.0.0.0/8, which is the servers' own network on SoftLayer.
+    address_pool, address_pool_mask: the pool for networks without their own subnet, and the size of each;
+    None for Docker's 10.0.0.0/8, which is the servers' own network on SoftLayer.
     after: what each node waits for before it joins, besides its own server.
-    encrypted: whether the overlay network is.
+    encrypted: whether the overlay network is encrypted.
     """
 
     servers: Sequence[Server]

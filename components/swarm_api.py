@@ -1,7 +1,7 @@
-"""Docker's API on the first manager, reached over SSH and never on TCP, and the same way from every shell.
+"""The Docker provider: the first manager's API over SSH, never TCP, independent of the user's shell.
 
-Where the Docker provider is told nothing, it goes by the environment of whoever runs the engine, and OpenSSH
-goes by `~/.ssh/config`. An argument that is there but empty keeps the provider from asking the environment.
+For unset arguments the provider reads the environment, and OpenSSH reads `~/.ssh/config`. An argument that is
+set but empty keeps the provider from reading the environment.
 """
 
 import os
@@ -14,12 +14,12 @@ import pulumi_docker as docker
 
 from components.server import Server
 
-#: The stack's output that tells how its provider was made. Stacks from before have none, and keep the
-#: provider that they have: further arguments would show as a change of it.
+#: The output that records whether the provider ignores user settings. Older stacks lack it and keep their
+#: provider as it is, since extra arguments would show as a change.
 RECORD = "userSettings"
 IGNORED = "ignored"
 
-#: What leads the provider elsewhere: a context wins over the host, and certificates win over SSH.
+#: Variables that redirect the provider: a context overrides the host, and certificates override SSH.
 _MISLEADING = (
     "DOCKER_CONTEXT",
     "DOCKER_CERT_PATH",
@@ -34,13 +34,13 @@ def swarm_api(
     first: Server, deployed: pulumi.StackReference, opts: pulumi.ResourceOptions
 ) -> docker.Provider:
     """The provider of everything on the swarm."""
-    alone = _alone(deployed)
-    pulumi.export(RECORD, alone.apply(lambda yes: IGNORED if yes else None))
-    empty = alone.apply(lambda yes: "" if yes else None)
+    isolated = _ignores_user_settings(deployed)
+    pulumi.export(RECORD, isolated.apply(lambda yes: IGNORED if yes else None))
+    empty = isolated.apply(lambda yes: "" if yes else None)
     return docker.Provider(
         "docker",
         host=first.machine.docker_host,
-        ssh_opts=first.machine.docker_options(alone),
+        ssh_opts=first.machine.docker_options(isolated),
         context=empty,
         cert_path=empty,
         ca_material=empty,
@@ -50,9 +50,9 @@ def swarm_api(
     )
 
 
-def _alone(deployed: pulumi.StackReference) -> pulumi.Output[bool]:
-    """Whether the provider is told everything: in a new stack, in one that had it so, and wherever the
-    environment would lead the provider of a stack from before to another engine."""
+def _ignores_user_settings(deployed: pulumi.StackReference) -> pulumi.Output[bool]:
+    """Whether the provider ignores user settings: in a new stack, in one that already did, and whenever the
+    environment would redirect an older stack's provider to another daemon."""
     misled = any(os.environ.get(name) for name in _MISLEADING)
     return pulumi.Output.all(deployed.get_output("servers"), deployed.get_output(RECORD)).apply(
         lambda known: misled or known[0] is None or known[1] == IGNORED
@@ -60,15 +60,15 @@ def _alone(deployed: pulumi.StackReference) -> pulumi.Output[bool]:
 
 
 def refuse_hindrances(environment: Mapping[str, str]) -> None:
-    """Raises RunError for what would end the run halfway, and no argument prevents: the published plugins
-    look at these variables whatever they are told."""
+    """Raise RunError for environment variables that would fail the run halfway. The published plugins read
+    them regardless of their arguments."""
     found = {name: why for name, why in _hindrances(environment).items() if why}
     if found:
-        said = (
+        message = (
             f"Pulumi's plugins would fail halfway with what this shell has set: {'; '.join(found.values())}."
             f" Nothing was touched; run `unset {' '.join(found)}` and repeat the command."
         )
-        raise pulumi.RunError(said)
+        raise pulumi.RunError(message)
 
 
 def _hindrances(environment: Mapping[str, str]) -> dict[str, str | None]:

@@ -1,7 +1,7 @@
-"""A file inside the containers of a service: a Docker config, or a Docker secret where its content is one.
+"""A file inside a service's containers: a Docker config, or a Docker secret.
 
-Configs and secrets cannot be changed once made, so the content's digest is in the name: new content is a new
-object that the service takes up before the old one goes.
+Configs and secrets are immutable, so the name includes the content's digest: new content is a new object,
+which the service switches to before the old one is deleted.
 """
 
 import asyncio
@@ -48,37 +48,38 @@ class SwarmFile(pulumi.ComponentResource):
         super().__init__("galera-swarm:swarm:File", name, None, opts)
         self.path, self.mode, self.owner = args.path, args.mode, args.owner
         self.is_secret = args.salt is not None
-        content = _of_nobody(pulumi.Output.from_input(args.content))
+        content = _without_dependencies(pulumi.Output.from_input(args.content))
         data = content.apply(lambda text: base64.b64encode(text.encode()).decode())
-        # Said aloud, since the provider takes a name that is not its own for one that cannot exist twice.
+        # Explicit, because the provider would otherwise delete a resource with a fixed name before replacing
+        # it.
         child = pulumi.ResourceOptions(parent=self, delete_before_replace=False)
-        made: docker.Secret | docker.ServiceConfig
+        resource: docker.Secret | docker.ServiceConfig
         if args.salt is None:
-            made = docker.ServiceConfig(
+            resource = docker.ServiceConfig(
                 name, data=data, name=content.apply(lambda text: _named(name, text, salt="")), opts=child
             )
         else:
             label = pulumi.Output.all(content, args.salt).apply(lambda both: _named(name, both[0], both[1]))
-            hidden: pulumi.Output[str] = pulumi.Output.secret(data)
-            made = docker.Secret(name, data=hidden, name=pulumi.Output.unsecret(label), opts=child)
-        self.object_id, self.object_name = made.id, made.name
+            secret_data: pulumi.Output[str] = pulumi.Output.secret(data)
+            resource = docker.Secret(name, data=secret_data, name=pulumi.Output.unsecret(label), opts=child)
+        self.object_id, self.object_name = resource.id, resource.name
         self.register_outputs({"object_name": self.object_name})
 
 
-def _of_nobody(content: pulumi.Output[str]) -> pulumi.Output[str]:
-    """The same content, by which the engine does not see whose properties it is made of.
+def _without_dependencies(content: pulumi.Output[str]) -> pulumi.Output[str]:
+    """The same content, without its dependencies on other resources.
 
-    A server is replaced by deleting it first, and with it the engine deletes whatever would be replaced for
-    an unknown property of it. A config or secret would, while its service is updated only, and Docker keeps
-    what a service uses: the run would fail, and each later one too. Made of nobody's property, the new object
-    comes when its content is known, and the old one goes after the service has let go of it.
+    A server is replaced by deleting it first, and Pulumi then also deletes whatever an unknown property of it
+    would replace. That would include a config or secret, but not its service, which is only updated. Docker
+    refuses to delete an object in use, so this run and every later one would fail. Without dependencies, the
+    new object is created once its content is known, and the old one is deleted after the service's update.
     """
 
     async def value() -> str:
         return cast(str, await content.future(with_unknowns=True))
 
-    begun = asyncio.ensure_future
-    return pulumi.Output(set(), begun(value()), begun(content.is_known()), begun(content.is_secret()))
+    start = asyncio.ensure_future
+    return pulumi.Output(set(), start(value()), start(content.is_known()), start(content.is_secret()))
 
 
 def _named(name: str, text: str, salt: str) -> str:

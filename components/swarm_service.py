@@ -1,7 +1,7 @@
-"""A swarm service whose spec stays clean: after `up`, and after `refresh`, a preview shows no change.
+"""A swarm service without drift: after `up`, and after `refresh`, a preview shows no change.
 
-Everything Docker fills in by itself is spelled out in the form in which the provider reads it back; what is
-left out, or written in another form, shows as a change for ever or replaces the service.
+Docker's defaults are spelled out in the form that the provider reads back. Anything omitted, or written in
+another form, shows as a permanent diff or replaces the service.
 """
 
 import hashlib
@@ -48,10 +48,10 @@ class Port:
 
 @dataclass(frozen=True, kw_only=True)
 class Seats:
-    """Servers that a service may run on, one task at most on each.
+    """The servers that a service may run on, with at most one task on each.
 
-    label: the node label that marks them. Whoever gives it also says how many tasks there are.
-    managers: SSH to the swarm's managers, who are asked for that number before a change.
+    label: the node label that marks them. The resource that sets it also scales the service.
+    managers: SSH to the swarm's managers, which are asked for the number of tasks before a change.
     """
 
     label: str
@@ -116,8 +116,8 @@ class SwarmService(pulumi.ComponentResource):
     service_id: pulumi.Output[str]
     """Id of the service in the swarm."""
     spec_digest: pulumi.Output[str]
-    """Changes exactly when the containers have to be made anew, also by a change that is taken back: the
-    trigger for whoever waits for them."""
+    """Changes exactly when the containers are recreated, including when a change is reverted. Use it to
+    trigger a readiness check."""
     restarts: pulumi.Output[bool | None]
     """True in a run that changes the service, also for a difference that only the docker plugin sees."""
 
@@ -125,7 +125,7 @@ class SwarmService(pulumi.ComponentResource):
         super().__init__("galera-swarm:swarm:Service", name, None, opts)
         digest = spec_digest(args)
         replicas = self._replicas(name, args, digest)
-        # Where the number follows from the seats, a refresh finds another one, and nobody has changed it.
+        # With seats, a refresh finds a different number of replicas although no setting has changed.
         counted = {} if args.seats else {"replicas": replicas}
         revisions = Revisions(
             f"{name}-revisions", {"spec": digest, **counted}, pulumi.ResourceOptions(parent=self)
@@ -154,12 +154,12 @@ class SwarmService(pulumi.ComponentResource):
                 ],
             ),
             update_config=docker.ServiceUpdateConfigArgs(**_ROLLING),
-            # The provider asks the registry and writes down for itself which platforms the image is made for.
+            # The provider looks up the image's platforms in the registry and records them itself.
             opts=pulumi.ResourceOptions(
                 parent=self,
                 depends_on=[revisions],
                 ignore_changes=["taskSpec.placement.platforms"],
-                hooks=pulumi.ResourceHookBinding(before_update=[self._told_of_changes(name)]),
+                hooks=pulumi.ResourceHookBinding(before_update=[self._change_hook(name)]),
             ),
         )
         self.service_id = self._service.id
@@ -177,7 +177,7 @@ class SwarmService(pulumi.ComponentResource):
             )
         self.register_outputs({"service_id": self.service_id, "spec_digest": self.spec_digest})
 
-    def _told_of_changes(self, name: str) -> pulumi.ResourceHook:
+    def _change_hook(self, name: str) -> pulumi.ResourceHook:
         self._is_changed = False
 
         def note(_update: pulumi.ResourceHookArgs) -> None:
@@ -186,7 +186,7 @@ class SwarmService(pulumi.ComponentResource):
         return pulumi.ResourceHook(f"{name}-changes", note, pulumi.ResourceHookOptions(on_dry_run=True))
 
     def _replicas(self, name: str, args: SwarmServiceArgs, digest: pulumi.Output[str]) -> pulumi.Input[int]:
-        """With seats, as many as there are: what the engine remembers is older than the last seat."""
+        """The number of replicas. With seats it is read from the swarm, since the state predates them."""
         if args.seats is None:
             return args.replicas
         rest = json.dumps([dict(args.labels), _ROLLING, _RESTARTING], sort_keys=True)
@@ -241,16 +241,15 @@ def _container_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecContainerSp
 
 
 def _environment(args: SwarmServiceArgs) -> dict[str, pulumi.Input[str]]:
-    """Search domains go the C library's way (resolv.conf(5)): a service's DNS config, once it is there, the
-    provider never takes back.
-    """
+    """The environment, with search domains as LOCALDOMAIN (resolv.conf(5)): the provider can never remove a
+    service's DNS config once it is set."""
     return {**args.env, **({"LOCALDOMAIN": " ".join(args.search_domains)} if args.search_domains else {})}
 
 
 def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
-    """What the swarm compares when it decides whether running tasks still fit their service.
+    """A digest of the parts of the spec whose change makes Swarm recreate the tasks.
 
-    For who is asked before the service changes; who waits for it afterwards takes `SwarmService.spec_digest`.
+    For checks that run before the service changes. Checks that run afterwards use `SwarmService.spec_digest`.
     """
     fixed: dict[str, object] = {
         "command": list(args.command),
@@ -264,7 +263,7 @@ def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
         "stop_grace": args.stop_grace,
         "files": [(file.path, file.mode, file.owner) for file in args.files],
     }
-    # Only where they are used, so that the digests of services that do without stay what they were.
+    # Only if set, so that the digests of services without them stay the same.
     if args.arguments:
         fixed["arguments"] = list(args.arguments)
     if args.hostname:

@@ -17,16 +17,18 @@ from settings.model import Settings
 from settings.parse import parse
 from settings.pin import refuse_outdated
 from settings.problems import NAMESPACE, report
+from settings.renamed import renamed_keyword
 from settings.stack_file import StackFileError, encrypted_keys, section
 
 #: The keys of an existing server that may be outputs of other resources.
 _MAY_BE_PENDING = ("host", "privateIp", "hostKey")
 
 
+@renamed_keyword("further", "extra_checks")
 def load(
-    stack: str, *, root: Path, further: Sequence[Check] = (), existing: Sequence[Mapping[str, Any]] = ()
+    stack: str, *, root: Path, extra_checks: Sequence[Check] = (), existing: Sequence[Mapping[str, Any]] = ()
 ) -> Settings:
-    """The checked configuration of the stack that the engine is running; `further` as in `parse`.
+    """The validated configuration of the stack that Pulumi is running. See `parse` for `extra_checks`.
 
     `existing` takes the place of `servers.existing`, with the same keys. `host`, `privateIp` and `hostKey`
     may be outputs of other resources.
@@ -49,7 +51,7 @@ def load(
         root,
         environ=os.environ,
         secret_keys=secret_keys,
-        further=further,
+        extra_checks=extra_checks,
         images=running.images(deployed),
         tls=default_tls.of_members(deployed),
         prometheus=running.prometheus_server(deployed),

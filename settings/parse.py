@@ -9,9 +9,11 @@ from settings import checks, datacenters, default_tls, existing, running, sizing
 from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
+from settings.renamed import renamed_keyword
 from settings.shape import read_shape
 
 
+@renamed_keyword("further", "extra_checks")
 def parse(
     raw: Mapping[str, Any],
     stack: str,
@@ -19,7 +21,7 @@ def parse(
     *,
     environ: Mapping[str, str] | None = None,
     secret_keys: Collection[str] | None = None,
-    further: Sequence[checks.Check] = (),
+    extra_checks: Sequence[checks.Check] = (),
     images: running.Images | None = None,
     tls: default_tls.MemberTls | None = None,
     prometheus: str | None = None,
@@ -28,16 +30,15 @@ def parse(
     fixed: bool = False,
     today: date | None = None,
 ) -> Settings | list[Problem]:
-    """Checks a whole configuration without touching anything but the files that it names.
+    """Validate a whole configuration, reading nothing but the files that it names.
 
-    `raw` holds the sections by name, as in `Pulumi.<stack>.yaml` without the namespace. A value that is still
-    encrypted (`{"secure": ...}`) counts as given. `environ` may hold the credentials. `secret_keys` are the
-    keys, or the sections, known to be encrypted in the file: with it, a secret found in clear is a problem
-    (unless the endpoint is on this machine). `further` are rules that may ask somebody else, each only where
-    nothing is wrong with what it reads. `images` are those that the stack runs, as `running.images` has them:
-    where the configuration names none, they stay. So does `tls`, what its members run (`default_tls.py`), and
-    Prometheus on the server `prometheus`. `records` are those of its existing servers. `unaware`: its members
-    run without segments (`datacenters.py`). `fixed`: they run without derived sizes (`sizing.py`).
+    raw: the sections by name, as in `Pulumi.<stack>.yaml` without the namespace. A value that is still
+    encrypted (`{"secure": ...}`) counts as set. environ: may hold the cloud credentials. secret_keys: the
+    keys or sections that are encrypted in the file; if given, a plaintext secret is a problem (unless the
+    endpoint is local). extra_checks: checks that may use the network; each runs only if its keys are valid.
+    The rest describes the deployed stack, whose values apply where the configuration sets none: its `images`
+    (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
+    existing servers, and whether members run without segments (`unaware`) or derived sizes (`fixed`).
     """
     given: dict[str, Any] = {}
     encrypted: list[str] = []
@@ -66,7 +67,7 @@ def parse(
         unsure |= {"cloud", "servers"}
     problems = shape.problems + checks.run(context, unsure)
     wrong = {problem.key for problem in problems if problem.severity == "error"}
-    problems += checks.run(context, unsure | wrong, further)
+    problems += checks.run(context, unsure | wrong, extra_checks)
     problems = [problem for problem in problems if not any(covers(key, problem.key) for key in encrypted)]
     order = [*StackConfig.model_fields]
     problems.sort(key=lambda problem: _position(order, problem.key))

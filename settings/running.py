@@ -1,6 +1,6 @@
 """What a stack that exists runs: a default of a newer release is for new stacks, and upgrades nobody.
 
-The images are in the engine's state, with the resources that have pinned them (`components/ground.py`).
+The images are read from the `PinnedImage` resources in the state (`components/infrastructure.py`).
 """
 
 import re
@@ -10,7 +10,7 @@ from typing import Any
 
 from pydantic.alias_generators import to_snake
 
-from settings import lines
+from settings import release_series
 from settings.model import StackConfig
 
 _PINNED = "pulumi-python:dynamic/swarm:PinnedImage"
@@ -114,7 +114,11 @@ def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept,
             continue
         sections[name] = section.model_copy(update={field: image})
         shown, newest = _bare(image), defaults[key]
-        if shown != newest and not lines.is_later(shown, newest) and getattr(section, "enabled", True):
+        if (
+            shown != newest
+            and not release_series.is_later(shown, newest)
+            and getattr(section, "enabled", True)
+        ):
             found.append(Kept(key=key, image=shown, newest=newest))
     return config.model_copy(update=sections), tuple(found)
 
@@ -124,7 +128,7 @@ def told(kept_ones: Sequence[Kept], tls: str = "") -> str:
 
     tls: as `default_tls.settled` says it.
     """
-    ways = {one: ", then ".join(lines.way(one.image, one.newest)) for one in kept_ones}
+    ways = {one: ", then ".join(release_series.way(one.image, one.newest)) for one in kept_ones}
     each = [f"{one.image} (new stacks get {one.newest}; set {one.key}: {way})" for one, way in ways.items()]
     each += [tls] if tls else []
     if not each:

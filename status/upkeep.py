@@ -6,7 +6,7 @@ from typing import Any
 
 from client.outputs import Outputs
 from providers.swarm import docker_releases
-from settings import default_tls, lines, running
+from settings import default_tls, release_series, running
 from settings.model import StackConfig
 from settings.shape import read_shape
 from status.live import StackNow
@@ -27,7 +27,7 @@ def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Out
     tls = _tls(outputs)
     note = running.told(kept, default_tls.settled(config, tls)[1] if tls else "")
     newest = running.newest_images(config).values() if config.cloud.is_on_this_machine else ()
-    spared = [lines.runs(image) for image in newest]
+    spared = [release_series.runs(image) for image in newest]
     releases = [found for _, found in ours if found not in spared]
     old = dict.fromkeys(_concerns(releases, now, today))
     return (*old, *_docker(now, config), *([note] if note else []))
@@ -56,18 +56,20 @@ def _tls(outputs: Outputs) -> default_tls.MemberTls | None:
     return default_tls.MemberTls(clients="optional" if is_shown else "none", members=between or "none")
 
 
-def _concerns(services: Sequence[tuple[lines.Product, str]], now: StackNow, today: date) -> Iterator[str]:
+def _concerns(
+    services: Sequence[tuple[release_series.Product, str]], now: StackNow, today: date
+) -> Iterator[str]:
     releases = [found for found in services if found[0].key != _DATABASE]
     for version in {member.version for member in now.members if member.version}:
         flavor = "mariadb" if "MariaDB" in version else "percona-xtradb-cluster"
-        releases.append((lines.PRODUCTS[flavor], version))
+        releases.append((release_series.PRODUCTS[flavor], version))
     for product, release in releases:
-        yield from (f"{product.key}: {text}" for text in lines.concerns(product, release, today))
+        yield from (f"{product.key}: {text}" for text in release_series.concerns(product, release, today))
 
 
-def _runs(service: Mapping[str, Any], config: StackConfig) -> tuple[lines.Product, str] | None:
+def _runs(service: Mapping[str, Any], config: StackConfig) -> tuple[release_series.Product, str] | None:
     """The product and release that a service runs. None for services that are not the stack's own."""
-    found = lines.runs(str(service.get("Image")))
+    found = release_series.runs(str(service.get("Image")))
     if found is None:
         return None
     key = found[0].key

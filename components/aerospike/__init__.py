@@ -1,4 +1,4 @@
-"""An Aerospike cluster: its nodes, and the agent that tells them of each other."""
+"""An Aerospike cluster: its nodes and their discovery agent."""
 
 from components.aerospike.component import declare_aerospike, kept_copies
 

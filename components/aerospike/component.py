@@ -1,8 +1,8 @@
-"""An Aerospike cluster: one pinned service for each node, made and changed one after another, and its agent.
+"""An Aerospike cluster: a service per node, each pinned to a server, and a discovery agent.
 
-A service, then the proof that its node has joined and every copy is in its place, then the next service. That
-order is the same for a first start, a change and a scale-up. Nodes leave in `StableCluster`, before their
-services are deleted.
+Nodes are created and changed one at a time: the next service waits until the previous node has joined and
+migrations have finished. This holds for the first start, updates and scale-ups. `StableCluster` removes nodes
+from the cluster before their services are deleted.
 """
 
 from collections.abc import Sequence
@@ -20,8 +20,8 @@ from components.aerospike.conf import (
     NodeConf,
     aerospike_conf,
 )
-from components.ground import Ground, ServiceHost
 from components.host import KeptDirectory, KeptDirectoryArgs
+from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
@@ -37,17 +37,17 @@ _AGENT = _ROOT / "services" / "aerospike" / "discovery"
 _PROTOCOL = _ROOT / "providers" / "aerospike" / "info_protocol.py"
 _SECRETS = "/run/secrets"
 
-#: The first nodes are everybody's seeds. They never leave while others stay, and two survive the loss of one.
+#: The first nodes are the mesh seeds. They are removed last, and with two of them one may fail.
 SEEDS = 2
 
 
 @dataclass(frozen=True, kw_only=True)
 class AerospikeArgs:
-    """What the cluster is and where it runs.
+    """The cluster's configuration and placement.
 
-    image: the server's, 7.0 or newer. agent_image: one with `python3`. hosts: one for each node, in order.
-    managers: SSH to the swarm's managers. port: where each server answers clients.
-    discovery_seconds: between two rounds of the agent. timeout_seconds: how long a wait may stand still.
+    image: Aerospike 7.0 or newer. agent_image: needs `python3`. hosts: one per node, in order.
+    managers: SSH to the swarm's managers. port: the client port on each server.
+    discovery_seconds: the agent's polling interval. timeout_seconds: the longest wait without progress.
     """
 
     cluster_name: str
@@ -65,7 +65,7 @@ class AerospikeArgs:
 
 
 class Aerospike(pulumi.ComponentResource):
-    """The nodes, each seen in one cluster with every copy in its place."""
+    """Ready when all nodes form one cluster and migrations have finished."""
 
     size: pulumi.Output[int]
     cluster_key: pulumi.Output[str]
@@ -89,7 +89,7 @@ class Aerospike(pulumi.ComponentResource):
             started: list[pulumi.Input[Any]] = [
                 *(service.service_id, service.spec_digest, host.node_id, host.shape)
             ]
-            joined.append(self._proof(index, service, started))
+            joined.append(self._joined(index, service, started))
             triggers += started
         cluster = self._cluster(joined, triggers)
         self.size, self.cluster_key, self.edition = cluster.size, cluster.cluster_key, cluster.edition
@@ -121,7 +121,7 @@ class Aerospike(pulumi.ComponentResource):
         )
 
     def _agent(self) -> SwarmService:
-        """Tells the nodes of each other, wherever the swarm lets it run."""
+        """The discovery agent, which introduces the nodes to each other. It may run on any server."""
         args, name = self._args, f"{self._args.cluster_name}-discovery"
         script = f"{_SECRETS}/discovery"
         return SwarmService(
@@ -169,7 +169,7 @@ class Aerospike(pulumi.ComponentResource):
         if self._may_restart():
             metadata = Volume(name=f"{args.cluster_name}-metadata", target=METADATA)
             volumes.append(metadata)
-            ready = [*ready, self._kept(index, metadata, ready)]
+            ready = [*ready, self._metadata_directory(index, metadata, ready)]
         return SwarmService(
             node,
             SwarmServiceArgs(
@@ -185,8 +185,8 @@ class Aerospike(pulumi.ComponentResource):
                 ports=[Port(target=SERVICE_PORT, published=args.port)],
                 volumes=volumes,
                 labels={CLUSTER_LABEL: args.cluster_name},
-                # It answers once its records are read, which takes as long as there are many; a failed check
-                # counts from the first good one on, or after the start period.
+                # A node answers only after loading its records, which can take long. Failed checks count only
+                # after the first success or the start period.
                 health=Health(
                     command=["asinfo", "-v", "status"], interval="5s", timeout="10s", start_period="30m"
                 ),
@@ -196,12 +196,13 @@ class Aerospike(pulumi.ComponentResource):
         )
 
     def _may_restart(self) -> bool:
-        """Whether a running node can get a volume: not with records in its memory, since the nodes that
-        have the other copies may be away just then.
-        """
+        """Whether running nodes may restart to gain a volume. Not with in-memory namespaces: the nodes that
+        hold the other replicas may be down at that moment."""
         return all(one.storage != "memory" for one in self._args.namespaces)
 
-    def _kept(self, index: int, volume: Volume, before: Sequence[pulumi.Resource]) -> KeptDirectory:
+    def _metadata_directory(
+        self, index: int, volume: Volume, before: Sequence[pulumi.Resource]
+    ) -> KeptDirectory:
         host, node = self._args.hosts[index], self._node(index)
         return KeptDirectory(
             f"{node}-metadata",
@@ -216,7 +217,7 @@ class Aerospike(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=before),
         )
 
-    def _proof(self, index: int, service: SwarmService, triggers: Sequence[pulumi.Input[Any]]) -> JoinedNode:
+    def _joined(self, index: int, service: SwarmService, triggers: Sequence[pulumi.Input[Any]]) -> JoinedNode:
         args, node = self._args, self._node(index)
         return JoinedNode(
             f"{node}-joined",
@@ -250,20 +251,20 @@ class Aerospike(pulumi.ComponentResource):
         )
 
 
-def declare_aerospike(ground: Ground) -> Aerospike:
-    """The cluster of section `aerospike`, on the first servers, and the stack's output of it."""
-    settings = ground.settings
+def declare_aerospike(infra: Infrastructure) -> Aerospike:
+    """Declare the Aerospike cluster on the first servers, and export its output."""
+    settings = infra.settings
     section = settings.aerospike
     cluster = Aerospike(
         section.cluster_name,
         AerospikeArgs(
             cluster_name=section.cluster_name,
-            image=ground.pinned("aerospike", section.image),
-            agent_image=ground.pinned("aerospike-agent", section.agent_image),
-            hosts=[*ground.hosts.values()][: section.replicas],
-            managers=ground.managers,
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
+            image=infra.pinned("aerospike", section.image),
+            agent_image=infra.pinned("aerospike-agent", section.agent_image),
+            hosts=[*infra.hosts.values()][: section.replicas],
+            managers=infra.managers,
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
             namespaces=[
                 NamespaceConf(
                     name=one.name,
@@ -279,7 +280,7 @@ def declare_aerospike(ground: Ground) -> Aerospike:
             discovery_seconds=section.discovery_seconds,
             timeout_seconds=section.timeout_seconds,
         ),
-        ground.on_swarm,
+        infra.on_swarm,
     )
     pulumi.export(
         "aerospike",
@@ -295,7 +296,7 @@ def declare_aerospike(ground: Ground) -> Aerospike:
 
 
 def kept_copies(settings: Settings) -> dict[str, KeptCopies]:
-    """For the guard: which servers carry nodes, and how many of them may be away at once."""
+    """For the topology guard: the servers with nodes, and the smallest replication factor."""
     section = settings.aerospike
     if not section.enabled:
         return {}

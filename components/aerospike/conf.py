@@ -6,10 +6,10 @@ from dataclasses import dataclass
 #: Ports inside the containers, as every client and tool expects them.
 SERVICE_PORT, FABRIC_PORT, MESH_PORT = 3000, 3001, 3002
 DATA = "/opt/aerospike/data"
-#: Secondary indexes, UDFs and truncations. Every node has them all, and tells one that starts without them;
-#: where all start without, records that were truncated are back.
+#: Secondary indexes, UDFs and truncations. A node that starts without them gets them from the others; if all
+#: nodes start without them, truncated records reappear.
 METADATA = "/opt/aerospike/smd"
-#: Seconds between two looks for expired records, where records can expire.
+#: Seconds between scans for expired records, in namespaces with a TTL.
 EXPIRY_SECONDS = 120
 
 
@@ -26,13 +26,13 @@ class NamespaceConf:
 
 @dataclass(frozen=True, kw_only=True)
 class NodeConf:
-    """One node.
+    """The settings of one node.
 
-    node: its name, which its container has as host name: listening at that name keeps it off the bridge that
-    Docker gives each container beside the overlay network, and whose addresses are the same on every server.
-    number: from 1; fixes the node's id, so that a container made anew is the same node.
-    seeds: names of other nodes that are tried for ever. private_ip, port: where clients outside the overlay
-    network reach it, which they learn as its alternate address.
+    node: its name and its container's hostname. Listening on that name keeps it off the bridge that Docker
+    adds beside the overlay network, whose addresses are the same on every server.
+    number: from 1; determines the node ID, so that a recreated container is the same node.
+    seeds: other nodes, retried indefinitely. private_ip, port: the alternate address, which it advertises to
+    clients outside the overlay network.
     """
 
     cluster_name: str
@@ -45,7 +45,7 @@ class NodeConf:
 
 
 def aerospike_conf(conf: NodeConf) -> str:
-    """The file's text."""
+    """Render aerospike.conf."""
     lines = [
         "service {",
         f"  cluster-name {conf.cluster_name}",

@@ -1,4 +1,4 @@
-"""Backups of the database: an agent beside each member, and a store."""
+"""Database backups: an agent beside each member, and a restic repository."""
 
 from components.backup.component import FIGURES, Backup, BackupArgs
 from components.backup.of_stack import declare_backup

@@ -1,6 +1,6 @@
-"""Backups of the database: an agent beside each member, which takes them, and the store that they go to.
+"""Database backups: an agent beside each member, and the restic repository (`store`) that they write to.
 
-The agents decide among themselves who takes the next one (services/backup): no run of the program is needed.
+The agents agree among themselves which takes the next backup (services/backup), so no Pulumi run is needed.
 """
 
 import base64
@@ -14,7 +14,7 @@ import pulumi
 
 from components.galera.ordered import volume_name
 from components.galera.script_bundle import bundle
-from components.ground import ServiceHost
+from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from providers.backup import BackupTools, BackupToolsArgs
@@ -37,13 +37,13 @@ FIGURES = Volume(name="backup-figures", target="/run/backup-figures")
 
 @dataclass(frozen=True, kw_only=True)
 class BackupArgs:
-    """hosts: of the members, in their order. members: their names. files: what each of them is given.
+    """hosts, members: the members' servers and names, in order. files: the members' configs and secrets.
 
-    image: the members'. tool_image: restic's. agent_image: Python's. store_image: of restic's server.
-    store_host: the server with that directory. schedule, verify: as lists of numbers (settings/cron.py).
-    password: of the store, as the configuration has it; former: as the stack had it last. If there is
-    neither, one is made. figures: whether somebody reads how the backups are.
-    authority: by which the agents verify the members.
+    image: the members'. tool_image: restic. agent_image: Python. store_image: restic's REST server.
+    store_host: the server of a directory repository. schedule, verify: lists of numbers (settings/cron.py).
+    password: the repository's configured password; former: the one last deployed. Without either, one is
+    generated. figures: whether to write metrics.
+    authority: the CA certificate with which the agents verify the members.
     source: another stack's repository, to restore from. source_host: its server, if it is a directory.
     """
 
@@ -73,10 +73,10 @@ class BackupArgs:
 
 
 class Backup(pulumi.ComponentResource):
-    """The agents and their store."""
+    """The backup agents and their repository."""
 
     password: pulumi.Output[str]
-    """Of the store, a secret."""
+    """The repository's password, a secret."""
     services: list[SwarmService]
     """The agents, in the order of the members."""
 
@@ -92,11 +92,12 @@ class Backup(pulumi.ComponentResource):
         self._salt = self._secret("file-salt")
         self._accepted = self._password_step("add", ())
         tools = {
-            host.hostname: self._tools(host) for host in {one.hostname: one for one in self._all()}.values()
+            host.hostname: self._tools(host)
+            for host in {one.hostname: one for one in self._all_hosts()}.values()
         }
         files = [*args.files, self._scripts(), *self._store(tools), *self._source(tools)]
         if args.authority is not None:
-            files.append(self._hidden("authority", args.authority))
+            files.append(self._secret_file("authority", args.authority))
         self.services = [
             self._agent(index, files, tools[host.hostname]) for index, host in enumerate(args.hosts)
         ]
@@ -113,7 +114,7 @@ class Backup(pulumi.ComponentResource):
         options = pulumi.ResourceOptions(parent=self, depends_on=list(after))
         return RepositoryPassword(f"{self._name}-{step}-password", args, options)
 
-    def _all(self) -> list[ServiceHost]:
+    def _all_hosts(self) -> list[ServiceHost]:
         args = self._args
         return [
             *args.hosts,
@@ -156,7 +157,7 @@ class Backup(pulumi.ComponentResource):
             self._child,
         )
 
-    def _hidden(self, role: str, content: pulumi.Input[str], *, mode: int = 0o400) -> SwarmFile:
+    def _secret_file(self, role: str, content: pulumi.Input[str], *, mode: int = 0o400) -> SwarmFile:
         path = f"/run/secrets/backup_{role}"
         return SwarmFile(
             f"{self._name}-{role.replace('_', '-')}",
@@ -165,36 +166,40 @@ class Backup(pulumi.ComponentResource):
         )
 
     def _store(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
-        """What an agent has to know of the store: where it is, its password, and keys to the place."""
-        # Another one each time that backups are switched on: nobody has logged what came between.
+        """The agents' secrets for the repository: its location, password and access credentials."""
+        # The timeline ID (`line`) changes whenever backups are enabled, since the writes in between were not
+        # archived.
         files = [
-            *(self._hidden("password", self.password), self._hidden("line", self._salt)),
-            self._hidden("place", self._place()),
+            *(self._secret_file("password", self.password), self._secret_file("line", self._salt)),
+            self._secret_file("place", self._place()),
         ]
         if not self._has_directory:
-            return [*files, *self._of_s3(self._args.store)]
+            return [*files, *self._s3_files(self._args.store)]
         host = self._args.store_host.hostname
-        return [*files, self._served(_STORE, host, _directory(self._args.store, "/data"), tools[host])]
+        return [*files, self._rest_server(_STORE, host, _directory(self._args.store, "/data"), tools[host])]
 
     def _source(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
-        """The same of the repository that is only read."""
+        """Like `_store`, for the read-only repository to restore from."""
         source, host = self._args.source, self._args.source_host
         if source is None or source.password is None:
             return []
-        files = [self._hidden("source_password", pulumi.Output.secret(source.password.get_secret_value()))]
+        files = [
+            self._secret_file("source_password", pulumi.Output.secret(source.password.get_secret_value()))
+        ]
         if host is None:
-            return [*files, *self._of_s3(source, "source_")]
+            return [*files, *self._s3_files(source, "source_")]
         volume = _directory(source, "/data", read_only=True)
-        return [*files, self._served(_SOURCE, host.hostname, volume, tools[host.hostname], "source_")]
+        return [*files, self._rest_server(_SOURCE, host.hostname, volume, tools[host.hostname], "source_")]
 
     def _place(self) -> pulumi.Output[str]:
-        """Where a store that was there has to be found again: whose directory, and for people what it is."""
+        """Identifies the repository across runs: for a directory the server's ID, then a readable
+        location."""
         store, host = self._args.store, self._args.store_host
         if self._has_directory:
             return pulumi.Output.concat(host.server_id, f" {host.hostname}:{store.path}")
         return pulumi.Output.from_input(f"s3 {store.endpoint}/{store.bucket}/{store.prefix}")
 
-    def _of_s3(self, store: BackupStore, prefix: str = "") -> list[SwarmFile]:
+    def _s3_files(self, store: BackupStore, prefix: str = "") -> list[SwarmFile]:
         keys = [one.get_secret_value() if one else "" for one in (store.access_key, store.secret_key)]
         lines = ["[default]", f"aws_access_key_id = {keys[0]}", f"aws_secret_access_key = {keys[1]}", ""]
         place = "/".join(
@@ -203,17 +208,21 @@ class Backup(pulumi.ComponentResource):
             if part and part.strip("/")
         )
         return [
-            self._hidden(f"{prefix}repository", f"s3:{place}"),
-            self._hidden(f"{prefix}s3", pulumi.Output.secret("\n".join(lines))),
-            *([self._hidden(f"{prefix}s3_authority", store.ca_certificate)] if store.ca_certificate else []),
+            self._secret_file(f"{prefix}repository", f"s3:{place}"),
+            self._secret_file(f"{prefix}s3", pulumi.Output.secret("\n".join(lines))),
+            *(
+                [self._secret_file(f"{prefix}s3_authority", store.ca_certificate)]
+                if store.ca_certificate
+                else []
+            ),
         ]
 
-    def _served(
+    def _rest_server(
         self, name: str, server: str, data: Volume, tools: BackupTools, prefix: str = ""
     ) -> SwarmFile:
-        """restic's own server before a directory, for agents on all servers; returns its URL's file."""
-        args, word = self._args, self._secret(f"{prefix.replace('_', '-')}store-password")
-        accounts = self._hidden(f"{prefix}store_accounts", word.apply(_htpasswd), mode=0o444)
+        """Serve a directory to all agents through restic's REST server. Returns the secret with its URL."""
+        args, password = self._args, self._secret(f"{prefix.replace('_', '-')}store-password")
+        accounts = self._secret_file(f"{prefix}store_accounts", password.apply(_htpasswd), mode=0o444)
         SwarmService(
             name,
             SwarmServiceArgs(
@@ -234,15 +243,15 @@ class Backup(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[tools]),
         )
-        url = pulumi.Output.concat("rest:http://", _ACCOUNT, ":", word, f"@{name}:{_STORE_PORT}/")
-        return self._hidden(f"{prefix}repository", url)
+        url = pulumi.Output.concat("rest:http://", _ACCOUNT, ":", password, f"@{name}:{_STORE_PORT}/")
+        return self._secret_file(f"{prefix}repository", url)
 
     def _agent(self, index: int, files: Sequence[SwarmFile], tools: BackupTools) -> SwarmService:
-        """The agent beside a member, and the prover that it gives its proofs to."""
+        """Declare a member's backup agent and the service that runs its restore tests."""
         args, host = self._args, self._args.hosts[index]
-        name, proving = agent_name(host.number), f"backup-proof-{host.number}"
+        name, restore_test = agent_name(host.number), f"backup-proof-{host.number}"
         options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, self._accepted])
-        SwarmService(proving, self._beside_member(index, proving, files, "prover"), options)
+        SwarmService(restore_test, self._beside_member(index, restore_test, files, "prover"), options)
         keep = args.keep
         has_store = self._has_directory and host.hostname == args.store_host.hostname
         plain = self._beside_member(index, name, files)
@@ -256,14 +265,15 @@ class Backup(pulumi.ComponentResource):
             },
             volumes=[
                 *plain.volumes,
-                *([_directory(self._args.store, _DISK)] if has_store else []),  # whose room it watches
+                *([_directory(self._args.store, _DISK)] if has_store else []),  # to watch its free space
                 *([FIGURES] if args.figures else []),
             ],
         )
         return SwarmService(name, agent, options)
 
     def _disk_watch(self, files: Sequence[SwarmFile], tools: BackupTools) -> SwarmService:
-        """Where no agent sees the repository's disk. A full repository cannot even be pruned."""
+        """Watch the repository's disk on a server without an agent. A full repository cannot even be
+        pruned."""
         host, name = self._args.store_host, "backup-disk"
         plain = self._beside_member(0, name, files, "room")
         watch = replace(
@@ -275,9 +285,9 @@ class Backup(pulumi.ComponentResource):
         return SwarmService(name, watch, pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools]))
 
     def _beside_member(
-        self, index: int, name: str, files: Sequence[SwarmFile], *words: str
+        self, index: int, name: str, files: Sequence[SwarmFile], *arguments: str
     ) -> SwarmServiceArgs:
-        """A container with the member's image, files and volume, and the way to the store."""
+        """The spec of a container with a member's image, files and volume, and access to the repository."""
         args, source = self._args, self._args.source
         optional = {
             "BACKUP_S3_REGION": args.store.region,
@@ -287,7 +297,7 @@ class Backup(pulumi.ComponentResource):
         return SwarmServiceArgs(
             service_name=name,
             image=args.image,
-            command=[f"{_INSIDE}.sh", *words],
+            command=[f"{_INSIDE}.sh", *arguments],
             hostname=name,
             env={
                 "GALERA_CLUSTER_NAME": args.cluster_name,
@@ -325,7 +335,7 @@ def _directory(store: BackupStore, target: str, *, read_only: bool = False) -> V
     )
 
 
-def _htpasswd(word: str) -> str:
-    """The store's one account, in the form that needs nothing but SHA-1: the word is long and random."""
-    digest = hashlib.sha1(word.encode(), usedforsecurity=False).digest()
+def _htpasswd(password: str) -> str:
+    """The REST server's only account. Plain SHA-1 is enough, since the password is long and random."""
+    digest = hashlib.sha1(password.encode(), usedforsecurity=False).digest()
     return f"{_ACCOUNT}:{{SHA}}{base64.b64encode(digest).decode()}\n"

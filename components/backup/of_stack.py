@@ -1,4 +1,4 @@
-"""The stack's own backups: the agents beside its members, and the outputs that tell of them."""
+"""Declares a stack's backups from its settings, and exports their outputs."""
 
 from collections.abc import Sequence
 from typing import cast
@@ -9,20 +9,23 @@ from components.backup.component import Backup, BackupArgs, agent_name
 from components.galera import Cluster
 from components.galera.ordered import Galera
 from components.galera.tls import trusted_by_own_clients
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from settings import Settings
 from settings.model.backup import BackupStore
 
 
 def declare_backup(
-    ground: Ground, galera: Cluster, deployed: pulumi.StackReference, after: Sequence[pulumi.Resource] = ()
+    infra: Infrastructure,
+    galera: Cluster,
+    deployed: pulumi.StackReference,
+    after: Sequence[pulumi.Resource] = (),
 ) -> Backup | None:
-    """The agents beside all members, once these are Synced, and the stack's outputs of them.
+    """Declare the backup agents, which start once the members are Synced.
 
-    deployed: the stack as it was last. While backups are off it passes on where the store is, with the
-    password: what is in there stays readable. after: what the first backup should include.
+    deployed: the stack as last deployed. While backups are disabled, the repository's location and password
+    are carried over, so that it stays readable. after: resources that the first backup should include.
     """
-    settings, section = ground.settings, ground.settings.backup
+    settings, section = infra.settings, infra.settings.backup
     if not section.enabled:
         former = deployed.get_output("backup").apply(lambda last: {**last, "agents": []} if last else None)
         pulumi.export("backup", former)
@@ -30,7 +33,7 @@ def declare_backup(
         return None
     database = settings.database
     ordered = cast("Galera", galera)  # the settings refuse the other mode
-    carrying = [member.server.name for member in settings.members]
+    member_servers = [member.server.name for member in settings.members]
     store_host = section.to.server or settings.servers[0].name
     source = section.restore_from
     source_host = (source.server or settings.servers[0].name) if source and source.kind == "directory" else ""
@@ -38,30 +41,30 @@ def declare_backup(
         "backup",
         BackupArgs(
             cluster_name=database.cluster_name,
-            hosts=[ground.hosts[name] for name in carrying],
+            hosts=[infra.hosts[name] for name in member_servers],
             members=[member.name for member in settings.members],
             files=ordered.files,
             image=ordered.image,
-            tool_image=ground.pinned("backup", section.image),
-            agent_image=ground.pinned("backup-agent", section.agent_image),
-            store_image=ground.pinned("backup-store", section.store_image),
+            tool_image=infra.pinned("backup", section.image),
+            agent_image=infra.pinned("backup-agent", section.agent_image),
+            store_image=infra.pinned("backup-store", section.store_image),
             store=section.to,
-            store_host=ground.hosts[store_host],
-            managers=ground.managers,
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
+            store_host=infra.hosts[store_host],
+            managers=infra.managers,
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
             schedule=section.times[0],
             verify=section.times[1],
             keep=section.keep,
             memory_mb=section.memory_mb,
             password=section.password.get_secret_value() if section.password else None,
             former=deployed.get_output("backupPassword"),
-            authority=trusted_by_own_clients(ground),
+            authority=trusted_by_own_clients(infra),
             figures=settings.monitoring.enabled,
             source=source,
-            source_host=ground.hosts.get(source_host),
+            source_host=infra.hosts.get(source_host),
         ),
-        pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[galera, *after])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera, *after])),
     )
     _export(settings, backup, store_host, source_host)
     return backup

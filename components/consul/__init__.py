@@ -1,4 +1,4 @@
-"""Consul: an agent on every server, and the database's members behind one name."""
+"""Consul: an agent on every server, and one DNS name for the database's members."""
 
 from components.consul.component import Consul, declare_consul, named_in_certificates
 

@@ -1,4 +1,4 @@
-"""One Consul agent: its volume, its service on the server's own network, its proof."""
+"""One Consul agent: its volume, its service on the host network, and its readiness check."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -19,7 +19,7 @@ from components.consul.config import (
     derived_gossip_key,
     derived_uuid,
 )
-from components.ground import ServiceHost
+from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, SwarmService, SwarmServiceArgs, Volume, spec_digest
 from providers.consul import (
@@ -34,21 +34,21 @@ from providers.consul import (
 from providers.pki import Certificate
 from providers.ssh import SshInputs
 
-#: The user of the agents in the stock image.
+#: The uid that agents run as in the official image.
 _USER_ID = 100
 _VOLUME = "consul-data"
 
 
 @dataclass(frozen=True, kw_only=True)
 class ConsulAgentArgs:
-    """What all agents of one Consul have in common.
+    """The settings that all agents share.
 
-    servers: the hosts of those who vote. expected: how many of them elect the first leader.
-    members: the database's, by their servers.
+    servers: the hosts of the voting Consul servers. expected: how many of them elect the first leader.
+    members: the database members, by server name.
     managers: SSH to the swarm's managers. network_id: the swarm's host network.
-    seed: what tokens and the gossip key are derived from, a secret. token: the management token, a secret.
-    scripts: entrypoint and health check. recursors: none for those of each server.
-    metrics: whether Prometheus asks them.
+    seed: the secret from which tokens and the gossip key are derived. token: the management token, a secret.
+    scripts: entrypoint and health check. recursors: empty to use each server's own resolvers.
+    metrics: whether Prometheus scrapes the agents.
     """
 
     image: pulumi.Input[str]
@@ -69,13 +69,13 @@ class ConsulAgentArgs:
 
 
 class ConsulAgent(pulumi.ComponentResource):
-    """The agent of one server, seen to work before the next one is touched."""
+    """The agent on one server. It has to pass its readiness check before the next one changes."""
 
     working: WorkingAgent
     spec_digest: pulumi.Output[str]
-    """Changes when the agent has to be made anew."""
+    """Changes when the agent's container is recreated."""
     volume_id: pulumi.Output[str]
-    """Changes when its volume was lost and is made anew."""
+    """Changes when a lost volume is recreated."""
 
     def __init__(
         self, name: str, args: ConsulAgentArgs, host: ServiceHost, opts: pulumi.ResourceOptions | None = None
@@ -88,7 +88,7 @@ class ConsulAgent(pulumi.ComponentResource):
         volume = self._volume()
         service = self._service([*host.ready, volume, *before])
         self.spec_digest, self.volume_id = service.spec_digest, volume.id
-        self.working = self._proof(service)
+        self.working = self._readiness_check(service)
         self.register_outputs({"state": self.working.state})
 
     @property
@@ -215,7 +215,7 @@ class ConsulAgent(pulumi.ComponentResource):
             )
         )
 
-    def _proof(self, service: SwarmService) -> WorkingAgent:
+    def _readiness_check(self, service: SwarmService) -> WorkingAgent:
         args, host = self._args, self._host
         return WorkingAgent(
             f"{self._name}-working",

@@ -1,7 +1,7 @@
-"""Consul: an agent on every server, on the server's own network; the first three or five of them vote.
+"""Consul: an agent on every server's host network. The first three or five are voting Consul servers.
 
-Servers are made and changed one after another, each after the proof of the one before; then the ACL system is
-set up; then the clients follow, beside each other.
+Consul servers are created and changed one at a time, each after the previous one's readiness check. The ACL
+system is set up next, and then the clients start in parallel.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,7 +23,7 @@ from components.consul.config import (
     metrics_rules,
 )
 from components.galera import HEALTH_PORT, Cluster
-from components.ground import Ground, ServiceHost
+from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from providers.consul import (
     AclSystem,
@@ -45,15 +45,15 @@ _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "consul"
 
 @dataclass(frozen=True, kw_only=True)
 class ConsulArgs:
-    """What Consul is and where it runs.
+    """Consul's configuration and placement.
 
-    hosts: one for each agent, the Consul servers first. servers: how many of them vote, 3 or 5.
-    members: the database's, by their servers.
-    managers: SSH to the swarm's managers. swarm_id: the swarm.
-    recursors: whom Consul asks for other names; none for those of each server.
-    resolver: whether the servers' own resolvers ask Consul.
-    database: whatever has to be there before every member can be answered with.
-    metrics: whether Prometheus asks the agents.
+    hosts: one per agent, the Consul servers first. servers: how many of them vote, 3 or 5.
+    members: the database members, by server name.
+    managers: SSH to the swarm's managers.
+    recursors: upstream DNS servers; empty to use each server's own.
+    resolver: whether the servers' own resolvers query Consul.
+    database: resources to wait for before expecting every member in DNS.
+    metrics: whether Prometheus scrapes the agents.
     """
 
     image: pulumi.Input[str]
@@ -73,12 +73,12 @@ class ConsulArgs:
 
 
 class Consul(pulumi.ComponentResource):
-    """The agents, seen to work, with the database's members behind one name."""
+    """All agents. Ready when they work and the database's DNS name resolves to every member."""
 
     token: pulumi.Output[str]
     """The management token, a secret."""
     metrics_token: pulumi.Output[str]
-    """With which Prometheus asks the agents, where it does; a secret."""
+    """The token with which Prometheus scrapes the agents, a secret."""
     facts: pulumi.Output[Mapping[str, object]]
     """The stack's output: `datacenter`, `servers`, `leader`, `version`, `endpoints`, `httpPort` on each
     server's loopback address, `dns`."""
@@ -99,7 +99,7 @@ class Consul(pulumi.ComponentResource):
         clients = [
             self._agent(index, common, [acl, servers[-1]]) for index in range(args.servers, len(args.hosts))
         ]
-        working = self._proof([*servers, *clients], acl)
+        working = self._readiness_check([*servers, *clients], acl)
         self._resolvers(working)
         self.facts = self._facts(working)
         self.register_outputs({"facts": self.facts})
@@ -130,7 +130,7 @@ class Consul(pulumi.ComponentResource):
         )
 
     def _shared_files(self) -> list[SwarmFile]:
-        """What every agent is given alike."""
+        """The files that are the same for every agent."""
         files = {
             script: SwarmFileArgs(
                 path=f"{INSIDE}/{script}", content=(_SERVICE_FILES / script).read_text(), mode=0o555
@@ -151,7 +151,7 @@ class Consul(pulumi.ComponentResource):
         return made
 
     def _token(self, name: str, purpose: str, rules: str) -> AclToken:
-        """The public id is made of the seed as well, but tells nothing of it."""
+        """An ACL token. Its public accessor ID is also derived from the seed, but does not reveal it."""
         accessor = pulumi.Output.unsecret(self._derived(f"accessor of {purpose}"))
         return {"name": name, "rules": rules, "accessor": accessor, "secret": self._derived(purpose)}
 
@@ -172,7 +172,7 @@ class Consul(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=list(first)),
         )
 
-    def _proof(self, agents: Sequence[ConsulAgent], acl: AclSystem) -> WorkingConsul:
+    def _readiness_check(self, agents: Sequence[ConsulAgent], acl: AclSystem) -> WorkingConsul:
         args = self._args
         servers = args.hosts[: args.servers]
         return WorkingConsul(
@@ -197,7 +197,7 @@ class Consul(pulumi.ComponentResource):
         )
 
     def _resolvers(self, working: WorkingConsul) -> None:
-        """Last, so that no server asks an agent that does not answer yet."""
+        """Point the servers' resolvers at Consul. This comes last, so that none queries an unready agent."""
         args = self._args
         for host in args.hosts if args.resolver else ():
             ServerResolver(
@@ -235,14 +235,14 @@ class Consul(pulumi.ComponentResource):
 
 
 def named_in_certificates(settings: Settings) -> dict[str, str]:
-    """What all agents' certificates name, so that it stays while they run; nothing where Consul is off."""
+    """The names in the agents' certificates, which cannot change while they run. Empty without Consul."""
     consul = settings.consul
     return {"datacenter": consul.datacenter, "domain": consul.domain} if consul.enabled else {}
 
 
-def declare_consul(ground: Ground, galera: Cluster) -> Consul:
-    """Consul as the stack's settings say, and the outputs of it."""
-    settings, consul = ground.settings, ground.settings.consul
+def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
+    """Declare Consul from the stack's settings, and export its outputs."""
+    settings, consul = infra.settings, infra.settings.consul
     members = {
         member.server.name: DatabaseMember(
             name=member.name,
@@ -255,13 +255,13 @@ def declare_consul(ground: Ground, galera: Cluster) -> Consul:
     made = Consul(
         "consul",
         ConsulArgs(
-            image=ground.pinned("consul", consul.image),
-            hosts=[*ground.hosts.values()],
+            image=infra.pinned("consul", consul.image),
+            hosts=[*infra.hosts.values()],
             members=members,
             servers=consul.servers,
-            managers=ground.managers,
-            swarm_id=ground.swarm.swarm_id,
-            authority=ground.authority,
+            managers=infra.managers,
+            swarm_id=infra.swarm.swarm_id,
+            authority=infra.authority,
             datacenter=consul.datacenter,
             domain=consul.domain,
             ports=Ports(**consul.ports.model_dump()),
@@ -270,9 +270,9 @@ def declare_consul(ground: Ground, galera: Cluster) -> Consul:
             database=[galera],
             metrics=settings.monitoring.enabled,
         ),
-        ground.on_swarm,
+        infra.on_swarm,
     )
-    # The token opens everything in it.
+    # The management token grants full access.
     pulumi.export("consul", made.facts)
     pulumi.export("consulToken", pulumi.Output.secret(made.token))
     return made

@@ -1,4 +1,4 @@
-"""What an agent is told: its configuration, its secrets, and what each of its tokens may do."""
+"""A Consul agent's configuration, its secrets, and the ACL rules of its tokens."""
 
 import base64
 import hashlib
@@ -11,19 +11,19 @@ from typing import Any
 
 from settings.model.consul import DATABASE_SERVICE
 
-#: How many Consul servers elect the first leader: with three or five of them, the first three.
+#: How many Consul servers elect the first leader, even if there are five.
 FIRST_SERVERS = 3
 #: Where the files appear in the container.
 INSIDE = "/opt/galera-swarm"
 SECRETS_FILE = "/run/secrets/consul.json"
 KEY_FILE = "/run/secrets/consul-key.pem"
-#: Seconds between two questions to a member, and for its answer.
+#: Interval and timeout of a database member's health check.
 CHECK_INTERVAL, CHECK_TIMEOUT = "2s", "4s"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Ports:
-    """On the server's private address; `http` on its loopback address."""
+    """An agent's ports: `http` on the loopback address, the others on the server's private address."""
 
     dns: int
     http: int
@@ -34,7 +34,7 @@ class Ports:
 
 @dataclass(frozen=True, kw_only=True)
 class DatabaseMember:
-    """The member of the database on the agent's server: its name, its cluster's, its ports."""
+    """The database member on the agent's server."""
 
     name: str
     cluster: str
@@ -44,7 +44,7 @@ class DatabaseMember:
 
 @dataclass(frozen=True, kw_only=True)
 class AgentFacts:
-    """What tells one agent from another."""
+    """The settings that differ between agents."""
 
     node: str
     address: str
@@ -55,10 +55,10 @@ class AgentFacts:
 def agent_config(
     facts: AgentFacts, *, expected: int, datacenter: str, domain: str, ports: Ports, metrics: bool = False
 ) -> str:
-    """The agent's configuration without its secrets, as one canonical text.
+    """The agent's configuration without its secrets, as canonical JSON.
 
-    It names no peer: who they are lies in the agent's volume (`AgentVolume`).
-    metrics: answer Prometheus, too. Without it the text is what it was, so that no agent restarts.
+    It names no peers: they are stored in the agent's volume (`AgentVolume`).
+    metrics: also serve Prometheus. Without it the text is as in earlier releases, so that no agent restarts.
     """
     config: dict[str, Any] = {
         "node_name": facts.node,
@@ -84,7 +84,7 @@ def agent_config(
         "leave_on_terminate": False,
         "skip_leave_on_interrupt": True,
         "performance": {"raft_multiplier": 3, "leave_drain_time": "1s"},
-        # An answer is given from what this agent knows, also while there is no leader.
+        # DNS answers may be stale, so that they continue without a leader.
         "dns_config": {"only_passing": True, "allow_stale": True, "enable_truncate": True},
         "acl": {"enabled": True, "default_policy": "deny", "down_policy": "extend-cache"},
         "tls": _tls(),
@@ -97,7 +97,7 @@ def agent_config(
         config["bootstrap_expect"] = expected
         config["autopilot"] = {"cleanup_dead_servers": True}
     if metrics:
-        # Twice the time between two questions at least; figures without the server's name in each.
+        # Retention is at least twice the scrape interval. Metric names leave out the hostname.
         config["telemetry"] = {"prometheus_retention_time": "1m", "disable_hostname": True}
     if facts.member is not None:
         config["services"] = [_database(facts.member, facts.address)]
@@ -105,7 +105,7 @@ def agent_config(
 
 
 def agent_secrets(*, gossip_key: str, agent_token: str, dns_token: str) -> str:
-    """The part of the configuration that nobody else may read."""
+    """The secret part of the agent's configuration."""
     tokens = {
         "agent": agent_token,
         "config_file_service_registration": agent_token,
@@ -115,7 +115,7 @@ def agent_secrets(*, gossip_key: str, agent_token: str, dns_token: str) -> str:
 
 
 def agent_rules(node: str) -> str:
-    """An agent keeps its own node and the database's instance on it, and reads what others have."""
+    """ACL rules for an agent: write its own node and the database service, and read the others."""
     return (
         f'node "{node}" {{ policy = "write" }}\n'
         f'agent "{node}" {{ policy = "write" }}\n'
@@ -124,22 +124,22 @@ def agent_rules(node: str) -> str:
 
 
 def metrics_rules() -> str:
-    """What Prometheus may: ask each agent how it is."""
+    """ACL rules for Prometheus: read each agent's metrics."""
     return 'agent_prefix "" { policy = "read" }\n'
 
 
 def dns_rules() -> str:
-    """What everybody who can ask for a name may know."""
+    """ACL rules for DNS queries: read all nodes and services."""
     return 'node_prefix "" { policy = "read" }\nservice_prefix "" { policy = "read" }\n'
 
 
 def certificate_names(datacenter: str, domain: str, *, is_server: bool) -> list[str]:
-    """Names in an agent's certificate; the first is what makes others believe in a Consul server."""
+    """The names in an agent's certificate. Peers recognise a Consul server by the first."""
     return [f"{'server' if is_server else 'client'}.{datacenter}.{domain}", "localhost"]
 
 
 def derived_uuid(seed: str, purpose: str) -> str:
-    """A token, or its public id: the same for the same seed and purpose, and telling nothing of the seed."""
+    """A token or accessor ID, determined by seed and purpose. It does not reveal the seed."""
     return str(uuid.UUID(bytes=_derived(seed, purpose)[:16], version=4))
 
 
@@ -162,7 +162,7 @@ def _tls() -> Mapping[str, Any]:
             "verify_outgoing": True,
         },
         "internal_rpc": {"verify_server_hostname": True},
-        # Who has a token and trusts the authority may ask without a certificate of its own.
+        # HTTPS clients need a token and the CA certificate, but no client certificate.
         "https": {"verify_incoming": False},
     }
 

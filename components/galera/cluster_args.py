@@ -1,4 +1,4 @@
-"""What a Galera cluster is given, whichever mode it is in."""
+"""The arguments of a Galera cluster that both modes share."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -13,19 +13,19 @@ from settings.flavors import Name
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """What the cluster is, and whom it is managed by.
+    """The cluster's configuration.
 
-    name: the cluster's; members, services and volumes are called by it.
-    image: the flavor's stock image, such as MariaDB 10.6 or newer.
-    managers: SSH to the swarm's managers, asked in this order.
-    my_cnf: the user's own settings, checked against what the product owns.
-    options: further ones, as the environment of the members' scripts.
-    init_scripts: run once, at birth.
-    absent: members whose servers are gone for good, named by the operator and by nobody else.
-    upgrade_past: long-term releases of MariaDB that an upgrade may go past.
-    publish_health: open the members' health answer on their servers, for whoever asks from outside the
-        overlay network.
-    tls: what the members show their clients; None without TLS.
+    name: the prefix of member, service and volume names.
+    image: the flavor's official image, such as MariaDB 10.6 or newer.
+    managers: SSH to the swarm's managers, tried in this order.
+    my_cnf: the user's options, already checked against those that the product owns.
+    options: extra environment variables for the members' scripts.
+    init_scripts: run once, at the initial bootstrap.
+    absent: members whose servers are permanently lost. Only the operator can declare that.
+    upgrade_past: long-term releases of MariaDB that an upgrade may skip.
+    publish_health: publish the members' health port on their servers, for checks from outside the overlay
+    network.
+    tls: the members' TLS setup; None without TLS.
     backed_up: whether agents beside the members take backups (services/backup).
     """
 

@@ -14,7 +14,7 @@ from components.galera.ordered import Galera, GaleraArgs, volume_name
 from components.galera.places import SeatedService
 from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from providers.galera import InitScripts
 from settings import Settings, sizing
 from settings.binary_log import SERVER_ID_VARIABLE
@@ -23,50 +23,52 @@ from settings.existing import recorded_numbers
 #: Either mode; both have the same outputs.
 Cluster = Galera | HomogeneousGalera
 
-#: Where etcd answers its clients on the overlay network.
+#: etcd's client port on the overlay network.
 _ETCD_PORT = 2379
 
 
-def declare_database(ground: Ground, etcd: Etcd | None, after: Sequence[pulumi.Resource] = ()) -> Cluster:
-    """The cluster, on the servers of its members; in mode `homogeneous` it meets through etcd.
+def declare_database(
+    infra: Infrastructure, etcd: Etcd | None, after: Sequence[pulumi.Resource] = ()
+) -> Cluster:
+    """Declare the Galera cluster. In mode `homogeneous`, members discover each other through etcd.
 
-    after: no member is touched before these are there.
+    after: resources to wait for before any member changes.
     """
-    settings, cluster = ground.settings, _cluster(ground)
-    opts = pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[*after]))
+    settings, cluster = infra.settings, _cluster(infra)
+    opts = pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[*after]))
     if settings.database.mode == "ordered":
         args = GaleraArgs(
             cluster=cluster,
-            hosts=[ground.hosts[member.server.name] for member in settings.members],
+            hosts=[infra.hosts[member.server.name] for member in settings.members],
             port=settings.database.port,
             segments=segments_of_servers(settings),
             leaving=[
                 f"{cluster.name}-{number}"
                 for name, number in recorded_numbers(settings.records).items()
-                if name not in ground.hosts
+                if name not in infra.hosts
             ],
         )
         return Galera(cluster.name, args, opts)
-    door = _door(ground, etcd) if etcd is not None else None
-    seated = HomogeneousGaleraArgs(
-        cluster=cluster, services=_services(ground), etcd=door, environment=segment_template(settings)
+    etcd_access = _etcd_access(infra, etcd) if etcd is not None else None
+    homogeneous = HomogeneousGaleraArgs(
+        cluster=cluster, services=_services(infra), etcd=etcd_access, environment=segment_template(settings)
     )
-    return HomogeneousGalera(cluster.name, seated, opts)
+    return HomogeneousGalera(cluster.name, homogeneous, opts)
 
 
-def _cluster(ground: Ground) -> ClusterArgs:
-    settings, database = ground.settings, ground.settings.database
+def _cluster(infra: Infrastructure) -> ClusterArgs:
+    settings, database = infra.settings, infra.settings.database
     recorded = {SERVER_ID_VARIABLE: str(settings.server_id)} if settings.server_id else {}
     timeouts = galera_environment(database, wan=bool(segments_of_servers(settings)))
     return ClusterArgs(
         name=database.cluster_name,
-        image=ground.pinned("database", database.effective_image),
+        image=infra.pinned("database", database.effective_image),
         flavor=database.flavor,
-        managers=ground.managers,
-        network_id=ground.network.network_id,
-        search_domains=ground.search_domains,
+        managers=infra.managers,
+        network_id=infra.network.network_id,
+        search_domains=infra.search_domains,
         my_cnf=settings.my_cnf,
-        options={**database.environment(), **_sizes(ground), **recorded, **timeouts},
+        options={**database.environment(), **_sizes(infra), **recorded, **timeouts},
         memory_mb=database.memory_mb,
         init_scripts=_init_scripts(settings),
         absent=database.absent,
@@ -74,22 +76,22 @@ def _cluster(ground: Ground) -> ClusterArgs:
         publish_health=settings.consul.enabled,
         root_password=database.root_password.get_secret_value() if database.root_password else None,
         monitor_password=database.monitor_password.get_secret_value() if database.monitor_password else None,
-        tls=member_tls(ground),
+        tls=member_tls(infra),
         backed_up=settings.backup.enabled,
     )
 
 
-def _sizes(ground: Ground) -> Mapping[str, pulumi.Input[str]]:
-    """Those of existing servers are known only after their survey."""
-    config = ground.settings.config
-    if ground.hardware is None:
+def _sizes(infra: Infrastructure) -> Mapping[str, pulumi.Input[str]]:
+    """The sizing variables. For existing servers, their values are known only after the survey."""
+    config = infra.settings.config
+    if infra.hardware is None:
         return sizing.environment(config)
-    measured = ground.hardware.apply(lambda found: sizing.environment(config, found))
+    measured = infra.hardware.apply(lambda found: sizing.environment(config, found))
     return {name: measured.apply(itemgetter(name)) for name in sizing.environment(config)}
 
 
 def _init_scripts(settings: Settings) -> InitScripts:
-    """Of several databases none is the plain one: `settings` refuses a script that would need to know it."""
+    """Scripts get a default database only if exactly one is declared; `settings` refuses any that need it."""
     database = settings.database
     declared = [
         (one.name, one.charset, one.effective_collation(database.flavor)) for one in database.databases
@@ -101,25 +103,25 @@ def _init_scripts(settings: Settings) -> InitScripts:
     )
 
 
-def _services(ground: Ground) -> list[SeatedService]:
-    settings = ground.settings
+def _services(infra: Infrastructure) -> list[SeatedService]:
+    settings = infra.settings
     is_persistent = settings.database.storage == "persistent"
     return [
         SeatedService(
             service=service,
             port=port,
-            hosts=[ground.hosts[member.server.name] for member in members],
+            hosts=[infra.hosts[member.server.name] for member in members],
             volume=volume_name(service) if is_persistent else None,
         )
         for (service, port), members in groupby(settings.members, lambda one: (one.service, one.port))
     ]
 
 
-def _door(ground: Ground, etcd: Etcd) -> EtcdDoor:
-    """On the overlay network, where etcd's members have names that their certificates carry."""
-    name = ground.settings.database.cluster_name
-    client = ground.authority.issue(
-        f"{name}-etcd-client", common_name=f"{name} members", usages=["client"], opts=ground.on_swarm
+def _etcd_access(infra: Infrastructure, etcd: Etcd) -> EtcdDoor:
+    """How members reach etcd: over the overlay network, by the names in etcd's certificates."""
+    name = infra.settings.database.cluster_name
+    client = infra.authority.issue(
+        f"{name}-etcd-client", common_name=f"{name} members", usages=["client"], opts=infra.on_swarm
     )
     return EtcdDoor(
         endpoints=",".join(f"{peer['name']}:{_ETCD_PORT}" for peer in etcd.peers),

@@ -1,10 +1,10 @@
-"""What members are told when the cluster spans several datacenters."""
+"""The Galera segments of members in a cluster that spans several datacenters."""
 
 from collections.abc import Mapping
 
 from settings import Settings, datacenters
 
-#: Homogeneous members learn the segments of this many servers at a time, so that growth restarts none.
+#: The template covers servers in blocks of this size, so that a scale-up within a block restarts no member.
 _STEP = 8
 
 
@@ -20,7 +20,7 @@ def segment_variable(segments: Mapping[str, int], server: str) -> dict[str, str]
 
 
 def segment_template(settings: Settings) -> dict[str, str]:
-    """The same for a service whose tasks run on many servers: the swarm fills it in for each task."""
+    """The environment of a service with tasks on many servers, as a template that Swarm expands per task."""
     servers, segments = settings.config.servers, datacenters.segments(settings.config)
     if not segments:
         return {}

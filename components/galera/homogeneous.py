@@ -1,9 +1,8 @@
-"""A homogeneous Galera cluster: services of many equal tasks whose members find each other through etcd.
+"""A homogeneous Galera cluster: services of identical tasks, whose members find each other through etcd.
 
-Each member has a seat, a server on which a task of its service may run. Seats are taken one wave after
-another, each followed by the proof that its member is Synced, and given up one by one from the top. A change
-of the spec is rolled by the swarm itself, which waits for each task to be well: here a member is well once it
-is Synced.
+Each member has a seat: a node label that lets a task of its service run on that server. Seats are added in
+batches, each after the previous members are Synced, and removed one at a time from the last. Swarm itself
+rolls out a change of the spec and waits for each task to be healthy, which here means Synced.
 """
 
 from collections.abc import Mapping, Sequence
@@ -43,9 +42,9 @@ from providers.galera import (
     seat_label,
 )
 
-#: Until a member was Synced once, its health check may fail for as long as this: time for a very large SST.
+#: How long the health check may fail before a member is first Synced: enough for a very large SST.
 _START_PERIOD = "168h"
-#: Only the first success counts, for the swarm's next step: a busy host that is late ends nobody.
+#: Only the first success matters, to let Swarm continue. A slow check on a busy host must not kill a member.
 _ONCE_SYNCED = Health(
     command=[f"{INSIDE}/health"], interval="5s", timeout="1m", start_period=_START_PERIOD, retries=100_000
 )
@@ -53,9 +52,9 @@ _ONCE_SYNCED = Health(
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdDoor:
-    """How members reach etcd. endpoints: `address:port` of each of its members, joined by commas.
+    """How members reach etcd. endpoints: comma-separated `address:port` of etcd's members.
 
-    ends: the certificate that they show it.
+    ends: the expiry of the client certificate.
     """
 
     endpoints: pulumi.Input[str]
@@ -68,9 +67,9 @@ class EtcdDoor:
 
 @dataclass(frozen=True, kw_only=True)
 class HomogeneousGaleraArgs:
-    """services: the first one is where the cluster is born. etcd: None for a standalone member.
+    """services: the first one bootstraps the cluster. etcd: None for a standalone member.
 
-    environment: further variables, which may be templates of the swarm.
+    environment: extra variables, which may be Swarm templates.
     """
 
     cluster: ClusterArgs
@@ -80,7 +79,7 @@ class HomogeneousGaleraArgs:
 
 
 class HomogeneousGalera(pulumi.ComponentResource):
-    """The members, each seen Synced. Its outputs are those of `Galera`."""
+    """Ready when every member is Synced. Has the same outputs as `Galera`."""
 
     cluster_uuid: pulumi.Output[str]
     exchange_token: pulumi.Output[str]
@@ -99,9 +98,9 @@ class HomogeneousGalera(pulumi.ComponentResource):
         super().__init__("galera-swarm:galera:HomogeneousCluster", name, None, opts)
         self._name, self._args, self.image = name, args, args.cluster.image
         self._places = places_of(args.services)
-        taken = tried(name, args.cluster, self._volumes(), parent=self)
+        validated = tried(name, args.cluster, self._volumes(), parent=self)
         files = member_files(
-            name, args.cluster, parent=self, tried=taken, instead=["etcd"] if args.etcd else []
+            name, args.cluster, parent=self, tried=validated, instead=["etcd"] if args.etcd else []
         )
         self.root_password, self.exchange_token = files.root_password, files.exchange_token
         self._files = [*files.files, *self._etcd_files(files)]
@@ -120,8 +119,8 @@ class HomogeneousGalera(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self),
         )
         hosts, tls = [place.host for place in self._places], args.cluster.tls
-        certificates = self._with_that_of_etcd(tls).laid_on(hosts, self) if tls else []
-        self._seat_all([*self._steady_engines([root, taken]), *certificates])
+        certificates = self._with_etcd_certificate(tls).laid_on(hosts, self) if tls else []
+        self._seat_all([*self._steady_engines([root, validated]), *certificates])
         last = self.synced[-1]
         self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
         self.endpoints = pulumi.Output.all(*[place.host.private_ip for place in self._places]).apply(
@@ -135,33 +134,35 @@ class HomogeneousGalera(pulumi.ComponentResource):
     def _seat_all(self, engines: Sequence[pulumi.Resource]) -> None:
         self.synced = []
         services = self.services = dict[str, SwarmService]()
-        birth: ClusterBirth | None = None
+        bootstrap: ClusterBirth | None = None
         seat: MemberSeat | None = None
-        for wave in waves(len(self._places)):
+        for batch in waves(len(self._places)):
             before = list(self.synced)
-            for place in self._places[wave.start : wave.stop]:
+            for place in self._places[batch.start : batch.stop]:
                 if place.of.service not in services:
                     services[place.of.service] = self._service(place.of, [*engines, *before])
                 service = services[place.of.service]
                 seat = self._seat(place, [service, *before, *([seat] if seat else [])])
-                if birth is None:
-                    birth = self._birth(seat)
-                    self.cluster_uuid = birth.cluster_uuid
-                self.synced.append(self._proof(place, service, birth, [seat, self._absent, *before]))
+                if bootstrap is None:
+                    bootstrap = self._initial_bootstrap(seat)
+                    self.cluster_uuid = bootstrap.cluster_uuid
+                self.synced.append(
+                    self._readiness_check(place, service, bootstrap, [seat, self._absent, *before])
+                )
 
-    def _with_that_of_etcd(self, tls: MemberTls) -> MemberTls:
-        """The certificate of etcd's client lies with the others: its renewal restarts nobody either."""
+    def _with_etcd_certificate(self, tls: MemberTls) -> MemberTls:
+        """Add etcd's client certificate to the TLS volume, so that renewing it restarts no member."""
         etcd = self._args.etcd
         if etcd is None:
             return tls
-        of_etcd = {
+        etcd_files = {
             "etcd.pem": pulumi.Output.concat(etcd.certificate, etcd.private_key),
             "etcd-authority.pem": etcd.authority,
         }
-        return replace(tls, files={**tls.files, **of_etcd})
+        return replace(tls, files={**tls.files, **etcd_files})
 
     def _etcd_files(self, files: MemberFiles) -> list[SwarmFile]:
-        """For members without a place for certificates."""
+        """etcd's client certificate as swarm files, for members without a TLS volume."""
         etcd, child = self._args.etcd, pulumi.ResourceOptions(parent=self)
         if etcd is None or self._args.cluster.tls is not None:
             return []
@@ -173,7 +174,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         ]
 
     def _steady_engines(self, before: Sequence[pulumi.Resource]) -> list[pulumi.Resource]:
-        """Engine settings, one server after another: an engine that restarts takes its members with it."""
+        """Apply Docker settings one server at a time, since restarting the daemon restarts its members."""
         done = list(before)
         hosts = {place.host.hostname: place.host for place in self._places}
         for hostname, host in hosts.items():
@@ -187,7 +188,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
     def _steady(self, place: Place, engine: EngineSettings) -> SyncedMember:
         return SyncedMember(
             f"{place.member}-steady",
-            replace(self._proven(place), triggers=[engine.restart_key]),
+            replace(self._check_args(place), triggers=[engine.restart_key]),
             pulumi.ResourceOptions(parent=self, depends_on=[engine]),
         )
 
@@ -261,7 +262,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             for place in self._places
         ]
 
-    def _birth(self, seat: MemberSeat) -> ClusterBirth:
+    def _initial_bootstrap(self, seat: MemberSeat) -> ClusterBirth:
         args = self._args
         return ClusterBirth(
             f"{self._name}-birth",
@@ -276,14 +277,14 @@ class HomogeneousGalera(pulumi.ComponentResource):
             ),
         )
 
-    def _proof(
-        self, place: Place, service: SwarmService, birth: ClusterBirth, before: Sequence[pulumi.Resource]
+    def _readiness_check(
+        self, place: Place, service: SwarmService, bootstrap: ClusterBirth, before: Sequence[pulumi.Resource]
     ) -> SyncedMember:
         return SyncedMember(
             f"{place.member}-synced",
             replace(
-                self._proven(place),
-                cluster_uuid=birth.cluster_uuid,
+                self._check_args(place),
+                cluster_uuid=bootstrap.cluster_uuid,
                 if_there=False,
                 triggers=[
                     *(service.service_id, service.spec_digest, place.host.node_id, place.host.shape),
@@ -295,12 +296,13 @@ class HomogeneousGalera(pulumi.ComponentResource):
         )
 
     def _renewals(self) -> list[pulumi.Input[str]]:
-        """Changes after which nobody restarts, and members that nobody believed find together again."""
+        """Certificate renewals. They restart nothing but let rejected members rejoin, so recheck
+        readiness."""
         tls, etcd = self._args.cluster.tls, self._args.etcd
         return [*tls.triggers, *([etcd.ends] if etcd else [])] if tls else []
 
-    def _proven(self, place: Place) -> SyncedMemberArgs:
-        """What every proof of a member is given; before the birth, nothing to wait for is fine."""
+    def _check_args(self, place: Place) -> SyncedMemberArgs:
+        """The common arguments of a member's readiness checks. These pass if it does not exist yet."""
         args = self._args
         return SyncedMemberArgs(
             ssh=place.host.ssh,

@@ -1,4 +1,4 @@
-"""Everything that the members' image is given, in both modes: scripts, the user's settings, passwords."""
+"""The files in a member's container, in both modes: scripts, the user's my.cnf and passwords."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -13,15 +13,15 @@ from components.swarm_file import SwarmFile, SwarmFileArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from settings.flavors import Name
 
-#: Where the scripts lie inside the container, once PROGRAM, with which it starts, has unpacked them.
+#: The container starts PROGRAM, which unpacks the scripts into INSIDE.
 INSIDE = "/opt/galera-swarm"
 PROGRAM = f"{INSIDE}.sh"
-#: Directories with a flavor's own scripts; MariaDB's are the ones that others stand in the place of.
-_OF_FLAVOR: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
+#: Directories with a flavor's own scripts, which override MariaDB's.
+_FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
 _SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "galera"
-#: How a member starts where backups are taken.
-_BESIDE = _SCRIPTS.parent / "backup" / "member" / "beside"
-#: Tries a configuration. Members go without it, so that a change of it restarts none.
+#: The entrypoint of members that have backups.
+_BACKUP_ENTRYPOINT = _SCRIPTS.parent / "backup" / "member" / "beside"
+#: The script that validates a configuration. It is not shipped to members, so editing it restarts none.
 TRIAL = "trial"
 
 
@@ -33,7 +33,7 @@ class MemberFiles:
     root_password: pulumi.Output[str]
     exchange_token: pulumi.Output[str]
     salt: pulumi.Output[str]
-    """For further secret files of the same members."""
+    """The salt for additional secret files of these members."""
 
 
 def member_files(
@@ -44,12 +44,11 @@ def member_files(
     tried: pulumi.Resource,
     instead: Sequence[str] = (),
 ) -> MemberFiles:
-    """The files of the members of one cluster.
+    """Declare the files of a cluster's members.
 
-    tried: the proof that the server takes `cluster.my_cnf`. One that it refuses is not made a file, so that
-        whoever takes it back finds everything as it was.
-    instead: directories below `services/galera` whose scripts come on top of the others, or in the place of
-        those of the same name.
+    tried: the check that mariadbd accepts `cluster.my_cnf`. A refused one never becomes a Docker config, so
+    reverting the setting leaves everything as it was.
+    instead: directories below `services/galera` whose scripts are added, or override those of the same name.
     """
     child = pulumi.ResourceOptions(parent=parent)
 
@@ -63,7 +62,10 @@ def member_files(
     texts, start = script_texts(cluster.flavor, instead), "entrypoint"
     del texts[TRIAL]
     if cluster.backed_up:
-        texts, start = {**texts, _BESIDE.name: _shipped(_BESIDE)}, _BESIDE.name
+        texts, start = (
+            {**texts, _BACKUP_ENTRYPOINT.name: _shipped(_BACKUP_ENTRYPOINT)},
+            _BACKUP_ENTRYPOINT.name,
+        )
     files = [
         SwarmFile(
             f"{name}-scripts",
@@ -88,10 +90,10 @@ def member_files(
 
 
 def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
-    """Everything in `services/galera`, by name and without comments; see `member_files`."""
+    """The scripts in `services/galera` by name, without comments. See `member_files` for `instead`."""
     scripts = {
         script.name: script
-        for directory in (_SCRIPTS, *(_SCRIPTS / one for one in (*_OF_FLAVOR[flavor], *instead)))
+        for directory in (_SCRIPTS, *(_SCRIPTS / one for one in (*_FLAVOR_DIRECTORIES[flavor], *instead)))
         for script in directory.iterdir()
         if script.is_file() and script.suffix != ".md"
     }
@@ -103,7 +105,7 @@ def _shipped(script: Path) -> str:
 
 
 def container_user(flavor: Name) -> str | None:
-    """As whom the members' entrypoint starts, where the image would not have it start as root."""
+    """The user for the entrypoint, if the image would not start it as root."""
     return "0" if flavor == "percona-xtradb-cluster" else None
 
 
@@ -114,7 +116,7 @@ def secret_file(
     salt: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
 ) -> SwarmFile:
-    """A secret of the members, such as `root_password`, where they look for it."""
+    """A secret of the members, such as `root_password`, at the path where their scripts read it."""
     return SwarmFile(
         f"{name}-{role.replace('_', '-')}",
         SwarmFileArgs(path=f"/run/secrets/galera_{role}", content=content, mode=0o400, salt=salt),

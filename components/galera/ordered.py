@@ -1,7 +1,7 @@
-"""An ordered Galera cluster: one pinned service for each server, made one after another.
+"""An ordered Galera cluster: a service per member, each pinned to a server.
 
-The chain is the same for a first start, a rolling change and a scale-up: a service, then the proof over SQL
-that its member is Synced in the cluster born with this stack, then the next wave of services (turns.py).
+The first start, a rolling change and a scale-up use the same steps: update a service, check over SQL that its
+member is Synced and has this stack's cluster UUID, then continue with the next batch (turns.py).
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,8 +14,8 @@ from components.galera.datacenters import segment_variable
 from components.galera.member_files import PROGRAM, container_user, member_files
 from components.galera.trial import tried
 from components.galera.turns import Turns
-from components.ground import ServiceHost
 from components.host import EngineSettings
+from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile
 from components.swarm_service import NO_HEALTH_CHECK, Port, SwarmService, SwarmServiceArgs, Volume
 from providers.galera import (
@@ -30,16 +30,16 @@ from providers.galera import (
     SyncedMemberArgs,
 )
 
-#: Where a member tells whether clients may be sent to it (services/galera/lb-health).
+#: The port on which a member reports whether it can serve clients (services/galera/lb-health).
 HEALTH_PORT = 9200
 
 
 @dataclass(frozen=True, kw_only=True)
 class GaleraArgs:
-    """hosts: one for each member, the first member first. port: on each of them, for SQL.
+    """hosts: one per member, in order. port: the SQL port on each host.
 
     segments: the Galera segment of each host by its name; empty in one datacenter.
-    leaving: members that this run removes at its end. Nobody waits for them, since they may be dead.
+    leaving: members that this run removes at its end. Nothing waits for them, since they may be dead.
     """
 
     cluster: ClusterArgs
@@ -50,10 +50,10 @@ class GaleraArgs:
 
 
 class Galera(pulumi.ComponentResource):
-    """The members, each seen Synced."""
+    """Ready when every member is Synced."""
 
     cluster_uuid: pulumi.Output[str]
-    """History UUID given to the cluster at its birth."""
+    """The UUID assigned at the initial bootstrap."""
     exchange_token: pulumi.Output[str]
     root_password: pulumi.Output[str]
     """Password of root, a secret."""
@@ -65,16 +65,16 @@ class Galera(pulumi.ComponentResource):
     services: dict[str, SwarmService]
     """The members' services by their names in the swarm."""
     synced: list[SyncedMember]
-    """The proofs, in the order of the members."""
+    """The readiness checks, in the order of the members."""
     image: pulumi.Input[str]
     files: list[SwarmFile]
-    """What every member is given, for whoever has to work as a member does."""
+    """The members' configs and secrets, for containers that need the same ones."""
 
     def __init__(self, name: str, args: GaleraArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:galera:Cluster", name, None, opts)
         self._name, self._args, self.image = name, args, args.cluster.image
-        taken = tried(name, args.cluster, self._volumes(), parent=self)
-        files = member_files(name, args.cluster, parent=self, tried=taken)
+        validated = tried(name, args.cluster, self._volumes(), parent=self)
+        files = member_files(name, args.cluster, parent=self, tried=validated)
         self.root_password, self.files = files.root_password, files.files
         self.exchange_token = files.exchange_token
         self.synced, self.services = [], {}
@@ -91,20 +91,20 @@ class Galera(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self),
         )
         gone = {index for index in range(len(args.hosts)) if self._member(index) in args.cluster.absent}
-        turns = Turns(len(args.hosts), taken.writer.apply(self._index), gone)
-        made: dict[int, pulumi.Output[str]] = {}
+        turns = Turns(len(args.hosts), validated.writer.apply(self._index), gone)
+        service_ids: dict[int, pulumi.Output[str]] = {}
         tls = args.cluster.tls
         for index in range(len(args.hosts)):
             ahead = turns.ahead(index, self.synced)
-            engine = self._engine(index, [root, taken, ahead])
-            laid = tls.laid_on([args.hosts[index]], self) if tls else []
-            service = self._service(index, [ahead, turns.just_before(index, made), engine, *laid])
-            made[index] = service.service_id
+            engine = self._engine(index, [root, validated, ahead])
+            tls_files = tls.laid_on([args.hosts[index]], self) if tls else []
+            service = self._service(index, [ahead, turns.just_before(index, service_ids), engine, *tls_files])
+            service_ids[index] = service.service_id
             self.services[self._member(index)] = service
             if index == 0:
-                birth = self._birth(turns.unless_born(service))
-                self.cluster_uuid = birth.cluster_uuid
-            self.synced.append(self._proof(index, engine, service, birth, [absent, ahead]))
+                bootstrap = self._initial_bootstrap(turns.unless_born(service))
+                self.cluster_uuid = bootstrap.cluster_uuid
+            self.synced.append(self._readiness_check(index, engine, service, bootstrap, [absent, ahead]))
         last = self.synced[-1]
         self.size, self.state, self.version = cluster_size(self.synced), last.state, last.version
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
@@ -173,7 +173,7 @@ class Galera(pulumi.ComponentResource):
             for index, host in enumerate(self._args.hosts)
         ]
 
-    def _birth(self, first: pulumi.Input[pulumi.Resource]) -> ClusterBirth:
+    def _initial_bootstrap(self, first: pulumi.Input[pulumi.Resource]) -> ClusterBirth:
         args = self._args
         return ClusterBirth(
             f"{self._name}-birth",
@@ -183,18 +183,18 @@ class Galera(pulumi.ComponentResource):
                 cluster_name=args.cluster.name,
                 init_scripts=args.cluster.init_scripts,
             ),
-            # It looks into every server, and they may become ready minutes apart.
+            # It inspects every server, and they may become ready minutes apart.
             pulumi.ResourceOptions(
                 parent=self, depends_on=[first, *(one for host in args.hosts for one in host.ready)]
             ),
         )
 
-    def _proof(
+    def _readiness_check(
         self,
         index: int,
         engine: EngineSettings,
         service: SwarmService,
-        birth: ClusterBirth,
+        bootstrap: ClusterBirth,
         before: Sequence[pulumi.Input[pulumi.Resource]],
     ) -> SyncedMember:
         args, host, member = self._args, self._args.hosts[index], self._member(index)
@@ -207,7 +207,7 @@ class Galera(pulumi.ComponentResource):
                 service=member,
                 port=args.port,
                 cluster_name=args.cluster.name,
-                cluster_uuid=birth.cluster_uuid,
+                cluster_uuid=bootstrap.cluster_uuid,
                 password=self.root_password,
                 triggers=[
                     *(service.service_id, service.spec_digest),
@@ -222,17 +222,17 @@ class Galera(pulumi.ComponentResource):
 
 
 def cluster_size(proofs: Sequence[SyncedMember]) -> pulumi.Output[int]:
-    """Members of the cluster, as the one that came last saw them.
+    """The cluster size that the readiness checks (`proofs`) saw, at most the number of members.
 
-    Whoever leaves does so after every proof, so that a proof may have counted those, too.
+    Members are removed only after all checks, so a check may have counted some that are leaving.
     """
-    return pulumi.Output.all(*[proof.size for proof in proofs]).apply(
+    return pulumi.Output.all(*[check.size for check in proofs]).apply(
         lambda seen: min(max(map(int, seen)), len(proofs))
     )
 
 
 def member_ports(port: int, *, publish_health: bool) -> list[Port]:
-    """What a member opens on its server."""
+    """The ports that a member publishes on its server."""
     health = [Port(target=HEALTH_PORT, published=HEALTH_PORT)] if publish_health else []
     return [Port(target=3306, published=port), *health]
 

@@ -1,9 +1,9 @@
-"""The seats of a homogeneous cluster: servers that tasks of a service may run on, and members by name."""
+"""The seats of a homogeneous cluster. A seat is a server on which one task of a service may run."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from components.ground import ServiceHost
+from components.infrastructure import ServiceHost
 from providers.galera import seated_name
 
 
@@ -19,7 +19,7 @@ class SeatedService:
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """A seat, and whose it is. rank: from 1, among those of its service."""
+    """A seat and its service (`of`). rank: its position among that service's seats, from 1."""
 
     of: SeatedService
     host: ServiceHost
@@ -31,5 +31,5 @@ class Place:
 
 
 def places_of(services: Sequence[SeatedService]) -> list[Place]:
-    """All seats in the order in which they are taken."""
+    """All seats, in the order in which they are filled."""
     return [Place(of=one, host=host, rank=rank) for one in services for rank, host in enumerate(one.hosts, 1)]

@@ -1,7 +1,7 @@
-"""Several scripts of one service as one script, which lays them down and becomes one of them.
+"""Bundles a service's scripts into one self-extracting script.
 
-Each Docker config is two resources of the stack, and each resource costs time in every run. By themselves the
-members' scripts would be two fifths of all.
+Each Docker config is two Pulumi resources, and each resource slows every run. Unbundled, the members' scripts
+would be two fifths of all resources.
 """
 
 from collections.abc import Mapping
@@ -11,17 +11,16 @@ from shlex import quote
 
 
 class BundleError(ValueError):
-    """A script that would not arrive as it is."""
+    """A script cannot be bundled unchanged."""
 
 
 def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
-    """The text of a bash script that writes `scripts` (name to text) below `into` and becomes one, `start`.
+    """A bash script that writes `scripts` (name to text) below `into`, then executes the one named `start`.
 
-    It needs bash and coreutils alone. The same scripts make the same text on any machine: its digest decides
-    whether running containers have to be made anew, and compressed data differs from one zlib to the next.
+    It needs only bash and coreutils. It is not compressed, because its digest decides whether containers are
+    recreated, and compressed data differs between zlib versions.
 
-    Raises:
-        BundleError: a text does not end with a newline, or holds the line that marks its end.
+    Raises BundleError if a text does not end with a newline, or contains its own end marker.
     """
     paths = {name: quote(f"{into}/{name}") for name in sorted(scripts)}
     directories = sorted({quote(f"{into}/{name}".rpartition("/")[0]) for name in scripts})

@@ -1,4 +1,4 @@
-"""Databases, users and grants that the config asks for, kept so by every later change."""
+"""The databases, users and grants that the configuration declares."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -15,9 +15,9 @@ from settings.model.database import DatabaseUser as UserConfig
 
 @dataclass(frozen=True, kw_only=True)
 class SqlObjectsArgs:
-    """What has to be there, and the servers through which SQL is reached, tried in order.
+    """The objects to create. servers: through which SQL is run, tried in order.
 
-    cluster: with which all of it goes; so a cluster that does not answer any more can still be destroyed.
+    cluster: the objects are `deleted_with` it, so that an unreachable cluster can still be destroyed.
     """
 
     cluster: pulumi.Resource

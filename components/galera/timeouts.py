@@ -19,11 +19,11 @@ _WAN = {"evs.send_window": "512", "evs.user_send_window": "256"}
 
 #: The members' own watchdogs must not act before Galera does, which is then 3.5 s later.
 _PATIENT_WATCHDOGS = {
-    # For a peer to connect and to answer: enough to resend a lost SYN, which takes a second.
+    # For a peer to connect and answer: enough to resend a lost SYN, which takes a second.
     "GALERA_EXTRA_ANSWER_SECONDS": "2",
     # Until a writer that does not answer counts as gone.
     "GALERA_EXTRA_SILENCE_SECONDS": "4",
-    # Of 0.6 s each, before every step against a stall: all members stand still until a dead one is evicted.
+    # Samples of 0.6 s before each step against a stall: all members stall until a dead one is evicted.
     "GALERA_EXTRA_STALL_SAMPLES": "6",
 }
 

@@ -1,4 +1,4 @@
-"""The members' configuration, tried before any member is given it."""
+"""Validates the members' configuration by starting a throwaway server with it, before any member changes."""
 
 from collections.abc import Sequence
 
@@ -12,17 +12,17 @@ from providers.galera.tried_configuration import WITHOUT_TLS
 from settings.flavors import Name
 from settings.sizing import GCACHE, REDO_LOG
 
-#: The scripts that write a configuration, and make data.
+#: The scripts that write a configuration and initialise a data directory.
 _NEEDED = ("member.sh", "flavor.sh", "server.sh", "birth.sh", "scripts.sh")
-#: The server has to start, not to work: there may be little memory beside the member that runs.
+#: The server only has to start, and the running member may leave little memory.
 _BUFFER_POOL_MB = 32
 
 
 def tried(
     name: str, cluster: ClusterArgs, members: Sequence[MemberVolume], parent: pulumi.Resource
 ) -> TriedConfiguration:
-    """The proof that the server takes it: whatever starts or restarts a member has to wait for that."""
-    # Derived files would take gigabytes beside those of the running member.
+    """The check that mariadbd accepts the configuration. Whatever (re)starts a member must depend on it."""
+    # With derived sizes, these files would take gigabytes beside those of the running member.
     options = {name: value for name, value in cluster.options.items() if name not in (REDO_LOG, GCACHE)}
     settings = {"GALERA_CLUSTER_NAME": "trial", "GALERA_MEMBER": "trial", **options}
     return TriedConfiguration(
@@ -43,6 +43,6 @@ def tried(
 
 
 def trial_scripts(flavor: Name) -> str:
-    """One script that does the trial inside the image (services/galera/trial)."""
+    """The bundle that runs the validation inside the image (services/galera/trial)."""
     texts = script_texts(flavor)
     return bundle({name: texts[name] for name in (TRIAL, *_NEEDED)}, into=INSIDE, start=TRIAL)

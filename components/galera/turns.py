@@ -1,7 +1,7 @@
-"""In which order members are started and changed: wave after wave, and whoever takes the writes goes last.
+"""The order in which members start and change: in batches, with the writer last.
 
-So the writes move once, to a member that has had its change. Who takes them is known only while the engine
-runs, and so is the order: what a resource waits for is itself a value that is waited for.
+That way writes move only once, to a member that has already changed. The writer is known only while Pulumi
+runs, so the dependencies are themselves outputs.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -11,37 +11,37 @@ import pulumi
 
 
 def waves(members: int, cluster: int = 0) -> list[range]:
-    """Places of the members that may start, or be changed, at the same time: 1, 1, 2, 4, …
+    """The batches of member positions that may start or change together, of sizes 1, 1, 2, 4, …
 
-    Each Synced member can be a donor, so waves double; never more at once than the quorum can lose, because a
-    rolling change walks the same waves. cluster: its size, where not all of it goes in these waves.
+    Each Synced member can be a donor, so batches double. None exceeds what the quorum can lose, because a
+    rolling change uses the same batches. cluster: the cluster's size, if it is larger than `members`.
     """
     tolerance = max(1, (max(members, cluster) - 1) // 2)
-    made: list[range] = []
+    batches: list[range] = []
     start = 0
     while start < members:
         width = min(max(1, start), tolerance, members - start)
-        made.append(range(start, start + width))
+        batches.append(range(start, start + width))
         start += width
-    return made
+    return batches
 
 
 def turns(members: int, last: int | None, gone: Collection[int] = ()) -> list[list[int]]:
-    """Indices of the members in their waves. The last one goes alone; None before there is a cluster.
+    """The member indices in batches. last: the writer, which goes alone; None before the cluster exists.
 
-    gone: members that nobody will see again. The others do not wait for them. Each of them goes alone, too:
-        one that is back all the same counts in the quorum.
+    gone: permanently lost members, which the others do not wait for. Each also goes alone, since it counts in
+    the quorum if it does come back.
     """
     behind = [] if last is None else [*({last} - {*gone}), *sorted(gone)]
     others = [index for index in range(members) if index not in behind]
-    made = [others[wave.start : wave.stop] for wave in waves(len(others), members)]
-    return [*made, *([index] for index in behind)]
+    batches = [others[batch.start : batch.stop] for batch in waves(len(others), members)]
+    return [*batches, *([index] for index in behind)]
 
 
 class Turns:
-    """What each member waits for, as something to put into `depends_on`.
+    """What each member waits for, as values for `depends_on`.
 
-    last: index of the one that takes the writes. Others may be named here before they are made.
+    last: the writer's index. A member may depend on members that are declared after it.
     gone: see `turns`.
     """
 
@@ -49,10 +49,10 @@ class Turns:
         self._members, self._last, self._gone = members, last, gone
 
     def ahead(self, index: int, proofs: Sequence[pulumi.Resource]) -> pulumi.Output[pulumi.Resource]:
-        """The proofs of the wave before its own, which have waited for those before them."""
+        """The readiness checks (`proofs`) of the previous batch, which depend on all earlier ones."""
 
         def earlier(known: list[list[int]]) -> list[pulumi.Output[str]]:
-            own = next(number for number, wave in enumerate(known) if index in wave)
+            own = next(number for number, batch in enumerate(known) if index in batch)
             return [proofs[one].urn for one in known[own - 1]] if own else []
 
         return self._all(earlier)
@@ -60,17 +60,17 @@ class Turns:
     def just_before(
         self, index: int, services: Mapping[int, pulumi.Output[str]]
     ) -> pulumi.Output[pulumi.Resource]:
-        """The service before its own in the same wave: they leave one after another, from the top."""
+        """The previous service in the same batch, so that a scale-down removes them singly, from the last."""
 
         def before(known: list[list[int]]) -> list[pulumi.Output[str]]:
-            wave = next(wave for wave in known if index in wave)
-            place = wave.index(index)
-            return [services[wave[place - 1]]] if place else []
+            batch = next(batch for batch in known if index in batch)
+            place = batch.index(index)
+            return [services[batch[place - 1]]] if place else []
 
         return self._all(before)
 
     def unless_born(self, first: pulumi.Resource) -> pulumi.Output[pulumi.Resource]:
-        """The first member, which a birth needs; a cluster that is there was born."""
+        """The first member's service, which the initial bootstrap needs; nothing once the cluster exists."""
         return cast(
             "pulumi.Output[pulumi.Resource]",
             self._last.apply(lambda last: None if last is not None else first),

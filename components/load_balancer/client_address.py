@@ -9,7 +9,7 @@ import hashlib
 NUMBER_VARIABLE = "GALERA_BALANCER"
 AWAIT_TRUST = "/opt/galera-swarm/trust.lua"
 
-#: For `http-check send`. The proof holds only for this container's address, so a copy is useless elsewhere.
+#: For `http-check send`. The hash is valid only for this container's address, so a copy is useless elsewhere.
 _CHECK_HEADER = f' hdr Balancer "${{{NUMBER_VARIABLE}}} %[bc_src,concat(/,proc.token),sha2(256),hex,lower]"'
 #: For the writer's and the reader's section, before their own rules.
 _RULES = f"""\

@@ -1,7 +1,7 @@
-"""HAProxy on every server: one port to the member that takes the writes, one to every member that is Synced.
+"""HAProxy on every server, with one port for the writer and one for all Synced members.
 
-Each server's is a pinned service of its own, so that a change walks from one server to the next, and goes on
-only when SQL has been seen behind both ports of the one before.
+Each server has its own pinned service, so that a change rolls from server to server, and continues only once
+SQL works through both ports of the previous one.
 """
 
 import functools
@@ -14,7 +14,7 @@ import pulumi
 from components.galera import Cluster
 from components.galera.datacenters import segment_variable, segments_of_servers
 from components.galera.tls import trusted_by_own_clients
-from components.ground import Ground, ServiceHost
+from components.infrastructure import Infrastructure, ServiceHost
 from components.load_balancer import client_address
 from components.load_balancer.config import (
     READER_PORT,
@@ -45,15 +45,15 @@ _HAPROXY = 99
 
 @dataclass(frozen=True, kw_only=True)
 class LoadBalancerArgs:
-    """What runs and where.
+    """The load balancers' configuration and placement.
 
-    hosts: every server, in the order in which a change walks them.
-    ports: door (`writer`, `reader`, `stats`) to the port on the servers.
-    site_port: the port of the plan's web site on the servers.
-    root_password: with which the proofs ask for SQL. authority: by which they verify who answers.
-    metrics: whether Prometheus asks them. health: whether keepalived does.
+    hosts: every server, in the order of a rolling change.
+    ports: the published port for each of `writer`, `reader` and `stats`.
+    site_port: the published port of the plan's web site.
+    root_password, authority: the login and CA certificate for the readiness checks.
+    metrics: whether Prometheus scrapes them. health: whether keepalived checks them.
     segments: the Galera segment of each host by its name; empty in one datacenter.
-    exchange_token: the members', from which the proof for passing client addresses is derived.
+    exchange_token: the members' token, from which the token for passing client addresses is derived.
     """
 
     image: pulumi.Input[str]
@@ -74,14 +74,14 @@ class LoadBalancerArgs:
 
 
 class LoadBalancer(pulumi.ComponentResource):
-    """One on each server, each seen to lead to the database."""
+    """HAProxy on each server. Ready when SQL works through all of them."""
 
     endpoints: pulumi.Output[dict[str, object]]
     """`writer`, `reader` and `stats`, each a list of `{server, host, port}`."""
     stats_password: pulumi.Output[str]
     """Password of the statistics page, a secret."""
     serving: list[ServingBalancer]
-    """The proofs, in the order of the servers."""
+    """The readiness checks, in the order of the servers."""
 
     def __init__(self, name: str, args: LoadBalancerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:load-balancer:LoadBalancer", name, None, opts)
@@ -92,23 +92,23 @@ class LoadBalancer(pulumi.ComponentResource):
         for host in args.hosts:
             before = self.serving[-1:]
             service = self._service(host.number, host, before)
-            self.serving.append(self._proof(f"{name}-{host.number}", host, service, before))
+            self.serving.append(self._readiness_check(f"{name}-{host.number}", host, service, before))
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
             lambda addresses: {
-                door: [
+                role: [
                     {"server": host.hostname, "host": address, "port": port}
                     for host, address in zip(args.hosts, addresses, strict=True)
                 ]
-                for door, port in args.ports.items()
+                for role, port in args.ports.items()
             }
         )
         self.register_outputs({"endpoints": self.endpoints})
 
     def _password(self, role: str) -> pulumi.Output[str]:
-        made = RandomPassword(
+        password = RandomPassword(
             f"{self._name}-{role}", RandomPasswordArgs(), pulumi.ResourceOptions(parent=self)
         )
-        return made.result
+        return password.result
 
     def _stats_password(self) -> pulumi.Output[str]:
         given = self._args.stats_password
@@ -154,7 +154,7 @@ class LoadBalancer(pulumi.ComponentResource):
         args, name = self._args, f"{self._name}-{number}"
         numbered = {client_address.NUMBER_VARIABLE: str(number)} if args.plan.client_address else {}
         inside = {"writer": WRITER_PORT, "reader": READER_PORT, "stats": STATS_PORT}
-        ports = [Port(target=inside[door], published=port) for door, port in args.ports.items()]
+        ports = [Port(target=inside[role], published=port) for role, port in args.ports.items()]
         if args.site_port is not None:
             ports.append(Port(target=SITE_PORT, published=args.site_port))
         return SwarmService(
@@ -178,7 +178,7 @@ class LoadBalancer(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, *before]),
         )
 
-    def _proof(
+    def _readiness_check(
         self, name: str, host: ServiceHost, service: SwarmService, before: Sequence[pulumi.Resource]
     ) -> ServingBalancer:
         args = self._args
@@ -208,21 +208,23 @@ def programs(plan: BalancerPlan) -> dict[str, str]:
     return texts
 
 
-def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None = None) -> LoadBalancer:
-    """The load balancer of a stack: behind the members, since it is proven by their answers.
+def declare_load_balancer(
+    infra: Infrastructure, galera: Cluster, site: SitePlan | None = None
+) -> LoadBalancer:
+    """Declare the load balancers. They come after the members, which their readiness checks query.
 
-    site: the web site that every server answers with, if there is one.
+    site: the web site to serve on every server, if any.
     """
-    settings, balancer = ground.settings, ground.settings.load_balancer
+    settings, balancer = infra.settings, infra.settings.load_balancer
     database, segments = settings.database, segments_of_servers(settings)
     balancing = LoadBalancer(
         "load-balancer",
         LoadBalancerArgs(
-            image=ground.pinned("load-balancer", balancer.image),
-            hosts=[*ground.hosts.values()],
-            managers=ground.managers,
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
+            image=infra.pinned("load-balancer", balancer.image),
+            hosts=[*infra.hosts.values()],
+            managers=infra.managers,
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
             plan=BalancerPlan(
                 members_name=f"{database.cluster_name}-members",
                 members=len(settings.members),
@@ -238,19 +240,19 @@ def declare_load_balancer(ground: Ground, galera: Cluster, site: SitePlan | None
             site_port=settings.wordpress.port if site else None,
             ports=dict(balancer.ports.items()),
             root_password=galera.root_password,
-            authority=trusted_by_own_clients(ground),
+            authority=trusted_by_own_clients(infra),
             stats_password=(balancer.stats_password.get_secret_value() if balancer.stats_password else None),
             metrics=settings.monitoring.enabled,
             health=bool(balancer.address),
             segments=segments,
             exchange_token=galera.exchange_token,
         ),
-        pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
     )
-    further = {"statsUser": STATS_USER}
+    extra = {"statsUser": STATS_USER}
     if balancer.address:
-        declare_virtual_ip(ground, balancer.address, balancing.serving)
-        further["virtualIp"] = balancer.address
-    pulumi.export("loadBalancer", balancing.endpoints.apply(lambda doors: {**doors, **further}))
+        declare_virtual_ip(infra, balancer.address, balancing.serving)
+        extra["virtualIp"] = balancer.address
+    pulumi.export("loadBalancer", balancing.endpoints.apply(lambda endpoints: {**endpoints, **extra}))
     pulumi.export("loadBalancerStatsPassword", pulumi.Output.secret(balancing.stats_password))
     return balancing

@@ -1,35 +1,35 @@
-"""HAProxy's configuration: a pure text, so that the same settings give the same containers."""
+"""Renders HAProxy's configuration. The text is deterministic, so unchanged settings restart nothing."""
 
 import math
 from dataclasses import dataclass
 
 from components.load_balancer import client_address
-from settings.lines import is_later
+from settings.release_series import is_later
 
-#: Ports inside the container; the ones on the servers are the user's to choose.
+#: Ports inside the container. The published ones are configurable.
 WRITER_PORT, READER_PORT, STATS_PORT, SITE_PORT = 6446, 6447, 8404, 8080
-#: Port on which each member answers whether clients may be sent to it.
+#: The port on which each member reports whether it can serve clients.
 HEALTH_PORT = 9200
-#: What a replica is asked: a page that needs the database, and a file, which costs next to nothing.
+#: Health check paths of a site replica: a page that needs the database, and a cheap static file.
 SITE_CHECK, FILE_CHECK = "/wp-login.php", "/wp-includes/images/blank.gif"
-#: Members or replicas for which there is room at a time: eight, sixteen and so on.
+#: Server slots are provided for members or replicas in blocks of this size.
 STEP = 8
-#: Where the first page of the statistics lies in the container, and what has clients wait for a writer.
+#: The scripts that serve the statistics' front page, and that make clients wait for a writer.
 MEMBERS_PAGE, AWAIT_WRITER = "/opt/galera-swarm/members.lua", "/opt/galera-swarm/writer.lua"
-#: Where the script lies that finds the members.
+#: The script that finds the members.
 DISCOVERY = "/opt/galera-swarm/discovery.lua"
 #: The script that finds the members in the load balancer's own datacenter.
 NEARBY = "/opt/galera-swarm/nearby.lua"
 #: User of the statistics page.
 STATS_USER = "admin"
 _RESOLVED = "resolvers swarm resolve-prefer ipv4 init-addr none"
-#: A HAProxy that was built without the exporter would not start for its name.
+#: Conditional, because a HAProxy built without the exporter would refuse to start.
 _METRICS = """\
 .if feature(PROMEX)
     http-request use-service prometheus-exporter if { path /metrics }
 .endif
 """
-#: For keepalived, without a password: 200 while a member is in reach.
+#: For keepalived, without a password: 200 while a member is reachable.
 _HEALTH = """\
     monitor-uri /health
     monitor fail if { nbsrv(reader) eq 0 }
@@ -51,14 +51,14 @@ class SitePlan:
 
 @dataclass(frozen=True, kw_only=True)
 class BalancerPlan:
-    """What the configuration is made from.
+    """The inputs of the configuration.
 
     members_name: DNS name on the overlay network that holds the addresses of all members.
-    members: how many there are; the places for them are more, so that growth changes no configuration.
+    members: their number. There are spare slots, so that a scale-up need not change the configuration.
     image: HAProxy's, as configured. reader_balance: as `loadBalancer.readerBalance`.
     wan: whether the members are in several datacenters. client_address: as `loadBalancer.clientAddress`.
     tolerant: as `database.failureDetection`.
-    idle_seconds: how long the members keep an idle connection, if that was chosen.
+    idle_seconds: how long the members keep an idle connection, if configured.
     """
 
     members_name: str
@@ -82,20 +82,19 @@ def configuration(plan: BalancerPlan) -> str:
 
 
 def places(count: int) -> int:
-    """Room for addresses: whatever starts again has a new one while its old one is still remembered.
+    """The number of server slots. A restarted container has a new address while its old one is still cached.
 
-    In steps, so that growing from three to seven and back changes no load balancer.
+    It grows in steps, so that scaling from three to seven and back changes no load balancer.
     """
     return 3 * STEP * math.ceil(count / STEP)
 
 
 def statistics_page(password: str, *, metrics: bool = False, health: bool = False) -> str:
-    """The statistics: our page in front (services/load_balancer/members.lua), HAProxy's own behind it.
+    """The statistics frontend: our page (services/load_balancer/members.lua), with HAProxy's own behind it.
 
-    metrics, health: answer Prometheus and keepalived, too. Without them the text is what it was, so that no
-    load balancer restarts.
-
-    HAProxy has no Lua in every build, and then only its own.
+    metrics, health: also serve Prometheus and keepalived. Without them the text is as in earlier releases, so
+    that no load balancer restarts.
+    Builds of HAProxy without Lua show only its own page.
     """
     return f"""\
 userlist statistics
@@ -156,9 +155,8 @@ defaults
 
 
 def _resolvers() -> str:
-    """Docker's own DNS. A name that is gone is believed late: a member that is about to stop leaves the DNS
-    before it has handed its clients over, and whether it is well is the health check's to say.
-    """
+    """Docker's embedded DNS. Removed addresses are held for a while: a stopping member leaves the DNS before
+    it has handed over its clients, and only the health check decides whether it is up."""
     return """\
 resolvers swarm
     nameserver embedded 127.0.0.11:53
@@ -186,13 +184,13 @@ backend member-names
 
 
 def _writer(plan: BalancerPlan) -> str:
-    """Members say themselves who takes the writes (services/galera/writer.sh): one answers 200, the others
-    404, which keeps the connections they have; a member that cannot serve answers 503 or not at all, and its
-    connections end. Whoever comes while nobody takes the writes waits for the next one
-    (services/load_balancer/writer.lua). HAProxy has no Lua in every build, and then only those wait who come
-    in its first seconds, when a member counts as up until it was first asked.
+    """The writer port. Members choose the writer themselves (services/galera/writer.sh): it answers 200, and
+    the others 404, which keeps their open connections. A member that cannot serve answers 503 or not at all,
+    and its connections are closed. While there is no writer, new clients wait
+    (services/load_balancer/writer.lua). Without Lua they wait only in HAProxy's first seconds, when every
+    member counts as up until its first check.
 
-    Where Galera waits 5 s for a silent member, a writer keeps its connections as long without an answer.
+    If Galera waits 5 s for an unreachable member, an unreachable writer keeps its connections that long too.
     """
     rules, header = client_address.additions(plan.client_address)
     delay = "" if rules else "    tcp-request inspect-delay 3s\n"
@@ -240,7 +238,7 @@ def _nearby_first(plan: BalancerPlan) -> str:
 
 
 def _members(plan: BalancerPlan, pace: str, with_lua: str = "") -> str:
-    """Slots that discovery.lua fills. A HAProxy without Lua has only the DNS."""
+    """Server slots that discovery.lua fills. A HAProxy without Lua fills them from DNS."""
     slots = f"server-template member 1-{places(plan.members)}"
     checked = (
         f"check port {HEALTH_PORT} {pace} observe layer4 error-limit 2 on-error fastinter"
@@ -263,10 +261,9 @@ def _site_frontend(image: str) -> str:
 
 
 def _site(site: SitePlan, max_connections: int, name: str) -> list[str]:
-    """Any replica answers. Whatever may write or read uploaded files goes to the replica that has them, as
-    long as it is there. However many visitors come, they leave half of the connections to SQL, on which the
-    replicas themselves depend.
-    """
+    """The site's frontend and backends. Requests that may read or write uploads go to the replica that has
+    them while it is up; others go to any replica. Visitors get at most half of the connections, which leaves
+    the rest for SQL, on which the replicas themselves depend."""
     only_files = "!{ method GET HEAD OPTIONS } || { path_beg /wp-admin/ /wp-content/uploads/ }"
     chosen = f"\n    use_backend site-files if {only_files}" if site.files_name else ""
     replicas = _replicas("replica", site.replicas_name, site.replicas)
@@ -283,15 +280,15 @@ frontend {name}
 """
     backends = [_site_backend("site", SITE_CHECK, [replicas])]
     if site.files_name:
-        # Whoever does not even give a file away is gone, and with it the forms that wait there. A replica
-        # that waits for the database is not: its requests may still be answered.
-        keeper = f"{_replicas('files', site.files_name, 1)} on-marked-down shutdown-sessions"
-        backends.append(_site_backend("site-files", FILE_CHECK, [keeper, f"{replicas} backup"]))
+        # A replica that cannot serve even a static file is dead, so its sessions are closed. A replica that
+        # is only waiting for the database is not: its requests may still be answered.
+        files_replica = f"{_replicas('files', site.files_name, 1)} on-marked-down shutdown-sessions"
+        backends.append(_site_backend("site-files", FILE_CHECK, [files_replica, f"{replicas} backup"]))
     return [frontend, *backends]
 
 
 def _site_backend(name: str, check: str, servers: list[str]) -> str:
-    """A request that no replica has begun to work on is tried again elsewhere, and no other."""
+    """A site backend. Only requests that failed to connect are retried on another replica."""
     lines = "\n".join(f"    {server}" for server in servers)
     return f"""\
 backend {name}

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 
 import pulumi
 
-from components.ground import Ground
 from components.host.virtual_ip import VirtualIpPlan, virtual_ip_script
+from components.infrastructure import Infrastructure
 from providers.load_balancer import VirtualIp, VirtualIpArgs
 
 
-def declare_virtual_ip(ground: Ground, address: str, after: Sequence[pulumi.Resource]) -> VirtualIp:
+def declare_virtual_ip(infra: Infrastructure, address: str, after: Sequence[pulumi.Resource]) -> VirtualIp:
     """after: the load balancers, which have to answer keepalived's health check."""
-    hosts, port = list(ground.hosts.values()), ground.settings.load_balancer.stats_port
+    hosts, port = list(infra.hosts.values()), infra.settings.load_balancer.stats_port
     plan = pulumi.Output.all(*[host.private_ip for host in hosts]).apply(
         lambda known: VirtualIpPlan(address=address, private_ips=known, health_port=port)
     )

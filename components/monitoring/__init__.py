@@ -1,4 +1,4 @@
-"""Prometheus on one server, and what tells it how members, servers and services are."""
+"""Prometheus on one server, and exporters for members, servers and services."""
 
 from components.monitoring.component import Monitoring, MonitoringArgs
 from components.monitoring.of_stack import declare_monitoring

@@ -1,6 +1,6 @@
-"""Prometheus on one server, with Alertmanager and the one program that asks all members; another one on each.
+"""Prometheus, Alertmanager and mysqld_exporter on one server, and node_exporter on every server.
 
-Nothing of the stack needs them: whoever of them is lost takes figures away, and no write.
+Nothing else in the stack depends on them: losing one loses metrics, but no writes.
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,7 +11,7 @@ import pulumi
 
 from components.backup import FIGURES
 from components.certificate_authority import CertificateAuthority
-from components.ground import ServiceHost
+from components.infrastructure import ServiceHost
 from components.monitoring import config, grafana
 from components.monitoring.config import Targets
 from components.monitoring.messages import alertmanager
@@ -31,26 +31,26 @@ from settings.model.monitoring import Alerts, Grafana
 _PROMETHEUS, _ALERTS, _GRAFANA = "monitoring", "monitoring-alerts", "monitoring-grafana"
 MEMBERS, SERVER = "monitoring-members", "monitoring-server"
 _RULES = Path(__file__).resolve().parents[2] / "services" / "monitoring" / "alerts.yml"
-#: Uid and gid of `nobody`, as whom all the images run.
+#: Uid and gid of `nobody`, which all the images run as.
 _NOBODY = 65534
-#: A directory that every distribution has (FHS 3.0), mostly empty: there the system's disk is seen.
+#: A mostly empty directory that every distribution has (FHS 3.0), mounted to measure the system disk.
 _ON_SYSTEM_DISK = "/var/opt"
 
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """What runs, where, and whom it asks.
+    """Monitoring's configuration, placement and targets.
 
-    stack: its name. place: the server with Prometheus. fqdn: its whole name, for links. hosts: every server.
-    image, alert_image: Prometheus', Alertmanager's. member_image, server_image: of the programs that ask the
-    members and watch a server. grafana_image: Grafana's, if it runs.
-    alerts: who is told. rules: the user's own, which Prometheus takes.
+    stack: its name. place: the server with Prometheus. fqdn: that server's, for links. hosts: every server.
+    image: Prometheus. alert_image: Alertmanager. member_image: mysqld_exporter. server_image: node_exporter.
+    grafana_image: None without Grafana.
+    alerts: the receivers. rules: the user's own Prometheus rules.
     account_password: of ACCOUNT in the database. balancer_password: of the load balancers' statistics.
-    members_authority: by which the members are verified.
-    certificates: when each one ends, by its name; ISO 8601. authority: the stack's, if it has etcd or Consul.
-    etcd: whether it has etcd. consul_token: with which Consul's agents are asked, where there are some.
+    members_authority: the CA certificate that verifies the members.
+    certificates: expiry by name, in ISO 8601. authority: the stack's CA, if it has etcd or Consul.
+    etcd: whether the stack has etcd. consul_token: for scraping Consul's agents, if any.
     backups: whether backup or replication agents write metrics.
-    password: of the page; one is made if there is none.
+    password: of the web interfaces; generated if None.
     queries: whether the members record query statistics.
     """
 
@@ -87,12 +87,12 @@ class MonitoringArgs:
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Prometheus and whom it asks, seen to run."""
+    """Prometheus and its exporters. Ready when their containers run."""
 
     password: pulumi.Output[str]
-    """Of the page, a secret."""
+    """The password of the web interfaces, a secret."""
     asks_members: pulumi.Resource
-    """The only part that is a client of the database."""
+    """mysqld_exporter, the only part that is a client of the database."""
 
     def __init__(self, name: str, args: MonitoringArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:monitoring:Monitoring", name, None, opts)
@@ -104,21 +104,23 @@ class Monitoring(pulumi.ComponentResource):
             made_password(f"{name}-password", self._child) if given is None else pulumi.Output.secret(given)
         )
         for host in args.hosts:
-            self._on_server(f"{SERVER}-{host.number}", host)
-        self.asks_members = self._of_members()
+            self._node_exporter(f"{SERVER}-{host.number}", host)
+        self.asks_members = self._mysqld_exporter()
         page = pulumi.Output.all(self.password, self._salt).apply(lambda both: config.page_access(*both))
-        self._access = self._hidden("page-access", config.PAGE_ACCESS, page)
+        self._access = self._secret_file("page-access", config.PAGE_ACCESS, page)
         self._alertmanager()
         self._prometheus()
         if args.grafana_image is not None:
             self._grafana(args.grafana_image)
         self.register_outputs({})
 
-    def _hidden(self, role: str, path: str, content: pulumi.Input[str], owner: int = _NOBODY) -> SwarmFile:
-        hidden = SwarmFileArgs(path=path, content=content, mode=0o400, salt=self._salt, owner=owner)
-        return SwarmFile(f"{self._name}-{role}", hidden, self._child)
+    def _secret_file(
+        self, role: str, path: str, content: pulumi.Input[str], owner: int = _NOBODY
+    ) -> SwarmFile:
+        secret = SwarmFileArgs(path=path, content=content, mode=0o400, salt=self._salt, owner=owner)
+        return SwarmFile(f"{self._name}-{role}", secret, self._child)
 
-    def _shown(self, role: str, path: str, content: pulumi.Input[str]) -> SwarmFile:
+    def _config_file(self, role: str, path: str, content: pulumi.Input[str]) -> SwarmFile:
         return SwarmFile(f"{self._name}-{role}", SwarmFileArgs(path=path, content=content), self._child)
 
     def _service(
@@ -158,8 +160,8 @@ class Monitoring(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=list(host.ready)),
         )
 
-    def _on_server(self, name: str, host: ServiceHost) -> None:
-        """It sees processors and memory as every container does, and a disk by one directory on it."""
+    def _node_exporter(self, name: str, host: ServiceHost) -> None:
+        """node_exporter. Any container sees the CPUs and memory; each disk needs a mounted directory."""
         system = {"type": "none", "o": "bind,ro", "device": _ON_SYSTEM_DISK}
         self._service(
             name,
@@ -175,38 +177,40 @@ class Monitoring(pulumi.ComponentResource):
             memory_mb=64,
         )
 
-    def _of_members(self) -> SwarmService:
-        """One for all of them: a further one beside each member would cost more, and tell no more."""
+    def _mysqld_exporter(self) -> SwarmService:
+        """One mysqld_exporter for all members. One per member would cost more and report the same."""
         authority = self._args.members_authority
-        trusted = [] if authority is None else [self._shown("members-authority", config.AUTHORITY, authority)]
+        trusted = (
+            [] if authority is None else [self._config_file("members-authority", config.AUTHORITY, authority)]
+        )
         access = pulumi.Output.from_input(self._args.account_password).apply(
-            lambda word: config.members_access(word, verifies=bool(trusted))
+            lambda password: config.members_access(password, verifies=bool(trusted))
         )
         return self._service(
             MEMBERS,
             self._args.place,
             self._args.member_image,
             [*config.MEMBERS_ARGUMENTS, *(config.QUERY_ARGUMENTS if self._args.queries else ())],
-            files=[self._hidden("members-access", config.MEMBERS_ACCESS, access), *trusted],
+            files=[self._secret_file("members-access", config.MEMBERS_ACCESS, access), *trusted],
             memory_mb=64,
         )
 
     def _alertmanager(self) -> None:
         args = self._args
-        told = pulumi.Output.secret(alertmanager(args.alerts, args.stack))
+        receivers = pulumi.Output.secret(alertmanager(args.alerts, args.stack))
         self._service(
             _ALERTS,
             args.place,
             args.alert_image,
             config.alert_arguments(f"http://{args.fqdn}:{args.alerts.port}"),
-            files=[self._access, self._hidden("receivers", config.RECEIVERS, told)],
+            files=[self._access, self._secret_file("receivers", config.RECEIVERS, receivers)],
             ports=[Port(target=config.ALERTS_PORT, published=args.alerts.port)],
             volumes=[Volume(name=f"{_ALERTS}-data", target="/alertmanager")],
             memory_mb=64,
         )
 
     def _facts(self) -> pulumi.Output[str]:
-        """Of the certificates that have been asked for by now; the authority goes on to issue others."""
+        """Rules with the expiry of the certificates declared so far. The CA may issue more later."""
         ends = {**self._args.certificates, **(self._args.authority.ends if self._args.authority else {})}
         return pulumi.Output.all(*ends.values()).apply(
             lambda known: config.facts(dict(zip(ends, known, strict=True)))
@@ -215,7 +219,9 @@ class Monitoring(pulumi.ComponentResource):
     def _prometheus(self) -> None:
         args = self._args
         manager = f"{_ALERTS}:{config.ALERTS_PORT}"
-        asked = pulumi.Output.from_input(args.targets).apply(lambda all_: config.configuration(all_, manager))
+        scrape_config = pulumi.Output.from_input(args.targets).apply(
+            lambda all_: config.configuration(all_, manager)
+        )
         self._service(
             _PROMETHEUS,
             args.place,
@@ -223,14 +229,14 @@ class Monitoring(pulumi.ComponentResource):
             config.arguments(args.keep_days, args.keep_gb, f"http://{args.fqdn}:{args.port}"),
             env={"GOMEMLIMIT": f"{args.memory_mb * 9 // 10}MiB"},
             files=[
-                self._shown("config", config.CONFIG, asked),
-                self._shown("alerts", config.ALERTS, _RULES.read_text()),
-                self._shown("pages", f"{config.PAGES}/index.html", config.pages()),
+                self._config_file("config", config.CONFIG, scrape_config),
+                self._config_file("alerts", config.ALERTS, _RULES.read_text()),
+                self._config_file("pages", f"{config.PAGES}/index.html", config.pages()),
                 self._access,
-                self._hidden("page-password", config.PAGE_WORD, self.password),
-                *self._keys(),
-                *([self._shown("own", config.OWN_RULES, args.rules)] if args.rules else []),
-                self._shown("facts", config.FACTS, self._facts()),
+                self._secret_file("page-password", config.PAGE_WORD, self.password),
+                *self._scrape_credentials(),
+                *([self._config_file("own", config.OWN_RULES, args.rules)] if args.rules else []),
+                self._config_file("facts", config.FACTS, self._facts()),
             ],
             ports=[Port(target=config.PAGE_PORT, published=args.port)],
             volumes=[Volume(name=f"{_PROMETHEUS}-data", target="/prometheus")],
@@ -238,10 +244,10 @@ class Monitoring(pulumi.ComponentResource):
         )
 
     def _grafana(self, image: pulumi.Input[str]) -> None:
-        """Its volume holds what is made in Grafana itself; the rest it is told anew at each start."""
+        """Grafana. Its volume holds what users create in it; the rest is provisioned at each start."""
         args = self._args
         key = made_password(f"{self._name}-grafana-key", self._child)
-        source = self.password.apply(lambda word: grafana.source(_PROMETHEUS, word))
+        source = self.password.apply(lambda password: grafana.source(_PROMETHEUS, password))
         self._service(
             _GRAFANA,
             args.place,
@@ -250,40 +256,40 @@ class Monitoring(pulumi.ComponentResource):
             command=("/bin/sh", grafana.START),
             env=grafana.environment(f"http://{args.fqdn}:{args.grafana.port}", args.grafana.memory_mb),
             files=[
-                self._shown("grafana-start", grafana.START, grafana.start()),
-                self._shown("grafana-provider", grafana.PROVIDER, grafana.provider()),
+                self._config_file("grafana-start", grafana.START, grafana.start()),
+                self._config_file("grafana-provider", grafana.PROVIDER, grafana.provider()),
                 *(
-                    self._shown(f"grafana-{name}", path, grafana.dashboard(name))
+                    self._config_file(f"grafana-{name}", path, grafana.dashboard(name))
                     for name, path in grafana.dashboards().items()
                 ),
-                self._hidden("grafana-source", grafana.SOURCE, source, grafana.OWNER),
-                self._hidden("grafana-password", grafana.WORD, self.password, grafana.OWNER),
-                self._hidden("grafana-key", grafana.KEY, key, grafana.OWNER),
+                self._secret_file("grafana-source", grafana.SOURCE, source, grafana.OWNER),
+                self._secret_file("grafana-password", grafana.WORD, self.password, grafana.OWNER),
+                self._secret_file("grafana-key", grafana.KEY, key, grafana.OWNER),
             ],
             ports=[Port(target=grafana.PORT, published=args.grafana.port)],
             volumes=[Volume(name=f"{_GRAFANA}-data", target=grafana.DATA)],
             memory_mb=args.grafana.memory_mb,
         )
 
-    def _keys(self) -> list[SwarmFile]:
-        """To those that answer not everybody."""
+    def _scrape_credentials(self) -> list[SwarmFile]:
+        """Credentials for the scrape targets that require them."""
         args, files = self._args, list[SwarmFile]()
         if args.balancer_password is not None:
-            files.append(self._hidden("stats-password", config.STATS_WORD, args.balancer_password))
+            files.append(self._secret_file("stats-password", config.STATS_WORD, args.balancer_password))
         if args.consul_token is not None:
-            files.append(self._hidden("consul-token", config.CONSUL_WORD, args.consul_token))
+            files.append(self._secret_file("consul-token", config.CONSUL_WORD, args.consul_token))
         if args.authority is None:
             return files
-        files.append(self._shown("authority", config.AUTHORITY, args.authority.certificate))
+        files.append(self._config_file("authority", config.AUTHORITY, args.authority.certificate))
         if args.etcd:
             issued = args.authority.issue(
                 f"{self._name}-etcd-client", common_name="monitoring", usages=["client"], opts=self._child
             )
-            files.append(self._shown("certificate", config.CERTIFICATE, issued.certificate))
-            files.append(self._hidden("key", config.KEY, issued.private_key))
+            files.append(self._config_file("certificate", config.CERTIFICATE, issued.certificate))
+            files.append(self._secret_file("key", config.KEY, issued.private_key))
         return files
 
 
 def made_password(name: str, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
-    """One that nobody has to think of, a secret."""
+    """A generated password, as a secret."""
     return RandomPassword(name, RandomPasswordArgs(), opts).result

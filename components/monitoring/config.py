@@ -1,4 +1,4 @@
-"""What Prometheus is told: whom it asks, and who may ask it. Pure texts; JSON, which is YAML, too."""
+"""Renders the configuration of Prometheus and its exporters, as JSON, which is valid YAML."""
 
 import base64
 import hashlib
@@ -29,16 +29,16 @@ CONSUL_WORD = "/run/secrets/monitoring_consul_token"
 AUTHORITY, CERTIFICATE = "/etc/prometheus/authority.pem", "/etc/prometheus/certificate.pem"
 KEY = "/run/secrets/monitoring_key.pem"
 
-#: Rules: of alerts (services/monitoring/alerts.yml), of what the program alone knows, and the user's.
+#: Rule files: our alerts (services/monitoring/alerts.yml), values that only Pulumi knows, and the user's.
 ALERTS, FACTS = "/etc/prometheus/alerts.yml", "/etc/prometheus/facts.yml"
 OWN_RULES = "/etc/prometheus/own.yml"
-#: The pages that Prometheus makes of its answers (services/monitoring/pages), all of them one template.
+#: Prometheus' console pages (services/monitoring/pages), joined into one template.
 PAGES = "/etc/prometheus/pages"
 OVERVIEW = "consoles/index.html"
-#: Alertmanager's own file, a secret for its receivers' sake.
+#: Alertmanager's configuration, a secret because it holds the receivers' credentials.
 RECEIVERS = "/run/secrets/monitoring_receivers"
 
-#: Where the one that asks the members finds its account.
+#: mysqld_exporter's database login.
 MEMBERS_ACCESS = "/run/secrets/monitoring_members.cnf"
 MEMBERS_ARGUMENTS = (f"--config.my-cnf={MEMBERS_ACCESS}",)
 #: With `database.queryStatistics`, each member's slowest queries of those that ran in the last day.
@@ -49,9 +49,9 @@ QUERY_ARGUMENTS = (
     f"--collect.{_QUERIES}.digest_text_limit=400",
 )
 QUERY_TABLE = "performance_schema.events_statements_summary_by_digest"
-#: Where each disk of a server has a directory in the container of the one that watches it.
+#: Where a directory of each disk is mounted in node_exporter's container.
 DISKS = "/disks"
-#: Where it finds the metric of operations/planned_work.py.
+#: Where node_exporter finds the metric of operations/planned_work.py.
 PLANNED = "/run/planned-figures"
 SERVER_ARGUMENTS = (
     "--collector.disable-defaults",
@@ -72,15 +72,17 @@ SERVER_ARGUMENTS = (
     # PLANNED, and the directory of the backup agents where there are some.
     "--collector.textfile.directory=/run/*-figures",
     "--collector.filesystem.mount-points-exclude=^/($|dev|etc|proc|run|sys)",
-    # The program's own list has `overlay`, which is the first disk of a server that is a container.
+    # The default excludes `overlay`, which is the system disk of a server that is itself a container.
     "--collector.filesystem.fs-types-exclude=^(proc|sysfs)$",
 )
 
 _PAGES = Path(__file__).resolve().parents[2] / "services" / "monitoring" / "pages"
-_SECONDS_BETWEEN = 15
-_OF_ALERTMANAGER = "alertmanager_notifications_(failed_)?total|process_.*"
-#: Not the `etcd_…` of the swarm's own log, which would be taken for etcd's.
-_OF_ENGINES = "engine_daemon_(container_states_.*|engine_info|.*_total)|swarm_(manager|node)_.*|process_.*"
+_SCRAPE_SECONDS = 15
+_ALERTMANAGER_METRICS = "alertmanager_notifications_(failed_)?total|process_.*"
+#: Leaves out the `etcd_…` metrics of Swarm's Raft log, which would be mistaken for etcd's.
+_DOCKER_METRICS = (
+    "engine_daemon_(container_states_.*|engine_info|.*_total)|swarm_(manager|node)_.*|process_.*"
+)
 #: Of each query, only its time, its calls and the rows that it examined are kept.
 _UNUSED = (
     "mysql_perf_schema_events_statements_(errors|warnings|rows_[as]|tmp|sort|no_index|lock|cpu|latency).*"
@@ -92,9 +94,9 @@ _BCRYPT = b"./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
 @dataclass(frozen=True, kw_only=True)
 class Target:
-    """Somebody with figures. name: of the member or container. address: `host:port`.
+    """A scrape target. name: of the member or container. address: `host:port`.
 
-    labels: further ones of all its figures.
+    labels: extra labels for all of its metrics.
     """
 
     name: str
@@ -105,9 +107,9 @@ class Target:
 
 @dataclass(frozen=True, kw_only=True)
 class Targets:
-    """Everybody with figures, by what they are. exporter: `host:port` of the one that asks the members.
+    """All scrape targets, by kind. exporter: `host:port` of mysqld_exporter.
 
-    place: the server with Prometheus, which is not silent as long as that runs.
+    place: the server with Prometheus, which counts as reachable while Prometheus runs.
     members_alias: the name on the overlay network that resolves to every member.
     checks: the name of the service `cluster-checks`, if the stack has it.
     """
@@ -125,34 +127,34 @@ class Targets:
 
 
 def configuration(targets: Targets, alertmanager: str) -> str:
-    """Prometheus' own file. Each figure has the labels `job`, `instance` and `server`.
+    """Render prometheus.yml. Each metric has the labels `job`, `instance` and `server`.
 
     alertmanager: its `host:port`.
     """
     login = {"username": PAGE_USER, "password_file": PAGE_WORD}
     own = Target(name="prometheus", server=targets.place, address=f"127.0.0.1:{PAGE_PORT}")
-    teller = Target(name="alertmanager", server=targets.place, address=alertmanager)
+    manager = Target(name="alertmanager", server=targets.place, address=alertmanager)
     checks = {"targets": [f"{targets.checks}:{METRICS_PORT}"], "labels": {"instance": targets.checks}}
     jobs: list[dict[str, Any]] = [
         _members(targets),
         _consistency(targets),
         {"job_name": "checks", "static_configs": [checks] if targets.checks else []},
         {"job_name": "server", "static_configs": _static(targets.servers)},
-        {"job_name": "engine", "static_configs": _static(targets.engines), **_only(_OF_ENGINES)},
+        {"job_name": "engine", "static_configs": _static(targets.engines), **_only(_DOCKER_METRICS)},
         *_services(targets),
         {"job_name": "prometheus", "basic_auth": login, "static_configs": _static([own])},
         {
             "job_name": "alertmanager",
             "basic_auth": login,
-            "static_configs": _static([teller]),
-            # It has hundreds of figures of its own work.
-            **_only(_OF_ALERTMANAGER),
+            "static_configs": _static([manager]),
+            # Alertmanager has hundreds of internal metrics.
+            **_only(_ALERTMANAGER_METRICS),
         },
     ]
-    pace = {"scrape_interval": f"{_SECONDS_BETWEEN}s", "evaluation_interval": f"{_SECONDS_BETWEEN}s"}
+    intervals = {"scrape_interval": f"{_SCRAPE_SECONDS}s", "evaluation_interval": f"{_SCRAPE_SECONDS}s"}
     return _text(
         {
-            "global": pace,
+            "global": intervals,
             "rule_files": [ALERTS, FACTS, OWN_RULES],
             "alerting": {
                 "alertmanagers": [{"basic_auth": login, "static_configs": [{"targets": [alertmanager]}]}]
@@ -163,7 +165,7 @@ def configuration(targets: Targets, alertmanager: str) -> str:
 
 
 def _members(targets: Targets) -> dict[str, Any]:
-    """One exporter asks the member that a request names."""
+    """The job for the members. One exporter queries whichever member the request names."""
     return {
         "job_name": "member",
         "metrics_path": "/probe",
@@ -189,11 +191,11 @@ def _consistency(targets: Targets) -> dict[str, Any]:
 
 
 def _services(targets: Targets) -> list[dict[str, Any]]:
-    """What tells its own figures, each behind a door of its own kind."""
+    """The jobs for services that expose their own metrics, each with its own authentication."""
     return [
         {
             "job_name": "load-balancer",
-            # Places for members that are not there would be nine tenths of all figures.
+            # Unused server slots would be nine tenths of all metrics.
             "params": {"no-maint": ["1"]},
             "basic_auth": {"username": STATS_USER, "password_file": STATS_WORD},
             "static_configs": _static(targets.balancers),
@@ -228,7 +230,7 @@ def _static(targets: Sequence[Target]) -> list[dict[str, Any]]:
 
 
 def facts(certificates: Mapping[str, str]) -> str:
-    """Figures that nobody can be asked for: when certificates end, by their names (ISO 8601)."""
+    """Recording rules for what cannot be scraped. certificates: expiry by name, in ISO 8601."""
     rules = [
         {
             "record": "galera_swarm_certificate_end_seconds",
@@ -241,7 +243,7 @@ def facts(certificates: Mapping[str, str]) -> str:
 
 
 def alert_arguments(url: str) -> list[str]:
-    """Of Alertmanager. url: of its page, for the links in messages."""
+    """Alertmanager's arguments. url: of its web interface, for links in notifications."""
     return [
         f"--config.file={RECEIVERS}",
         f"--web.config.file={PAGE_ACCESS}",
@@ -252,7 +254,7 @@ def alert_arguments(url: str) -> list[str]:
 
 
 def arguments(keep_days: int, keep_gb: int, url: str) -> list[str]:
-    """Of Prometheus itself. url: of its page, for the links in messages."""
+    """Prometheus' arguments. url: of its web interface, for links in notifications."""
     return [
         f"--web.external-url={url}",
         f"--config.file={CONFIG}",
@@ -260,8 +262,8 @@ def arguments(keep_days: int, keep_gb: int, url: str) -> list[str]:
         "--storage.tsdb.path=/prometheus",
         f"--storage.tsdb.retention.time={keep_days}d",
         f"--storage.tsdb.retention.size={keep_gb}GB",
-        # After a restart it goes on with alerts that wait at least so long, and begins the others anew. By
-        # its default of 10m a member still down would be told as over (RestoreForState in rules/group.go).
+        # After a restart, only alerts with at least this `for` keep their state. With the default of 10m, a
+        # member that is still down would be reported as resolved (RestoreForState in rules/group.go).
         "--rules.alert.for-grace-period=1m",
         f"--web.console.templates={PAGES}",
         f"--web.console.libraries={PAGES}",
@@ -269,24 +271,24 @@ def arguments(keep_days: int, keep_gb: int, url: str) -> list[str]:
 
 
 def pages() -> str:
-    """The template of all pages. Prometheus 2.42 has what it takes, and 3 serves such pages, too."""
+    """The console template of all pages. It works with Prometheus 2.42 and later, including 3."""
     return "".join(part.read_text() for part in sorted(_PAGES.glob("*.html")))
 
 
 def members_access(password: str, *, verifies: bool = False) -> str:
-    """The account with which the members are asked: by TLS where they offer it, or verified by AUTHORITY."""
+    """mysqld_exporter's login file: TLS if offered or, with `verifies`, verified against AUTHORITY."""
     tls = f"ssl-ca = {AUTHORITY}" if verifies else "tls = preferred"
     return f"[client]\nuser = {ACCOUNT}\npassword = {password}\n{tls}\n"
 
 
 def page_access(password: str, salt: str) -> str:
-    """Who may see the page: one user, whose password stands there as its hash.
+    """The web configuration: one user, with a bcrypt hash of the password.
 
-    salt: any text; the same one gives the same hash, so that nothing changes without a reason.
+    salt: any text. The same salt gives the same hash, so that the file stays unchanged between runs.
     """
     digest = base64.b64encode(hashlib.sha256(salt.encode()).digest()[:16]).rstrip(b"=")
-    spice = b"$2b$10$" + digest.translate(bytes.maketrans(_BASE64, _BCRYPT))
-    return _text({"basic_auth_users": {PAGE_USER: bcrypt.hashpw(password.encode(), spice).decode()}})
+    bcrypt_salt = b"$2b$10$" + digest.translate(bytes.maketrans(_BASE64, _BCRYPT))
+    return _text({"basic_auth_users": {PAGE_USER: bcrypt.hashpw(password.encode(), bcrypt_salt).decode()}})
 
 
 def _text(content: Any) -> str:

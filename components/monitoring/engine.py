@@ -1,38 +1,38 @@
-"""The figures of each server's Docker engine, brought onto the overlay network.
+"""Relays the metrics of each server's Docker daemon to the overlay network.
 
-`metrics-addr` would need a restart of the engine, and of the member with it. But every engine serves the same
-figures, and nothing else, on a socket for plugins (`metrics.sock` in moby's daemon/daemon.go).
+Setting `metrics-addr` would restart the daemon, and the member with it. But every daemon serves the same
+metrics, and nothing else, on a socket for plugins (`metrics.sock` in moby's daemon/daemon.go).
 """
 
 import pulumi
 
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
 
 SERVICE, PORT = "monitoring-engine", 9323
-#: On the server, and in the container. An engine that starts makes a new one, and new containers, too.
+#: The socket on the server and in the container. A daemon restart recreates both socket and containers.
 SOCKET, INSIDE = "/var/run/docker/metrics.sock", "/run/engine.sock"
-#: Root alone may open the socket; what a client says is read by `nobody`.
+#: Only root may open the socket. socat then drops to `nobody` before it reads from a client.
 COMMAND = (
     *("socat", "-T", "60", f"TCP-LISTEN:{PORT},reuseaddr,fork,max-children=8"),
     f"UNIX-CONNECT:{INSIDE},su=nobody",
 )
 
 
-def relay_engines(ground: Ground, image: pulumi.Input[str], parent: pulumi.Resource) -> None:
+def relay_engines(infra: Infrastructure, image: pulumi.Input[str], parent: pulumi.Resource) -> None:
     """One relay on each server. image: the members', which is there already, and has socat."""
-    for host in ground.hosts.values():
+    for host in infra.hosts.values():
         args = SwarmServiceArgs(
             service_name=f"{SERVICE}-{host.number}",
             image=image,
             command=COMMAND,
             user="0",
             server=host.hostname,
-            network_id=ground.network.network_id,
+            network_id=infra.network.network_id,
             binds={SOCKET: INSIDE},
             health=NO_HEALTH_CHECK,
             memory_mb=32,
             stop_grace="30s",
-            proof=ReadinessCheck(managers=ground.managers),
+            proof=ReadinessCheck(managers=infra.managers),
         )
         SwarmService(args.service_name, args, pulumi.ResourceOptions(parent=parent, depends_on=[*host.ready]))

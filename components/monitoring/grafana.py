@@ -1,6 +1,6 @@
-"""What Grafana is told: where the figures are, which dashboards there are, and its password.
+"""Grafana's configuration: its data source, dashboards and password.
 
-Read in its makers' documentation and source, version 13.3: no Grafana was run with it.
+Written from the documentation and source of Grafana 13.3, and not tested against a real Grafana.
 """
 
 import json
@@ -9,21 +9,21 @@ from pathlib import Path
 from components.monitoring.config import PAGE_PORT, PAGE_USER
 
 PORT = 3000
-#: The user as whom the image runs, who has to be able to read its files.
+#: The uid that the image runs as, which must be able to read the files.
 OWNER = 472
 DATA = "/var/lib/grafana"
 
 _SERVICES = Path(__file__).resolve().parents[2] / "services" / "monitoring"
 _PROVISIONING, _BOARDS = "/etc/grafana/provisioning", "/etc/grafana/dashboards"
-#: Files inside the container. The source is a secret for its password's sake.
+#: Files inside the container. The data source is a secret because it holds a password.
 START = "/etc/grafana/start.sh"
 SOURCE, PROVIDER = f"{_PROVISIONING}/datasources/source.yaml", f"{_PROVISIONING}/dashboards/provider.yaml"
 WORD, KEY = "/run/secrets/monitoring_grafana_password", "/run/secrets/monitoring_grafana_key"
 
 
 def environment(url: str, memory_mb: int) -> dict[str, str]:
-    """Its settings. Passwords stay in their files, which `$__file` names. url: of its page, for links."""
-    nothing_from_outside = {
+    """Grafana's environment. Passwords stay in files, referenced by `$__file`. url: for links."""
+    offline = {
         "GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES": "false",
         "GF_ANALYTICS_CHECK_FOR_UPDATES": "false",
         "GF_ANALYTICS_REPORTING_ENABLED": "false",
@@ -36,15 +36,15 @@ def environment(url: str, memory_mb: int) -> dict[str, str]:
         "GF_SECURITY_ADMIN_USER": PAGE_USER,
         "GF_SECURITY_SECRET_KEY": f"$__file{{{KEY}}}",
         "GF_SERVER_ROOT_URL": url,
-        # Of its own process: those of the data sources have the other half.
+        # For Grafana's main process. The data source plugins get the other half.
         "GOMEMLIMIT": f"{memory_mb // 2}MiB",
-        **nothing_from_outside,
+        **offline,
     }
 
 
 def source(prometheus: str, password: str) -> str:
-    """Prometheus, and the password of its page. prometheus: its name on the network."""
-    told = {
+    """The provisioning file of the data source. prometheus: its name on the overlay network."""
+    datasource = {
         "name": "Prometheus",
         "uid": "galera-swarm",
         "type": "prometheus",
@@ -54,30 +54,35 @@ def source(prometheus: str, password: str) -> str:
         "basicAuth": True,
         "basicAuthUser": PAGE_USER,
         "jsonData": {"timeInterval": "15s"},
-        # It takes $NAME in any value for a variable of the environment.
+        # Grafana expands $NAME in any value from the environment.
         "secureJsonData": {"basicAuthPassword": password.replace("$", "$$")},
     }
-    return _text({"apiVersion": 1, "prune": True, "datasources": [told]})
+    return _text({"apiVersion": 1, "prune": True, "datasources": [datasource]})
 
 
 def provider() -> str:
-    """Where it finds the dashboards."""
-    told = {"name": "galera-swarm", "folder": "galera-swarm", "type": "file", "options": {"path": _BOARDS}}
-    return _text({"apiVersion": 1, "providers": [told]})
+    """The provisioning file that points to the dashboards."""
+    dashboard_provider = {
+        "name": "galera-swarm",
+        "folder": "galera-swarm",
+        "type": "file",
+        "options": {"path": _BOARDS},
+    }
+    return _text({"apiVersion": 1, "providers": [dashboard_provider]})
 
 
 def dashboards() -> dict[str, str]:
-    """Their files inside the container, by the names of those in services/monitoring/dashboards."""
+    """The container path of each dashboard in services/monitoring/dashboards, by name."""
     return {file.stem: f"{_BOARDS}/{file.name}" for file in sorted((_SERVICES / "dashboards").glob("*.json"))}
 
 
 def dashboard(name: str) -> str:
-    """One of them."""
+    """A dashboard's JSON."""
     return (_SERVICES / "dashboards" / f"{name}.json").read_text()
 
 
 def start() -> str:
-    """The script that the container begins with."""
+    """The container's entrypoint script."""
     return (_SERVICES / "grafana.sh").read_text()
 
 

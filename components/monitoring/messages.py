@@ -1,4 +1,4 @@
-"""What Alertmanager is told: who gets a message, of which alerts, and how it reads. Pure texts."""
+"""Renders Alertmanager's configuration: receivers, routing, inhibitions and message templates."""
 
 import json
 from collections.abc import Sequence
@@ -7,9 +7,8 @@ from typing import Any
 from settings.model.monitoring import AlertMail, Alerts
 from settings.receivers import Receiver, receivers
 
-#: Of one accident a person is told once: while the first one is there, none tells of the others with the same
-#: values of the last labels.
-_FOLLOWS: Sequence[tuple[str, Sequence[str], Sequence[str]]] = (
+#: Inhibit rules as (cause, suppressed alerts, labels that must match), so that one incident notifies once.
+_INHIBITS: Sequence[tuple[str, Sequence[str], Sequence[str]]] = (
     ("ServerSilent", ("MemberDown", "LoadBalancerDown"), ("server",)),
     ("NoPrimary", ("MemberDown", "ClusterTooSmall", "NoWriter", "BackupOverdue", "SiteDown"), ()),
     ("NoPrimary", ("ReplicationStopped", "ClusterUnchecked"), ()),
@@ -59,16 +58,16 @@ _ESCAPES = {
 
 
 def alertmanager(alerts: Alerts, stack: str) -> str:
-    """Its own file: a message for each kind of alert, and again after half a day.
+    """Render alertmanager.yml: one notification per alert name, repeated after twelve hours.
 
-    In one group for all, an alert would wait `group_interval` behind another one that was there before.
-    stack: its name, for those who have several.
+    With a single group, a new alert would wait `group_interval` behind an earlier one.
+    stack: its name, for operators who have several.
     """
-    told = dict[str, Any]()
+    integrations = dict[str, Any]()
     if alerts.mail.to:
-        told["email_configs"] = [_mail(alerts.mail, stack)]
+        integrations["email_configs"] = [_mail(alerts.mail, stack)]
     for one in receivers(alerts):
-        told[f"{one.kind}_configs"] = [{**_posted(one, stack), "send_resolved": True}]
+        integrations[f"{one.kind}_configs"] = [{**_integration(one, stack), "send_resolved": True}]
     route = {
         "receiver": "operators",
         "group_by": ["alertname"],
@@ -77,19 +76,23 @@ def alertmanager(alerts: Alerts, stack: str) -> str:
         "repeat_interval": "12h",
         "routes": [_TEST_ROUTE],
     }
-    silent = [
+    inhibitions = [
         {
             "source_matchers": [f'alertname="{cause}"'],
             "target_matchers": [f'alertname=~"{"|".join(others)}"'],
-            "equal": list(alike),
+            "equal": list(labels),
         }
-        for cause, others, alike in _FOLLOWS
+        for cause, others, labels in _INHIBITS
     ]
-    document = {"route": route, "inhibit_rules": silent, "receivers": [{"name": "operators", **told}]}
+    document = {
+        "route": route,
+        "inhibit_rules": inhibitions,
+        "receivers": [{"name": "operators", **integrations}],
+    }
     return json.dumps(document, indent=1, ensure_ascii=False) + "\n"
 
 
-def _posted(receiver: Receiver, stack: str) -> dict[str, Any]:
+def _integration(receiver: Receiver, stack: str) -> dict[str, Any]:
     """https://prometheus.io/docs/alerting/0.28/configuration/#receiver-integration-settings"""
     title, text = f"[{stack}] {_SUBJECT}", _TEXT
     if escape := _ESCAPES.get(receiver.kind):
@@ -103,7 +106,7 @@ def _posted(receiver: Receiver, stack: str) -> dict[str, Any]:
         case "discord":
             return {"webhook_url": receiver.url, "title": title, "message": text}
         case "msteamsv2":
-            # A card breaks a line only at an empty one.
+            # A Teams card needs an empty line for a line break.
             return {"webhook_url": receiver.url, "title": title, "text": text.replace("\n  ", "\n\n")}
         case "pagerduty":
             event = {
@@ -126,7 +129,7 @@ def _mail(mail: AlertMail, stack: str) -> dict[str, Any]:
         "to": ", ".join(mail.to),
         "from": mail.sender,
         "smarthost": mail.server,
-        # On port 465 all is TLS, and Alertmanager before 0.31 would wait for an offer to begin it.
+        # Port 465 is implicit TLS, where Alertmanager before 0.31 would wait for STARTTLS.
         "require_tls": mail.tls and not (mail.server or "").endswith(":465"),
         "send_resolved": True,
         "headers": {"Subject": f"[{stack}] {_SUBJECT}"},

@@ -1,4 +1,4 @@
-"""Monitoring of a stack: whom its Prometheus asks, and by which account."""
+"""Declares a stack's monitoring from its settings: the scrape targets and the database account."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -10,7 +10,7 @@ from components.consul import Consul
 from components.etcd import CLIENT_PORT as ETCD_PORT
 from components.galera import Cluster
 from components.galera.tls import trusted_by_own_clients
-from components.ground import Ground, ServiceHost
+from components.infrastructure import Infrastructure, ServiceHost
 from components.load_balancer import LoadBalancer
 from components.load_balancer.config import STATS_PORT
 from components.monitoring import config, engine
@@ -22,44 +22,45 @@ from settings.model import monitoring_place
 from settings.model.monitoring import ACCOUNT
 from settings.model.monitoring import Monitoring as MonitoringSection
 
-#: It answers when clients have used up their connections (services/galera/flavor.sh).
+#: The members' extra port, which answers when clients have used up all connections
+#: (services/galera/flavor.sh).
 _EXTRA_PORT = 3316
 
 
 def declare_monitoring(
-    ground: Ground, trial: Trial, galera: Cluster, balancer: LoadBalancer | None, consul: Consul | None
+    infra: Infrastructure, trial: Trial, galera: Cluster, balancer: LoadBalancer | None, consul: Consul | None
 ) -> Monitoring:
-    """Everything that is on and has figures, asked by a Prometheus on the one server; and its output."""
-    settings, section = ground.settings, ground.settings.monitoring
-    place = ground.hosts[monitoring_place(settings.config)]
+    """Declare monitoring for every enabled service, and export its outputs."""
+    settings, section = infra.settings, infra.settings.monitoring
+    place = infra.hosts[monitoring_place(settings.config)]
     monitoring = Monitoring(
         "monitoring",
         MonitoringArgs(
             stack=settings.stack,
             place=place,
             fqdn=next(server.fqdn for server in settings.servers if server.name == place.hostname),
-            hosts=[*ground.hosts.values()],
-            managers=ground.managers,
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
+            hosts=[*infra.hosts.values()],
+            managers=infra.managers,
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
             image=trial.image,
-            member_image=ground.pinned("monitoring-member", section.member_image),
-            server_image=ground.pinned("monitoring-server", section.server_image),
-            alert_image=ground.pinned("monitoring-alert", section.alert_image),
+            member_image=infra.pinned("monitoring-member", section.member_image),
+            server_image=infra.pinned("monitoring-server", section.server_image),
+            alert_image=infra.pinned("monitoring-alert", section.alert_image),
             grafana=section.grafana,
-            grafana_image=ground.pinned("monitoring-grafana", section.grafana_image)
+            grafana_image=infra.pinned("monitoring-grafana", section.grafana_image)
             if section.grafana.enabled
             else None,
             alerts=section.alerts,
             rules=section.rules,
-            targets=_targets(ground, galera),
-            account_password=_account(ground, galera),
-            members_authority=trusted_by_own_clients(ground),
+            targets=_targets(infra, galera),
+            account_password=_account(infra, galera),
+            members_authority=trusted_by_own_clients(infra),
             balancer_password=balancer.stats_password if balancer else None,
-            certificates=ground.certificate_ends,
+            certificates=infra.certificate_ends,
             backups=settings.backup.enabled or settings.database.replicate_from is not None,
             queries=settings.database.query_statistics,
-            authority=ground.authority if settings.etcd.enabled or consul else None,
+            authority=infra.authority if settings.etcd.enabled or consul else None,
             etcd=settings.etcd.enabled,
             consul_token=consul.metrics_token if consul else None,
             password=section.password.get_secret_value() if section.password else None,
@@ -68,9 +69,9 @@ def declare_monitoring(
             keep_gb=section.keep_gb,
             memory_mb=section.memory_mb,
         ),
-        pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
     )
-    engine.relay_engines(ground, galera.image, monitoring)
+    engine.relay_engines(infra, galera.image, monitoring)
     pulumi.export("monitoring", _output(section, place))
     pulumi.export("monitoringPassword", pulumi.Output.secret(monitoring.password))
     return monitoring
@@ -90,8 +91,8 @@ def _output(section: MonitoringSection, place: ServiceHost) -> dict[str, pulumi.
     }
 
 
-def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
-    settings, names = ground.settings, [*ground.hosts]
+def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
+    settings, names = infra.settings, [*infra.hosts]
     managers = {server.name for server in settings.managers}
     numbers, voters = {one.name: one.number for one in settings.servers}, settings.voters.get("etcd", [])
 
@@ -101,7 +102,7 @@ def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
             for server, number in servers.items()
         ]
 
-    def told(members: Sequence[str], addresses: Sequence[str]) -> Targets:
+    def targets(members: Sequence[str], addresses: Sequence[str]) -> Targets:
         return Targets(
             members=[
                 Target(name=member.name, server=member.server.name, address=address)
@@ -123,7 +124,7 @@ def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
                 "load-balancer", STATS_PORT, numbers if settings.load_balancer.enabled else {}
             ),
             etcd=numbered("etcd", ETCD_PORT, {name: at for at, name in enumerate(voters, 1)}),
-            # The agents are on the servers' own network.
+            # Consul's agents use the host network.
             consul=[
                 Target(
                     name=f"consul-{number}", server=server, address=f"{address}:{settings.consul.ports.https}"
@@ -133,26 +134,26 @@ def _targets(ground: Ground, galera: Cluster) -> pulumi.Output[Targets]:
             ],
         )
 
-    addresses = pulumi.Output.all(*[host.private_ip for host in ground.hosts.values()])
+    addresses = pulumi.Output.all(*[host.private_ip for host in infra.hosts.values()])
     if settings.database.mode == "ordered":
         port = _EXTRA_PORT if settings.database.flavor == "mariadb" else 3306
         members = [f"{member.name}:{port}" for member in settings.members]
-        return addresses.apply(lambda known: told(members, known))
-    # Members without a name of their own on the overlay network.
+        return addresses.apply(lambda known: targets(members, known))
+    # Homogeneous members have no individual names on the overlay network.
     return pulumi.Output.all(galera.endpoints, addresses).apply(
-        lambda known: told([f"{one['host']}:{one['port']}" for one in known[0]], known[1])
+        lambda known: targets([f"{one['host']}:{one['port']}" for one in known[0]], known[1])
     )
 
 
-def _account(ground: Ground, galera: Cluster) -> pulumi.Output[str]:
-    """It may read only the query statistics: status and variables need no privilege."""
-    database = ground.settings.database
+def _account(infra: Infrastructure, galera: Cluster) -> pulumi.Output[str]:
+    """Declare the exporter's account. Only query statistics need a grant; status and variables do not."""
+    database = infra.settings.database
     password = made_password("monitoring-account-password", pulumi.ResourceOptions(parent=galera))
-    carrying = {one.server.name for one in ground.settings.members if one.port == database.port}
+    member_servers = {one.server.name for one in infra.settings.members if one.port == database.port}
     DatabaseUser(
         "monitoring-account",
         DatabaseUserArgs(
-            members=[host.ssh for name, host in ground.hosts.items() if name in carrying],
+            members=[host.ssh for name, host in infra.hosts.items() if name in member_servers],
             port=database.port,
             root_password=galera.root_password,
             user=ACCOUNT,

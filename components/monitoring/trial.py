@@ -1,11 +1,11 @@
-"""What monitoring is told by its user, tried before any member is touched."""
+"""Validates the monitoring settings on the server, before any member changes."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import pulumi
 
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from components.server import Server
 from providers.monitoring import (
     TriedPorts,
@@ -22,20 +22,19 @@ from settings.receivers import receivers
 
 @dataclass(frozen=True, kw_only=True)
 class Trial:
-    """image: Prometheus', by its digest. done: whoever touches a member waits for these."""
+    """image: Prometheus, by digest. done: the checks that any change of a member must depend on."""
 
     image: pulumi.Output[str]
     done: Sequence[pulumi.Resource]
 
 
-def try_monitoring(ground: Ground) -> Trial:
-    """A port that is taken and rules that Prometheus refuses end the run; a receiver of alerts that does not
-    answer is only named.
-    """
-    section = ground.settings.monitoring
-    image = ground.pinned("monitoring", section.image)
-    place = monitoring_place(ground.settings.config)
-    server = next(one for one in ground.servers if one.hostname == place)
+def try_monitoring(infra: Infrastructure) -> Trial:
+    """Declare the checks. A port in use or rules that Prometheus refuses fail the run; an unreachable alert
+    receiver is only reported."""
+    section = infra.settings.monitoring
+    image = infra.pinned("monitoring", section.image)
+    place = monitoring_place(infra.settings.config)
+    server = next(one for one in infra.servers if one.hostname == place)
     opened = section.in_use(*section.PORTS)
     ports = TriedPortsArgs(
         ssh=server.ssh, server=place, ports={f"monitoring.{key}": port for key, port in opened.items()}
@@ -43,7 +42,7 @@ def try_monitoring(ground: Ground) -> Trial:
     done: list[pulumi.Resource] = [
         TriedPorts("monitoring-ports", ports, pulumi.ResourceOptions(depends_on=server.ready))
     ]
-    # The others were parts of the component, which comes after the members.
+    # The other checks used to be children of the Monitoring component, which comes after the members.
     former = f"urn:pulumi:{pulumi.get_stack()}::{pulumi.get_project()}::galera-swarm:monitoring:Monitoring"
     opts = pulumi.ResourceOptions(
         depends_on=server.ready, aliases=[pulumi.Alias(parent=f"{former}::monitoring")]

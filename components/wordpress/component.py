@@ -1,7 +1,7 @@
 """A WordPress site: replicas on the overlay network, reached through the load balancer of any server.
 
-The replicas are all alike: keys, database and address come from the same files, nothing is written into
-them. What users upload lies where the configuration says, since that is the one thing a database cannot hold.
+Replicas are stateless: keys, database and address come from the same files. Only uploads cannot go into the
+database, so the configuration says where they are stored.
 """
 
 from collections.abc import Sequence
@@ -11,7 +11,7 @@ import pulumi
 
 from components.galera import Cluster, SqlObjects, SqlObjectsArgs
 from components.galera.tls import trusted_by_clients
-from components.ground import Ground
+from components.infrastructure import Infrastructure
 from components.load_balancer import ALIAS as BALANCER
 from components.load_balancer import WRITER_PORT, LoadBalancer, SitePlan
 from components.swarm_file import SwarmFile
@@ -24,17 +24,17 @@ from settings.model.database import DatabaseSchema, DatabaseUser, Grant
 from settings.model.wordpress import WordPress
 
 _UPLOADS = f"{WEB_ROOT}/wp-content/uploads"
-#: Names: of the service of all replicas that are alike, of the one that keeps the files, of both in the DNS.
+#: The service of the stateless replicas, that of the replica with the uploads, and the DNS alias of both.
 SERVICE, FILES_SERVICE, ALIAS = "wordpress", "wordpress-files", "wordpress-replicas"
 
 
 @dataclass(frozen=True, kw_only=True)
 class WordPressArgs:
-    """What runs and where.
+    """The site's configuration and placement.
 
-    addresses: `host:port` under which the site is asked for, while it has no `url` of its own.
-    database_password: of the site's own user. servers, managers: SSH to them. trust: where the site
-    speaks TLS.
+    addresses: the `host:port` values that the site answers to if it has no `url`.
+    database_password: of the site's own user. servers, managers: SSH to them. trust: set if the site uses TLS
+    to the database.
     """
 
     site: WordPress
@@ -50,12 +50,12 @@ class WordPressArgs:
 
 
 class WordPressSite(pulumi.ComponentResource):
-    """The replicas, and the proof that the site is installed and answers on every server."""
+    """The replicas. Ready when the site is installed and answers on every server."""
 
     admin_password: pulumi.Output[str]
     """Password of the first administrator as it was at the installation, a secret."""
     installed: InstalledSite
-    """The proof."""
+    """The resource that installs the site and checks that it answers."""
 
     def __init__(self, name: str, args: WordPressArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:wordpress:Site", name, None, opts)
@@ -86,9 +86,8 @@ class WordPressSite(pulumi.ComponentResource):
         self.register_outputs({"version": self.installed.version})
 
     def _services(self) -> list[SwarmService]:
-        """One after another where there are two, the second when the first runs again: so no change takes all
-        replicas at once, not even one that breaks them.
-        """
+        """Declare the services. If there are two, the second waits until the first runs again, so that even a
+        broken change never takes down all replicas at once."""
         uploads, files = (
             self._args.site.uploads,
             self._files.every_replica(
@@ -111,7 +110,7 @@ class WordPressSite(pulumi.ComponentResource):
         if uploads.kind == "s3":
             plugin = self._files.must_use("uploads-on-s3.php")
             return [self._service(SERVICE, counts[SERVICE], [*files, plugin])]
-        keeper = self._service(
+        files_replica = self._service(
             FILES_SERVICE,
             counts[FILES_SERVICE],
             files,
@@ -125,9 +124,9 @@ class WordPressSite(pulumi.ComponentResource):
             counts[SERVICE],
             [*files, no_uploads],
             avoids=self._args.files_server if len(self._args.servers) > 1 else None,
-            after=[keeper],
+            after=[files_replica],
         )
-        return [keeper, others]
+        return [files_replica, others]
 
     def _service(
         self,
@@ -165,20 +164,20 @@ class WordPressSite(pulumi.ComponentResource):
         )
 
 
-def _asked_for(address: str, port: int) -> str:
-    """What a browser sends as the host."""
+def _host_header(address: str, port: int) -> str:
+    """The Host header that a browser sends."""
     return address if port == 80 else f"{address}:{port}"
 
 
 def replicas_of(site: WordPress) -> dict[str, int]:
-    """Services to the number of their replicas."""
+    """The number of replicas, by service name."""
     if site.uploads.kind == "volume":
         return {FILES_SERVICE: 1, SERVICE: site.replicas - 1}
     return {SERVICE: site.replicas}
 
 
 def site_plan(settings: Settings) -> SitePlan | None:
-    """What the load balancer has to know of the site; None while it is off."""
+    """The load balancer's view of the site; None if WordPress is disabled."""
     site = settings.wordpress
     if not site.enabled:
         return None
@@ -187,51 +186,53 @@ def site_plan(settings: Settings) -> SitePlan | None:
 
 
 def kept_uploads(settings: Settings) -> dict[str, str]:
-    """Where the files lie that users upload: `kind`, with `volume` the `server`; nothing while it is off."""
+    """For the topology guard: the uploads' `kind`, and for a volume its `server`. Empty if disabled."""
     uploads = settings.wordpress.uploads
     if not settings.wordpress.enabled or uploads.kind is None:
         return {}
-    return {"kind": uploads.kind} | ({"server": _keeper(settings)} if uploads.kind == "volume" else {})
+    return {"kind": uploads.kind} | (
+        {"server": _uploads_server(settings)} if uploads.kind == "volume" else {}
+    )
 
 
-def _keeper(settings: Settings) -> str:
-    """The server with the files, where they lie on one."""
+def _uploads_server(settings: Settings) -> str:
+    """The server with the uploads volume."""
     return settings.wordpress.uploads.server or settings.servers[0].name
 
 
-def declare_wordpress(ground: Ground, galera: Cluster, balancer: LoadBalancer) -> WordPressSite:
-    """The site of a stack, its database and its user: reached through the load balancer, and so behind it."""
-    settings, site = ground.settings, ground.settings.wordpress
-    sql = _database_of(ground, galera)
-    private = [server.private_ip for server in ground.servers]
-    public = [server.public_ip for server in ground.servers] if site.public else []
-    made = WordPressSite(
+def declare_wordpress(infra: Infrastructure, galera: Cluster, balancer: LoadBalancer) -> WordPressSite:
+    """Declare the site, its database and its user, after the load balancer through which it connects."""
+    settings, site = infra.settings, infra.settings.wordpress
+    sql = _database_of(infra, galera)
+    private = [server.private_ip for server in infra.servers]
+    public = [server.public_ip for server in infra.servers] if site.public else []
+    wordpress = WordPressSite(
         "wordpress",
         WordPressArgs(
             site=site,
-            image=ground.pinned("wordpress", site.image),
-            network_id=ground.network.network_id,
-            search_domains=ground.search_domains,
+            image=infra.pinned("wordpress", site.image),
+            network_id=infra.network.network_id,
+            search_domains=infra.search_domains,
             addresses=[]
             if site.url
             else pulumi.Output.all(*private, *public).apply(
-                lambda known: [_asked_for(address, site.port) for address in known if address]
+                lambda known: [_host_header(address, site.port) for address in known if address]
             ),
-            files_server=_keeper(settings),
+            files_server=_uploads_server(settings),
             database_password=sql.passwords[f"{site.database}@%"],
-            servers=[server.ssh for server in ground.servers],
-            managers=ground.managers,
-            trust=_trust(ground),
+            servers=[server.ssh for server in infra.servers],
+            managers=infra.managers,
+            trust=_trust(infra),
         ),
-        pulumi.ResourceOptions.merge(ground.on_swarm, pulumi.ResourceOptions(depends_on=[balancer, sql])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[balancer, sql])),
     )
-    _export(ground, made)
-    return made
+    _export(infra, wordpress)
+    return wordpress
 
 
-def _database_of(ground: Ground, galera: Cluster) -> SqlObjects:
+def _database_of(infra: Infrastructure, galera: Cluster) -> SqlObjects:
     """The site's own database, and the one user that may do anything in it."""
-    settings, site = ground.settings, ground.settings.wordpress
+    settings, site = infra.settings, infra.settings.wordpress
     return SqlObjects(
         "wordpress-sql",
         SqlObjectsArgs(
@@ -242,7 +243,7 @@ def _database_of(ground: Ground, galera: Cluster) -> SqlObjects:
                     name=site.database, grants=(Grant(on=f"{site.database}.*", privileges=("ALL",)),)
                 )
             ],
-            servers=[server.ssh for server in ground.servers[: len(settings.members)]],
+            servers=[server.ssh for server in infra.servers[: len(settings.members)]],
             port=settings.database.port,
             root_password=galera.root_password,
             flavor=settings.database.flavor,
@@ -251,24 +252,25 @@ def _database_of(ground: Ground, galera: Cluster) -> SqlObjects:
     )
 
 
-def _trust(ground: Ground) -> DatabaseTrust | None:
-    """It verifies only where its owner asks for that: a certificate's end then takes the site down."""
-    tls = ground.settings.database.tls
+def _trust(infra: Infrastructure) -> DatabaseTrust | None:
+    """The site's TLS to the database. It verifies only if the user asks, since an expiry then takes it
+    down."""
+    tls = infra.settings.database.tls
     if tls.clients == "required":
-        return DatabaseTrust(verifies=True, authority=trusted_by_clients(ground))
+        return DatabaseTrust(verifies=True, authority=trusted_by_clients(infra))
     return DatabaseTrust(verifies=False) if tls.members == "required" else None
 
 
-def _export(ground: Ground, made: WordPressSite) -> None:
-    settings, site = ground.settings, ground.settings.wordpress
+def _export(infra: Infrastructure, wordpress: WordPressSite) -> None:
+    settings, site = infra.settings, infra.settings.wordpress
     pulumi.export(
         "wordpress",
         {
-            "version": made.installed.version,
+            "version": wordpress.installed.version,
             "url": site.url,
             "adminUser": site.admin_user,
             "uploads": site.uploads.kind,
-            "endpoints": pulumi.Output.all(*[server.private_ip for server in ground.servers]).apply(
+            "endpoints": pulumi.Output.all(*[server.private_ip for server in infra.servers]).apply(
                 lambda known: [
                     {"server": server.name, "host": address, "port": site.port}
                     for server, address in zip(settings.servers, known, strict=True)
@@ -276,4 +278,4 @@ def _export(ground: Ground, made: WordPressSite) -> None:
             ),
         },
     )
-    pulumi.export("wordpressAdminPassword", pulumi.Output.secret(made.admin_password))
+    pulumi.export("wordpressAdminPassword", pulumi.Output.secret(wordpress.admin_password))

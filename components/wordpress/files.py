@@ -1,4 +1,4 @@
-"""Everything that the replicas' stock image is given: scripts, facts of the site, secrets."""
+"""The files added to the official WordPress image: scripts, site settings and secrets."""
 
 import json
 from collections.abc import Sequence
@@ -12,11 +12,11 @@ from components.swarm_file import SwarmFile, SwarmFileArgs
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from settings.model.wordpress import Uploads, WordPress
 
-#: Where the scripts lie inside the container, and where the site does.
+#: The scripts' directory and the document root inside the container.
 INSIDE, WEB_ROOT = "/opt/galera-swarm", "/var/www/html"
 #: Settings of PHP, read after the image's own.
 PHP_SETTINGS = f"{INSIDE}/php"
-#: Plugins that run without being switched on.
+#: Must-use plugins, which run without being activated.
 _MUST_USE = f"{WEB_ROOT}/wp-content/mu-plugins"
 #: Uid and gid of the web server in the image.
 _WWW_DATA = 33
@@ -25,7 +25,7 @@ _SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "wordpress"
 
 @dataclass(frozen=True, kw_only=True)
 class DatabaseTrust:
-    """The site speaks TLS. authority: whom it trusts if it verifies; None for those that everybody knows."""
+    """TLS to the database. authority: the CA certificate if it verifies; None for the public CAs."""
 
     verifies: bool
     authority: pulumi.Input[str] | None = None
@@ -51,10 +51,10 @@ class SiteFiles:
         files_server: str,
         trust: DatabaseTrust | None = None,
     ) -> list[SwarmFile]:
-        """What all of them have.
+        """The files that every replica gets.
 
-        database_host: host and port. addresses: under which the site is asked for, while it has no `url`.
-        files_server: the one with the uploads, if they lie on a server. trust: where the site speaks TLS.
+        database_host: host and port. addresses: those that the site answers to if it has no `url`.
+        files_server: the server with the uploads volume, if any. trust: set if the site uses TLS.
         """
         site, salt = self._site, self.password("file-salt")
         facts: dict[str, Any] = {
@@ -91,7 +91,7 @@ class SiteFiles:
         ]
 
     def _trusting(self, authority: pulumi.Input[str]) -> list[SwarmFile]:
-        """PHP takes an authority for the whole of it only, so that those of the image are named, too."""
+        """Trust the database's CA. PHP's setting is global, so trust.ini names the image's CAs too."""
         path = f"{INSIDE}/database-authority.pem"
         given = SwarmFileArgs(path=path, content=authority)
         return [
@@ -100,7 +100,7 @@ class SiteFiles:
         ]
 
     def must_use(self, source: str) -> SwarmFile:
-        """A plugin of ours that only some replicas have, or only some sites."""
+        """One of our must-use plugins, for the replicas or sites that need it."""
         return self._file(source, f"{_MUST_USE}/{source}")
 
     def _file(self, source: str, path: str, mode: int = 0o444) -> SwarmFile:
@@ -115,7 +115,7 @@ class SiteFiles:
 
 
 def _bucket(uploads: Uploads) -> dict[str, str]:
-    """What wp-config.php and the plugin have to know, but for the secret."""
+    """The S3 settings for wp-config.php and the plugin, without the secret key."""
     return {
         "bucket": uploads.s3_bucket,
         "region": uploads.s3_region,

@@ -16,7 +16,6 @@ from settings.checks import (
     host,
     images,
     init_scripts,
-    lines,
     load_balancer,
     memory,
     monitoring,
@@ -24,6 +23,7 @@ from settings.checks import (
     overlay,
     places,
     receivers,
+    release_series,
     replication,
     required,
     servers,
@@ -65,7 +65,7 @@ TABLE: tuple[Check, ...] = (
     *monitoring.CHECKS,
     *receivers.CHECKS,
     *images.CHECKS,
-    *lines.CHECKS,
+    *release_series.CHECKS,
     *sharing.CHECKS,
 )
 

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from settings import lines
+from settings import release_series
 from settings.checks.check import Check, Context
 from settings.problems import Problem, show
 
@@ -37,7 +37,7 @@ def step(context: Context) -> Iterator[Problem]:
     """Members of both lines meet, so what runs has to be ready for it (etcd.io/docs: "Upgrade etcd")."""
     etcd, runs = context.config.etcd, (context.running or {}).get("etcd.image")
     given = etcd.image
-    way = lines.way(runs, given) if runs and etcd.enabled else []
+    way = release_series.way(runs, given) if runs and etcd.enabled else []
     if len(way) > 1:
         text = f"cannot follow {runs} in one step: set {way[0]} first, and run `galera-swarm up`"
         yield Problem(key="etcd.image", value=show(given), text=text)

@@ -32,7 +32,9 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, str, str]]:
 
 
 def found(changes: dict[str, Any]) -> dict[str, str | None]:
-    outcome = parse(spoil(changes), "dev", Path("/nowhere"), secret_keys={"cloud"}, further=(CLOUD_ACCOUNT,))
+    outcome = parse(
+        spoil(changes), "dev", Path("/nowhere"), secret_keys={"cloud"}, extra_checks=(CLOUD_ACCOUNT,)
+    )
     assert not isinstance(outcome, Settings)
     return {problem.key: problem.value for problem in outcome if problem.severity == "error"}
 
@@ -65,8 +67,8 @@ def test_a_cloud_that_cannot_be_asked_rightly_is_not_asked(
 def test_the_program_asks_before_it_deploys(monkeypatch: pytest.MonkeyPatch) -> None:
     deployed: list[object] = []
 
-    def load(stack: str, *, root: Path, further: tuple[object, ...]) -> str:
-        assert (stack, root, further) == ("dev", ROOT, (CLOUD_ACCOUNT, IMAGE_TAGS))
+    def load(stack: str, *, root: Path, extra_checks: tuple[object, ...]) -> str:
+        assert (stack, root, extra_checks) == ("dev", ROOT, (CLOUD_ACCOUNT, IMAGE_TAGS))
         return "the settings"
 
     monkeypatch.setattr(pulumi, "get_stack", lambda: "dev")
@@ -78,7 +80,7 @@ def test_the_program_asks_before_it_deploys(monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_an_address_that_does_not_answer_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cloud_account, "preflight", lambda *_: ("cloud.endpoint", "does not answer"))
-    outcome = parse(spoil({}), "dev", Path("/nowhere"), further=(CLOUD_ACCOUNT,), today=TODAY)
+    outcome = parse(spoil({}), "dev", Path("/nowhere"), extra_checks=(CLOUD_ACCOUNT,), today=TODAY)
     assert isinstance(outcome, list)
     assert outcome[-1] == Problem(
         key="cloud.endpoint", value='"https://api.softlayer.com/xmlrpc/v3.1"', text="does not answer"

@@ -27,7 +27,7 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def found(changes: dict[str, Any], images: dict[str, str]) -> list[Problem]:
     images = {"backup.agentImage": "python:3.13-slim", **images}
     outcome = parse(
-        spoil(changes), "dev", Path("/nowhere"), further=(IMAGE_TAGS,), images=images, today=TODAY
+        spoil(changes), "dev", Path("/nowhere"), extra_checks=(IMAGE_TAGS,), images=images, today=TODAY
     )
     return [] if isinstance(outcome, Settings) else outcome
 

@@ -70,10 +70,10 @@ def test_a_preview_shows_what_would_be_ordered_and_an_up_does_not(
     assert said == ([f"db-{number}: dear" for number in (1, 2, 3)] if preview else [])
 
 
-def test_the_program_tells_its_onlooker_what_it_is_about_to_do(tmp_path: Path) -> None:
+def test_deploy_passes_its_plan_to_the_callback(tmp_path: Path) -> None:
     settings = Stacks(tmp_path).settings()
     told = []
-    run(lambda: deploy(settings, onlooker=lambda *what: told.append(what)))
+    run(lambda: deploy(settings, on_plan=lambda *what: told.append(what)))
     ((seen, topology, deployed),) = told
     assert seen is settings
     assert [server["name"] for server in topology.servers] == ["db-1", "db-2", "db-3"]

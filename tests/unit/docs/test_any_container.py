@@ -33,7 +33,7 @@ def deployed(tmp_path_factory: pytest.TempPathFactory) -> list[FakeEngine]:
 
 def test_the_program_keeps_all_that_its_last_line_did() -> None:
     last = (PAGE.parents[2] / "__main__.py").read_text().splitlines()[-1]
-    assert f"ground = {last}" in EXAMPLES[0].splitlines()
+    assert f"infra = {last}" in EXAMPLES[0].splitlines()
 
 
 def test_the_container_is_declared_in_about_ten_lines() -> None:

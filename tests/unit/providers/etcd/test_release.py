@@ -8,7 +8,7 @@ import pytest
 
 from providers.etcd import EtcdError, EtcdReleaseProvider
 from providers.etcd.release_provider import THROUGH
-from settings import lines
+from settings import release_series
 from tests.unit.providers.etcd.chain import Make
 from tests.unit.providers.etcd.fake_etcd import FakeEtcd
 
@@ -128,4 +128,4 @@ def test_unknown_versions_are_warned_about_except_on_new_servers(
 
 
 def test_the_intermediate_release_matches_the_settings() -> None:
-    assert lines.way(IMAGE.format("3.6.6"), IMAGE.format("3.7.4"))[0] == IMAGE.format(THROUGH)
+    assert release_series.way(IMAGE.format("3.6.6"), IMAGE.format("3.7.4"))[0] == IMAGE.format(THROUGH)

@@ -7,7 +7,7 @@ import pytest
 from pydantic.alias_generators import to_snake
 
 from providers.galera.upgrade_path import LONG_TERM
-from settings import lines
+from settings import release_series
 from settings.model import StackConfig
 from settings.model.database import Database
 from tests.unit.settings.config import problems_of, spoil
@@ -74,27 +74,27 @@ def test_the_lines_of_a_new_stack_are_maintained() -> None:
 
 
 def test_every_way_ends_at_a_line_that_is_mended() -> None:
-    for product in lines.PRODUCTS.values():
+    for product in release_series.PRODUCTS.values():
         for name in product.lines:
-            said = [*lines.concerns(product, name, NOW)]
+            said = [*release_series.concerns(product, name, NOW)]
             last = said[0].rsplit(" ", 1)[-1] if said else product.image.format(name)
-            found = lines.runs(last)
+            found = release_series.runs(last)
             assert found is not None
-            assert list(lines.concerns(*found, NOW)) == [], last
+            assert list(release_series.concerns(*found, NOW)) == [], last
 
 
 def test_every_product_is_known_under_the_key_of_its_image() -> None:
     config = StackConfig()
     everything = {name: one.model_copy(update={"enabled": True}) for name, one in config.services.items()}
     images = config.model_copy(update={to_snake(name): one for name, one in everything.items()}).images
-    found = {key: known[0].key for key, image in images.items() if (known := lines.runs(image))}
+    found = {key: known[0].key for key, image in images.items() if (known := release_series.runs(image))}
     assert found == {key: key for key in found}
-    assert {product.key for product in lines.PRODUCTS.values()} == set(found)
+    assert {product.key for product in release_series.PRODUCTS.values()} == set(found)
 
 
 def test_the_ways_of_mariadb_are_those_that_an_upgrade_is_held_to() -> None:
     """The providers know the long-term releases by themselves: they import nothing of the settings."""
     known = {f"{major}.{minor}" for major, minor in LONG_TERM if (major, minor) > (10, 6)}
-    assert {line.then for line in lines.PRODUCTS["mariadb"].lines.values() if line.then} == known
+    assert {line.then for line in release_series.PRODUCTS["mariadb"].lines.values() if line.then} == known
     choices = get_args(Database.model_fields["upgrade_past"].annotation)[0]
     assert {*get_args(choices)} == known

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from settings import lines, running
+from settings import release_series, running
 from settings.checks.check import Check, Context
 from settings.problems import Problem, show
 
@@ -16,11 +16,11 @@ def maintained(context: Context) -> Iterator[Problem]:
     config = context.config
     newest = running.newest_images(config) if config.cloud.is_on_this_machine else {}
     for key, image in config.images.items():
-        found = lines.runs(image)
+        found = release_series.runs(image)
         if found is None or image == newest.get(key):
             continue
         is_new = context.running is not None and key not in context.running
-        for text in lines.concerns(*found, context.today, is_new=is_new):
+        for text in release_series.concerns(*found, context.today, is_new=is_new):
             yield Problem(key=key, value=show(image), text=text, severity="warning")
 
 
