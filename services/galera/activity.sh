@@ -1,13 +1,13 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Whether a server whose position stands still is working on a transaction, by what the kernel counts for its threads and its
-# disk; and if not, what it waits for. For examine_stall, which keeps the counters between samples. In doubt it is working.
+# Determines whether a server whose position does not advance is working on a transaction, from the kernel's thread
+# and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the server is working.
 
 : "${proc_dir:=/proc}"
 readonly only_reads='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the client prints a newline as \n
 readonly changes_schema='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
-sample_work() { # 0 if the server has worked on a transaction since the sample before, 2 if that is unknown; sets cause
+sample_work() { # 0 if the server worked on a transaction since the last sample, 2 if unknown; sets cause
     local told thread working="" on_disk=""
     read_note "$run_dir/server_pid"
     local tasks=$proc_dir/$told/task
@@ -17,15 +17,15 @@ sample_work() { # 0 if the server has worked on a transaction since the sample b
     for thread in $threads; do
         ! thread_works "$thread" || working=yes
     done
-    ! disk_works || [[ $cause == stalled-lock || -n $desynced ]] || working=yes # else it is a dump or a backup that reads
+    ! disk_works || [[ $cause == stalled-lock || -n $desynced ]] || working=yes # otherwise a dump or backup is reading
     [[ -n $working ]] && return
     [[ -z $on_disk ]] || cause=stalled-disk
     return 1
 }
 
-# Appliers, and the sessions that they may be waiting for: a schema change or a large commit runs in its client's thread.
-# Readers are left out, or they would hide a stall. The first statement needs no temporary file, which a full disk refuses.
-# Sets cause, now (the position), desynced, and threads to the kernel's ids if the server tells them.
+# Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread. Readers
+# are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on a full disk.
+# Sets cause, now (the position), desynced, and threads to the kernel's thread ids if the server reports them.
 find_threads() { # 1 if the server was too slow
     local id user command seconds state statement answered="" alters=""
     local asked="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
@@ -51,15 +51,15 @@ find_threads() { # 1 if the server was too slow
             ;;
         esac
     done < <(as_supervisor "$asked" | tr '\t' '\037')
-    [[ -z $alters ]] || threads="" cause=${cause%-lock} # other threads work for it, as for a full-text index: all of them count
+    [[ -z $alters ]] || threads="" cause=${cause%-lock} # DDL uses helper threads (full-text index): count all
     [[ -n $answered || $flow == mute ]]
 }
 
-# A thread that waits wakes about once a second, for microseconds. One that is starved of CPU is runnable each time.
+# An idle thread wakes about once a second, for microseconds. A thread starved of CPU is runnable in every sample.
 thread_works() { # ID; sets on_disk if it waits for the disk
     local line nanoseconds switches state before=${ran[$1]-} earlier=${switched[$1]-0} runnable=${was_runnable[$1]-}
     { IFS= read -r line <"$tasks/$1/stat"; } 2>/dev/null || return 1
-    { read -r nanoseconds _ switches <"$tasks/$1/schedstat"; } 2>/dev/null || return 0 # this kernel does not tell
+    { read -r nanoseconds _ switches <"$tasks/$1/schedstat"; } 2>/dev/null || return 0 # this kernel has no schedstat
     line=${line##*) } state=${line%% *}
     ran[$1]=$nanoseconds switched[$1]=$switches was_runnable[$1]=${state//[!R]/}
     [[ $state != D ]] || on_disk=yes
@@ -68,7 +68,7 @@ thread_works() { # ID; sets on_disk if it waits for the disk
         { [[ $state == D ]] && ((switches > earlier)); }
 }
 
-# A disk that is busy and completes requests is slow, not dead. Btrfs has no device number of its own, so the name counts too.
+# A busy disk that completes requests is slow, not dead. Btrfs has no real device number, so the name is matched too.
 disk_works() {
     local before=$disk_before busy
     read -r disk_before busy < <(awk -v at="$data_dir" '
@@ -77,7 +77,7 @@ disk_works() {
     [[ $disk_before != "$before" && (${busy:-0} != 0 || -n $on_disk) ]]
 }
 
-as_supervisor() { # STATEMENTS [SECONDS], by the account that sees and may end every session
+as_supervisor() { # STATEMENTS [SECONDS]; runs them as the account that can see and kill every session
     local client login=$run_dir/supervisor.cnf
     client=$(program mariadb mysql) || return 1
     [[ -s $login ]] || client_config "$login" mysql "$secrets_dir/galera_monitor_password" "$(monitor_options)"

@@ -1,15 +1,16 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # names are shared with the files this is sourced beside
-# Which addresses may send a PROXY header (loadBalancer.clientAddress). Any container can join the overlay network, and a load
-# balancer's address changes, so each health check proves its own: `Balancer: NUMBER PROOF`. It passes only once the server trusts
-# that address. The proof is a digest of the address and a token (components/load_balancer/client_address.py).
-#   balancers/ADDRESS   TIME NUMBER PROOF of the last check       trusted   ,ADDRESS,ADDRESS, as the running server has them
+# Which addresses may send a PROXY header (loadBalancer.clientAddress). Any container can join the overlay network, and
+# a load balancer's address changes, so each health check authenticates its sender with `Balancer: NUMBER DIGEST`, a
+# digest of the address and a token (components/load_balancer/client_address.py). The check passes only once the server
+# trusts that address.
+#   balancers/ADDRESS   TIME NUMBER DIGEST of the last check      trusted   ,ADDRESS,ADDRESS, as set in the server
 
 readonly balancers_dir=$run_dir/balancers trusted_file=$run_dir/trusted
-readonly trust_seconds=10 # after the last check, since another container may get the address
+readonly trust_seconds=10 # after the last check, since another container may then get the address
 
-# For lb-health; lb-door repeats it without a process.
-admit_balancer() { # ADDRESS NUMBER PROOF
+# Used by lb-health; lb-door renews the result without starting a process.
+admit_balancer() { # ADDRESS NUMBER DIGEST
     local token
     token=$(digest_of "load-balancer/$(noted "$run_dir/exchange_token")")
     [[ $1 =~ ^[0-9.]+$ && $2 =~ ^[0-9]{1,3}$ && $3 == "$(digest_of "$1/$token")" ]] || return 1
@@ -50,7 +51,7 @@ trust() { # ,ADDRESS,ADDRESS,
             -e "SET GLOBAL proxy_protocol_networks = '${1#,}'" && note "$trusted_file" "$1"
 }
 
-# The process list shows the client's address, so such a load balancer sends its number as the client's port.
+# The process list shows the client's address, so a trusted load balancer sends its number as the client's port.
 hosts_behind() { # ADDRESS of a load balancer -> a LIKE pattern for its sessions
     local number
     read -r _ number _ <<<"$(noted "$balancers_dir/$1")"

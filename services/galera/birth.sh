@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The founding of a cluster, once in its life, and only by a permit that came from outside (ClusterBirth).
+# The initial bootstrap ("birth" in names). It happens once per cluster, and only with a permit from ClusterBirth.
 #
-# The data is made beside the data directory, complete with accounts and what the init scripts do, and then put in
-# place: killed at any point, the next start begins again or goes on. In the volume's .galera-swarm:
-#   birth/      what came from outside: permit, and for init scripts what providers/galera/birth_offer.py says
-#   refused/    the same after a birth that failed, without the scripts; reason says why. Nothing is tried again by itself
-#   newborn.tmp/  being made, thrown away by a new start     newborn/  complete, being put in place
-#   born        the permit that was used
-# In the data directory: galera-swarm-birth, the permit the data was made by (an SST replaces it with the rest).
+# The data is built in a separate directory, with accounts and init scripts, and then moved into place. After a kill at
+# any point, the next start begins again or continues. In the volume's .galera-swarm:
+#   birth/        the input: the permit, and the init scripts with their settings (providers/galera/birth_offer.py)
+#   refused/      the same after a failure, without the scripts and with a file reason; nothing is retried automatically
+#   newborn.tmp/  being built; a restart discards it         newborn/  complete, being moved into place
+#   born          the permit that was used
+# In the data directory, galera-swarm-birth has the permit that created the data; an SST removes it.
 
 see_permit() {
     local permit
@@ -42,7 +42,7 @@ make_newborn() {
     sync && mv "$dir" "$keep_dir/newborn" && sync "$keep_dir"
 }
 
-# What failed once fails again, and would be done again for ever. So the permit is gone until somebody gives another one.
+# Records the failure and withdraws the permit until a new one arrives, since retries would fail the same way forever.
 refuse_birth() { # REASON
     local reason
     reason="$1$(room_left)"
@@ -51,7 +51,7 @@ refuse_birth() { # REASON
     note_durably "$keep_dir/birth/reason" "$reason" && put_refused_away
 }
 
-put_refused_away() { # also for a start that follows a kill in between
+put_refused_away() { # also called at startup, in case a kill interrupted refuse_birth
     [[ -e $keep_dir/birth/reason ]] || return 0
     rm -rf "$keep_dir/refused" "$keep_dir/birth/initdb.d"
     mv "$keep_dir/birth" "$keep_dir/refused" && sync "$keep_dir"
@@ -64,7 +64,7 @@ newborn_server() { # DATADIR OPTION...
     as_mysql "$server" --defaults-file="$run_dir/my.cnf" --datadir="$dir" "${newborn_options[@]}" "$@"
 }
 
-# Each file and directory is renamed whole, so what a kill leaves behind is moved by the next start.
+# Moves the new data into place. Each entry is renamed atomically, so after a kill the next start moves the rest.
 place_newborn() {
     local one
     [[ -d $keep_dir/newborn ]] || return 0
@@ -75,7 +75,7 @@ place_newborn() {
     sync "$data_dir" && rmdir "$keep_dir/newborn" && sync "$keep_dir"
 }
 
-# Done as soon as the cluster is there; until then a start finds the permit and goes on.
+# Marks the permit as used once the cluster is Primary. Until then, a restart finds the permit and continues.
 finish_birth() { # PERMIT
     note_durably "$keep_dir/born" "$1" && rm -rf "$keep_dir/birth" && note "$run_dir/permit" "" &&
         say "Initial bootstrap: the cluster is created (permit $1)"
@@ -88,8 +88,8 @@ sql_text() { # FILE: its first line as an SQL string
     printf "'%s'" "$text"
 }
 
-# A cluster that was born by an earlier release knows no time zones. Each member loads them for itself: MariaDB does not
-# replicate these tables. A server that has just become Primary may not answer in time, or lose its quorum meanwhile.
+# Clusters created by earlier releases have no time zones. Each member loads its own, since MariaDB does not replicate
+# these tables. Retries, because a server that has just become Primary may answer late or lose quorum.
 load_time_zones() {
     local client login tries=0 said=$run_dir/zones.out
     client=$(program mariadb mysql 2>/dev/null) && program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql >/dev/null 2>&1 || return 0
@@ -102,7 +102,7 @@ load_time_zones() {
     rm -f "$login"
 }
 
-# Half a load cannot be taken back, so the file zones says that there is one.
+# A partial load cannot be rolled back, so the file zones marks a load in progress.
 have_time_zones() { # needs client and login
     local known
     if [[ ! -e $keep_dir/zones ]]; then

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# How a member comes to take the writes, and gives them back. writer.sh says whose they are.
+# How a member claims the writer role and gives it back. writer.sh defines which member should have it.
 
-# Writing clients may be here. It outlives a claim that was dropped in a moment without quorum, too short for a load balancer to see.
+# Exists while writing clients may be connected. It outlives a claim lost too briefly for load balancers to notice.
 readonly writers_file=$run_dir/had_writes
 : "${patience_news:=2}" # seconds
 
-# Beside the entrypoint: keeps the answers ready and, as long as load balancers ask, contends for the writes, in each view
-# anew. It is woken by news, and what may take long runs beside it, so that a new view is seen at once: clients wait for that.
-# Only that nobody asks any more is no news to anybody.
+# Background loop: keeps health answers cached and, while load balancers poll for the writer, contends for that role
+# in each new view. The FIFO news wakes it, and slow work runs in jobs, because clients wait until a new view is
+# handled. The read times out only to notice that the polling has stopped.
 keep_claim() {
     local told view="" contender="" noting="" news
     exec {news}<>"$run_dir/news"
@@ -44,10 +44,10 @@ end_job() { # PID
     [[ -z $1 ]] || { kill "$1" && wait "$1"; } 2>/dev/null
 }
 
-contend() { # ADDRESSES of the older members: claims the writes while none of them may serve clients
+contend() { # ADDRESSES of the older members; claims the writer role while none of them can serve clients
     local older=$1 pace=0.4
     local -A silent_since=() refusals=()
-    [[ $older != *$'\n'* ]] || pace=1 # another one is asked for before this one
+    [[ $older != *$'\n'* ]] || pace=1 # another member is next in line, so poll less often
     trap '' PIPE
     [[ -z $older ]] || coproc asker { exec perl "$program_dir/lb-ask" "$health_port" 2>/dev/null; }
     while :; do
@@ -62,8 +62,8 @@ contend() { # ADDRESSES of the older members: claims the writes while none of th
     done
 }
 
-# The writes go back to an older member that serves again, after a cut of the network for one. Load balancers keep the
-# connections that are here, as they cannot tell them from others; so they are ended here, in pauses.
+# Returns the writer role to an older member that serves again, for example after a partition. Load balancers cannot
+# identify the writing connections and keep them open, so this member closes them.
 hand_back() {
     local file
     say "An older member is the writer of the load balancers again"
@@ -71,10 +71,10 @@ hand_back() {
     for file in "$asked_dir"/*-writer; do
         [[ ! -e $file ]] || { file=${file##*/} && see_off_writers "${file%-writer}" & }
     done
-    rm -f "$writers_file" # last: a new view ends this shell at any moment
+    rm -f "$writers_file" # last, since a new view can kill this shell at any moment
 }
 
-# Until a load balancer has asked again it sends more of them. And while the view changes the server may refuse the statement.
+# Retries: a load balancer sends connections until its next check, and the server may refuse during a view change.
 see_off_writers() { # ADDRESS of a load balancer
     await_limit 3 all_asked_since "$EPOCHSECONDS"
     for _ in 1 2 3; do
@@ -83,8 +83,8 @@ see_off_writers() { # ADDRESS of a load balancer
     done
 }
 
-# One that is silent counts as serving for a while, since it may only be slow. Whoever has the claim gives it back only on an
-# older one's word: else both would refuse, for the time of one lost answer.
+# A member that does not answer counts as serving for a while, since it may only be slow. The holder of the claim
+# gives it back only when an older member answers 200; otherwise one lost answer would make both refuse writes.
 an_older_one_serves() {
     local told address count
     for address in $older; do
@@ -99,7 +99,7 @@ an_older_one_serves() {
             : "${silent_since[$address]:=$SECONDS}"
             ((SECONDS - silent_since[$address] >= silence_seconds)) || return 0
             ;;
-        000) # twice: one packet may have been lost
+        000) # counts the second time, since one packet may have been lost
             count=${refusals[$address]:-0}
             refusals[$address]=$((count + 1))
             ((count)) || return 0
@@ -110,7 +110,7 @@ an_older_one_serves() {
     return 1
 }
 
-# Processes that start several times a second cost the server beside them more than their own time. An image may lack perl.
+# Uses the coprocess, since several process starts a second slow the server down. Falls back if the image lacks perl.
 read_status_of() { # ADDRESS
     local into=${asker[1]-} from=${asker[0]-}
     { [[ -n $into && -n $from ]] && printf '%s\n' "$1" >&"$into" && IFS= read -r told <&"$from"; } 2>/dev/null ||

@@ -1,43 +1,43 @@
 #!/bin/bash
-# Decides what a member that has started, and runs no server yet, does next.
+# Decides the next action of a member that has started but runs no server yet.
 #
-# PURE: reads a table on stdin, prints a verdict on stdout, runs nothing but bash itself, touches nothing else. The same
-# table gives the same verdict whatever the order of its lines. docs/explanation/recovery.md has the rules.
+# A pure function: reads a table on stdin, prints a verdict on stdout, and uses only bash builtins. The order of the
+# table's lines does not affect the verdict. docs/explanation/recovery.md describes the rules.
 #
 # Table:
-#   self NAME                    the member that decides; its own answer is among the answers
-#   absent NAME,NAME             members the operator declares gone for good (absent_members)
-#   waited long                  this member has waited long enough for a Primary to notice that it was gone
-#   answer KEY=VALUE ...         one for each answer heard; "-" is an empty value
-#     member    name of the member                epoch     id of this start of it
+#   self NAME                    the deciding member; its own answer is among the answers
+#   absent NAME,NAME             members that the operator declared permanently gone (absent_members)
+#   waited long                  a Primary component has had time to notice that this member was gone
+#   answer KEY=VALUE ...         one for each answer received; "-" is an empty value
+#     member    the member's name                 epoch     random id, new each time it recovers its position
 #     address   where it can be joined            phase     recovering failed parked birth joining bootstrapping
-#                                                           primary nonprimary stopping
-#     data      none     no data directory        uuid      history UUID of its data (of the cluster when primary)
+#                                                           primary nonprimary stopping (birth: initial bootstrap)
+#     data      none     no data directory        uuid      cluster UUID of its data (of the cluster when Primary)
 #               null     data without a position  seqno     its final recovered position
-#               foreign  data that never was in   safe      safe_to_bootstrap, shown and never used
-#                        a cluster                permit    yes: a birth permit lies in its volume, and its data,
-#                                                           if any, was made by that very permit
-#               position data at uuid:seqno       discard   the UUID (or "foreign") it may throw away
-#               unknown  not found out (yet)      consent   uuid:seqno it may bootstrap from without any view
-#     view_uuid view_seqno view    last Primary view it recorded; view_seqno -1: its place in the order is unknown
-#     quiet     the first of the views, nothing else, that its data ends with
-#     ahead     who was in the Primary that it parked beside, and that had gone on without what it holds
-#     line      of releases that its server is of: 1011 for 10.11
-#     lineage   SEQNO/ID,...     where this history was bootstrapped again, oldest first
+#               foreign  data that never was in   safe      safe_to_bootstrap; displayed, never used
+#                        a cluster                permit    yes: its volume has an unused bootstrap permit, and
+#                                                           any data was created under that permit
+#               position data at uuid:seqno       discard   override: the UUID (or "foreign") that it may delete
+#               unknown  not determined (yet)     consent   override: it may bootstrap from uuid:seqno without a view
+#     view_uuid view_seqno view    the last Primary view that it recorded; view_seqno is -1 if unknown
+#     quiet     if its data ends in a run of view changes, the first seqno of that run
+#     ahead     the members of a Primary component that continued without transactions which this member holds
+#     line      its server's release series: 1011 for 10.11
+#     lineage   SEQNO/ID,...     the points at which the cluster was bootstrapped again or promoted, oldest first
 #
-# Verdict, one KEY=VALUE a line:
-#   verdict   join | bootstrap | birth | wait | park     (wait: will end by itself; park: somebody has to come or to act)
-#   code      the reason for programs (report in member.sh)
+# Verdict, one KEY=VALUE per line:
+#   verdict   join | bootstrap | birth | wait | park     (wait ends by itself; park needs a member or the operator)
+#   code      the reason code for programs (report in member.sh)
 #   reason    one sentence
 #   until     what ends a wait or a park
-#   winner    who bootstraps, when that is known
-#   voters    bootstrap: whose vote is needed (everybody heard and everybody that counts, but not self)
-#   view      the newest last Primary view, UUID:SEQNO and its members, where one decided
+#   winner    the member that bootstraps, if known
+#   voters    bootstrap: whose votes are needed (every other member that answered, which includes all required ones)
+#   view      the last Primary view that the verdict rests on, if any: UUID:SEQNO and its members
 #   primaries join: the members that are Primary
-#   lineage   join: the lineage of the history that is joined
-#   discard   join: yes, if that throws away data which the operator allowed to be thrown away; views, if it throws away
-#             nothing but views
-#   ahead     park: the members of the Primary that went on without what this member holds
+#   lineage   join: the lineage of the component to join
+#   discard   join: yes, if joining deletes data and the operator has allowed that; views, if it deletes only view
+#             changes
+#   ahead     park: the members of the Primary component that continued without this member's transactions
 
 # shellcheck source=services/galera/lineage.sh
 . "${BASH_SOURCE[0]%/*}/lineage.sh"
@@ -67,7 +67,7 @@ decide() {
     _decide_bootstrap
 }
 
-# ---- rule 1: a Primary answers: join it --------------------------------------------------------------------------
+# ---- a member is Primary: join it --------------------------------------------------------------------------------
 
 _decide_join() {
     local -a primaries=()
@@ -95,7 +95,7 @@ _decide_join() {
     done
     local discard=""
     _decide_own_data "$uuid" "$lineage" && return
-    # Killed and back at once, it would join a component that may lose its quorum the moment it notices the death.
+    # A member that restarts right after a kill must not join yet: the component may lose quorum on noticing the kill.
     for member in "${primaries[@]}"; do
         if [[ $waited == long ]] || ! _in_list "$self" "${field[$member.view]}"; then
             continue
@@ -106,8 +106,8 @@ _decide_join() {
     _verdict join joining "Primary in $uuid: ${primaries[*]}" "" primaries "${primaries[*]}" lineage "$lineage" discard "$discard"
 }
 
-# One history, and two components of it are Primary: one was promoted while the other was out of sight. Who joins the one is
-# a bridge to the other, so the one that was left behind has to end first.
+# Split brain: two Primary components share a cluster UUID, because one was promoted while the other was unreachable.
+# A joiner would connect the two, so the component that was left behind has to stop first.
 _decide_components() {
     local one other parting
     for one in "${primaries[@]}"; do
@@ -130,8 +130,8 @@ _decide_components() {
     return 1
 }
 
-# An older server can take no data from a newer one, and would ask for it for ever, which keeps the donors busy. (The other
-# way round it can: that is how an upgrade goes through the members.)
+# An older server cannot take data from a newer one, and would retry forever and keep the donors busy. The reverse
+# works, and rolling upgrades depend on it.
 _decide_older() {
     local own=${field[$self.line]} theirs=-
     for member in "${primaries[@]}"; do
@@ -142,9 +142,9 @@ _decide_older() {
         "\`galera-swarm up\` gives it their image"
 }
 
-_as_release() { printf '%d.%d' "$(($1 / 100))" "$(($1 % 100))"; } # LINE
+_as_release() { printf '%d.%d' "$(($1 / 100))" "$(($1 % 100))"; } # SERIES, such as 1011
 
-_in_primaries() { # the names of those that are Primary, and of all in their views
+_in_primaries() { # prints the Primary members and every member of their views
     local name names=""
     for member in "${primaries[@]}"; do
         for name in "$member" ${field[$member.view]//,/ }; do
@@ -154,7 +154,7 @@ _in_primaries() { # the names of those that are Primary, and of all in their vie
     printf '%s' "$names"
 }
 
-_decide_own_data() { # UUID LINEAGE of the Primary: the reasons not to join it
+_decide_own_data() { # UUID LINEAGE of the Primary; prints a verdict if this member's data forbids joining
     local allowed=${field[$self.discard]} own=${field[$self.uuid]} parting=""
     case ${field[$self.data]} in
     unknown)
@@ -184,7 +184,7 @@ _decide_own_data() { # UUID LINEAGE of the Primary: the reasons not to join it
     esac
 }
 
-# ---- nobody is Primary: let those who are on their way arrive ----------------------------------------------------
+# ---- no member is Primary: wait for members that are changing state ----------------------------------------------
 
 _decide_unsettled() {
     local phase
@@ -211,7 +211,7 @@ _decide_unsettled() {
     return 1
 }
 
-# ---- birth, and rule 2: no data, no Primary ----------------------------------------------------------------------
+# ---- the initial bootstrap, and members without a position -------------------------------------------------------
 
 _decide_birth() {
     local data=${field[$self.data]} other=""

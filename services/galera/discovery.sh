@@ -1,19 +1,19 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# How members find one another, in mode `ordered`: by a name that all of them share in the swarm's DNS. There is no register
-# beside the members themselves, so it admits what they decide. Mode `homogeneous` has another file in the place of this one.
+# Peer discovery in mode `ordered`: all members share one name in Swarm's DNS. There is no external registry, so the
+# claim_* hooks allow every decision. Mode `homogeneous` replaces this file with etcd/discovery.sh.
 
 start_discovery() { :; }
 end_discovery() { :; }
 
-# Each of these may forbid what was decided; then it returns 1, and refused and refused_until tell why.
+# Each hook may veto a decision by returning 1, with the reason in refused and refused_until.
 claim_join() { :; }      # UUID of the Primary
 claim_birth() { :; }     # PERMIT
-claim_bootstrap() { :; } # UUID of the history that goes on
+claim_bootstrap() { :; } # UUID of the cluster to bootstrap
 
-peer_addresses() { # one a line, without our own
+peer_addresses() { # one per line, without our own
     resolved_peers | without_own
 }
 
-# Lines that begin with the address of a peer or with our own, in any order and number: for who looks all the time, since it is cheap.
+# Prints lines that begin with a peer's address or our own, unsorted and possibly repeated. Cheap enough for polling.
 everybody() { resolved_lines; }

@@ -1,20 +1,19 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# A donor whose joiner is gone. The server knows of a transfer only what its script says, and the script waits for a
-# connection: for as long as a cut of the network lasts, or until an address that nobody has any more answers. Until then
-# the donor serves nobody else. So a transfer ends here when its joiner has left the view, and at no other time: how slow a
-# joiner is does not matter.
+# The donor's side of state transfers. The server knows only what the SST script reports, and the script waits for a
+# connection for as long as a partition lasts, or forever if the joiner's address is gone. Meanwhile the donor serves
+# no other joiner. So a transfer is aborted when its joiner has left the view, and never because it is slow.
 
-readonly patience_gone=3 # seconds that a joiner may be out of the view: it may only have been put out for a moment
+readonly patience_gone=3 # seconds that a joiner may be out of the view, since an eviction may be brief
 readonly patience_stranded=10 # seconds as a donor without a transfer
 
-# The processes of this server that give a transfer, each with the address it goes to: PID ADDRESS. Read without a process.
+# Prints PID ADDRESS for each SST script that this server runs as a donor. Starts no process.
 given_transfers() {
     local place line text
     local -a words
     for place in /proc/[0-9]*; do
         { IFS= read -r line <"$place/stat" && mapfile -d '' -t words <"$place/cmdline"; } 2>/dev/null || continue
-        line=${line##*) } # the state, the parent
+        line=${line##*) } # now begins with the state and the parent's PID
         [[ ${line#* } == "$server_pid "* ]] || continue
         text=" ${words[*]} "
         text=${text//\'/}
@@ -24,8 +23,8 @@ given_transfers() {
     done
 }
 
-# Who has ADDRESS in the last views, the newest first: its id if it is in the present one, "gone" if it only was in one
-# before, nothing if nobody ever had it. Then a user has given the joiner another one to receive at.
+# Looks ADDRESS up in the recent views, newest first. Prints the member's id if it is in the current view, "gone" if
+# only in an earlier one, and nothing if in none, which means that the user has set wsrep_sst_receive_address.
 holder_of() { # ADDRESS  (views on stdin)
     local view one found=""
     while IFS= read -r view; do
@@ -38,18 +37,18 @@ holder_of() { # ADDRESS  (views on stdin)
     done
 }
 
-# Beside watch_server, which may wait for the answer of a peer that is gone.
+# Runs apart from watch_server, which may be blocked waiting for a dead peer.
 watch_given_transfers() {
     local told gives_to=""
     local -A joiner_of=() gone_since=() asked_to_end=() # by the PID of the transfer
     while kill -0 "$server_pid" 2>/dev/null; do
         read_note "$run_dir/status"
-        [[ $told == 'synced yes '* && -z $gives_to ]] || consider_given_transfers # who is Synced is no donor
+        [[ $told == 'synced yes '* && -z $gives_to ]] || consider_given_transfers # Synced: not a donor
         pause 1
     done
 }
 
-# Ends the transfers to who has left; harder what is not over after another three seconds.
+# Aborts transfers whose joiner has left the view: with TERM, and with KILL three seconds later.
 consider_given_transfers() {
     local pid address holder given="" out
     while read -r pid address; do
@@ -74,15 +73,15 @@ consider_given_transfers() {
     [[ $given == "$gives_to" ]] || { gives_to=$given && note "$run_dir/gives" "${given:--}"; }
 }
 
-# Ends what the script waits for, and not the script itself: so it cleans up behind itself, and tells the server that the
-# transfer has failed. Then the server lets go of all that it held for it.
+# Signals the processes that the script waits for, not the script, so that it cleans up and reports the failure. The
+# server then releases everything that it held for the transfer.
 end_given_transfer() { # PID SIGNAL
     local -a waited_for=()
     mapfile -t waited_for < <(with_descendants <<<"$1" | childless)
     ((${#waited_for[@]} == 0)) || kill "-$2" "${waited_for[@]}" 2>/dev/null
 }
 
-childless() { # (PIDs on stdin) -> those that none of the others was started by
+childless() { # (PIDs on stdin) -> the PIDs that are not the parent of another in the list
     local pid line
     local -A all=()
     while read -r pid; do
@@ -98,11 +97,11 @@ childless() { # (PIDs on stdin) -> those that none of the others was started by
     done
 }
 
-# ---- a donor for nobody --------------------------------------------------------------------------------------------------
+# ---- a donor without a joiner --------------------------------------------------------------------------------------------
 
-# Galera counts what keeps a donor out of step, a transfer and the lock of its backup each by itself, and the donor tells the
-# group when one of them is over. What it could not tell without a quorum it tells afterwards, but once for all of them
-# (gcs_join and need_to_join in Galera's gcs.cpp). Then it stays a donor until it leaves the group.
+# Galera counts each reason for a desync separately (the transfer, and its backup's lock), and the donor notifies the
+# group as each ends. Notifications that were impossible without quorum are sent later, but only one for all of them
+# (gcs_join and need_to_join in Galera's gcs.cpp). The member then stays a donor until it leaves the group.
 consider_stranding() {
     local told place=0 name
     if ! { read_note "$run_dir/status" && [[ $told == @(donor|joined)' yes '* ]] && read_note "$run_dir/gives" - && [[ $told == - ]]; }; then
@@ -111,7 +110,7 @@ consider_stranding() {
     fi
     ((stranded_since)) || stranded_since=$SECONDS
     ((SECONDS - stranded_since >= patience_stranded)) || return 0
-    while read -r name _; do # one after another
+    while read -r name _; do # stagger the restarts by seniority
         [[ $name != "$GALERA_MEMBER" ]] || break
         ((place += 1))
     done < <(by_seniority "$(view_now)")
@@ -121,8 +120,8 @@ consider_stranding() {
     leave_to_vote
 }
 
-# A donor, and not by somebody's hand: wsrep_desync, or a lock that pauses the provider (FLUSH TABLES WITH READ LOCK, a backup,
-# a DDL by RSU).
+# Is the server in the donor state, other than through wsrep_desync or a lock that pauses the provider (FLUSH TABLES
+# WITH READ LOCK, a backup, DDL under RSU)?
 is_stranded() {
     local client
     client=$(program mariadb mysql) || return 1
@@ -132,26 +131,26 @@ is_stranded() {
             "$log_file" | tail -n 1) == @(|resuming*) ]]
 }
 
-# Do all others of its view answer, and is none of them on its way?
+# Do all other members of the view serve clients, with none joining or leaving?
 can_leave() {
     local address count=0
-    ! somebody_is_outside || return 1 # another one may be starting again
+    ! somebody_is_outside || return 1 # another member may be restarting
     while read -r _ address; do
-        [[ $(status_of "$address" /) == 200 ]] || return 1 # 404: it hands its clients over
+        [[ $(status_of "$address" /) == 200 ]] || return 1 # 404 means that it is draining
         ((count += 1))
     done < <(others)
     ((count))
 }
 
-# ---- whom a joiner asks --------------------------------------------------------------------------------------------------
+# ---- the choice of a donor -----------------------------------------------------------------------------------------------
 
-# wsrep_sst_donor for a joiner: whoever is Primary but one, so that never all of them are donors. Whoever gives a transfer
-# now will be free again, and Galera waits for that: by its rules an empty name means anybody, unless one before it in the
-# list is only busy, or the list ends in a comma. So the one left out serves when the others are gone. Who is desynced by
-# hand is not waited for, since that may last for ever.
-# A member whose server is of a newer line cannot serve this one: then nobody is asked but those that can.
-# Free members in the joiner's own segment are asked alone, since Galera picks any of the list for an IST. That includes the one
-# left out, unless there are enough joiners to occupy every free member.
+# Prints wsrep_sst_donor for a joiner: all Primary members but one, so that they are never all donors at once. Busy
+# donors stay in the list, and Galera waits for them: an empty name means any member, unless an earlier entry is
+# merely busy or the list ends in a comma. So the spare member donates only when the others are gone. Members that
+# were desynced manually are not waited for, since that may last forever.
+# A server of a newer release series cannot donate to this one; if there is any, only eligible members are listed.
+# Free members in the joiner's own segment are listed alone, since Galera picks any entry for an IST. They include the
+# spare, unless there are enough joiners to occupy every free member.
 donor_list() { # (answers on stdin)
     local told line member own theirs busy="" free="" older="" primaries="" spare asked="" anybody=yes
     local near=" " nearby="" unoccupied=-1
@@ -193,7 +192,7 @@ donor_list() { # (answers on stdin)
     elif [[ -n $asked ]]; then printf '%s,%s' "$asked" "${asked%%,*}"; else printf '%s' "$primaries"; fi
 }
 
-read_given() { # PHASE: the address that this donor serves; "nothing" if it is one by hand only; "-" if it is none
+read_given() { # PHASE; the address of this donor's joiner; "nothing" if it has none; "-" if it is no donor
     [[ $1 == primary ]] && read_note "$run_dir/status" && [[ $told == donor* ]] || { told=- && return; }
     read_note "$run_dir/gives" -
     [[ $told != - ]] || told=nothing

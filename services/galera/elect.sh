@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the arrays are decide's own
-# Rules 3 to 5: nobody is Primary, who counts, who is missing, who bootstraps. Part of decide.sh, and as pure.
+# The rules for when no member is Primary: who must answer, who is missing, and who bootstraps. Pure, like decide.sh.
 
 _decide_bootstrap() {
     local uuid newest="" view_at="" required="" missing="" winner="" voters=""
@@ -32,7 +32,7 @@ _decide_bootstrap() {
     _decide_winner
 }
 
-# Two histories are never weighed against each other.
+# Parks if the members hold different cluster UUIDs, whose positions cannot be compared.
 _decide_histories() {
     local -A holders=()
     local text=""
@@ -65,8 +65,9 @@ _decide_histories() {
     return 1
 }
 
-# Sets newest (members), view_at and required (who has to be heard) from the newest view that leaves somebody to hear.
-# Views of one place in the order, and views whose place is unknown, count together: nobody is left out by a guess.
+# Sets newest (members), view_at and required (who must answer) from the newest view with a member not declared
+# absent. Views with the same seqno are merged, along with all views of unknown seqno, so that no guess excludes a
+# member.
 _decide_view() {
     local place=-1 name
     local -a members places
@@ -90,15 +91,15 @@ _decide_view() {
     newest=${newest// /,}
     view_at="$uuid:$place"
     [[ -n $required ]] || return 0
-    for name in ${newest//,/ }; do # a member declared absent that answers all the same is heard
+    for name in ${newest//,/ }; do # a member that is declared absent but answers still counts
         _in_list "$name" "$required" || [[ -z ${known[$name]-} ]] || required+=",$name"
     done
 }
 
 _knows_view() { [[ ${field[$1.view]} != - && ${field[$1.view_uuid]} == "$uuid" ]] && ! _is_left_behind "$1"; }
 
-# Did MEMBER park beside a Primary that went on without it, and is somebody of that Primary here with its data? Then that is
-# decided: neither its data nor its view counts.
+# Did MEMBER park because a Primary component continued without it, and has a member of that component answered with
+# its data? Then neither MEMBER's data nor its view counts.
 _is_left_behind() { # MEMBER
     local name
     for name in ${field[$1.ahead]//,/ }; do
@@ -108,7 +109,7 @@ _is_left_behind() { # MEMBER
     return 1
 }
 
-_view_places() { # sets places: the seqnos of the views, the newest first; -1 if there are only views of unknown place
+_view_places() { # sets places to the views' seqnos, newest first; -1 only if no seqno is known
     local seqno i
     places=()
     for member in "${answered[@]}"; do
@@ -170,7 +171,7 @@ _decide_winner() {
             "a member becomes Primary, or you accept older data by adding the empty members to database.absent" "${view[@]}"
         return
     fi
-    for member in "${candidates[@]}"; do # answered, and so candidates, are in the order of their names
+    for member in "${candidates[@]}"; do # candidates are sorted by name, so the first name wins a tie
         [[ -n $winner ]] && ((${field[$member.seqno]} <= ${field[$winner.seqno]})) && continue
         winner=$member
     done

@@ -1,21 +1,21 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Events (CREATE EVENT) run on one member, once at each due time. Left alone, each member whose data came with an event runs
-# it, and one that was made by a statement runs where that was said, and nowhere once that member is gone.
+# Runs each event (CREATE EVENT) on one member, once per due time. By default, an event runs on every member whose
+# data came with it; a new event runs only on the member that received the statement, and stops when that member is
+# lost.
 #
-# So the scheduler (event_scheduler) is on at one member only, the runner, and its setting is a switch for the whole cluster:
-# what the configuration says, until somebody sets it by hand. What the members have to know of each other is in the register
-# (register.sh). The runner writes down there what it has begun, and the next one goes on from there: what came due in between,
-# it begins at once.
+# So event_scheduler is on at one member only, the runner, and the setting acts as a switch for the whole cluster: the
+# configured value, until somebody sets it manually. Members coordinate through a table, the register (register.sh).
+# The runner records there which events it has started, and its successor at once starts whatever fell due since.
 
 readonly runs_events=$run_dir/runs-events leaves_events=$run_dir/leaves-events
 
 # ---- before a server starts ------------------------------------------------------------------------------------------
 
-# It starts with the scheduler off, since its data may come from another member. What the user's files say is noted.
+# The server starts with the scheduler off, since its data may come from another member. Saves the configured value.
 scheduler_option() {
     local server wished=$scheduler_unset
-    if grep -rqsi event "$config_dir"; then # in whatever form a server takes it
+    if grep -rqsi event "$config_dir"; then # only then ask the server, which knows every spelling
         server=$(program mariadbd mysqld) || return 0
         wished=$(as_mysql "$server" --defaults-file="$run_dir/my.cnf" --verbose --help 2>/dev/null |
             awk '$1 == "event-scheduler" { print $2 }')
@@ -25,12 +25,12 @@ scheduler_option() {
     [[ $wished != ON ]] || printf -- --event-scheduler=OFF
 }
 
-# ---- beside the server -----------------------------------------------------------------------------------------------
+# ---- while the server runs -------------------------------------------------------------------------------------------
 
 keep_events() {
     local told start="" known=OFF wished=OFF configured="" pace=1 asked=0 answer="" from="" into="" trouble="" free_since=""
     local view="" members=""
-    trap '' PIPE # a session that has ended is begun again
+    trap '' PIPE # a closed session is reopened
     while :; do
         pause "$pace"
         read_phase
@@ -50,8 +50,8 @@ keep_events() {
     done
 }
 
-# The configuration counts when it has changed, and when a whole cluster starts: that forgets what was set by hand.
-see_configuration() { # sets wished, and configured if it counts
+# The configured value applies when it has changed, and when the whole cluster starts, which resets a manual setting.
+see_configuration() { # sets wished, and configured if that value applies
     local told
     read_note "$run_dir/scheduler" OFF
     wished=$told configured=""
@@ -65,11 +65,11 @@ see_configuration() { # sets wished, and configured if it counts
 look_after_events() {
     pace=5
     if [[ ! -e $data_dir/mysql/${register#*.}.ibd ]]; then
-        if [[ $wished != ON ]]; then # nobody has wanted any event here: one short look now and then
+        if [[ $wished != ON ]]; then # events were never enabled: only check occasionally
             [[ $wished != DISABLED ]] && is_switched_on || return 0
             wished=ON known=ON
         fi
-        if ! all_know_events; then # others run theirs as before, so this one does too
+        if ! all_know_events; then # older members still run their own, so do the same
             pace=1
             [[ $known == ON ]] || ! ask_server "SET GLOBAL event_scheduler = ON;" || known=ON
             return
@@ -89,7 +89,7 @@ is_switched_on() {
         'SELECT @@global.event_scheduler' 2>/dev/null) == ON ]]
 }
 
-# Members whose scripts are older run whatever is enabled on them. They know no such question and take it for another one.
+# Members with older scripts run whatever is enabled on them. They do not know /events, and answer it like /.
 all_know_events() {
     local address
     while read -r _ address; do
@@ -135,7 +135,7 @@ take_turn() {
         ((SECONDS - free_since < ${turn#claim })) || claim_events "$runner"
         ;;
     esac
-    [[ $turn == run || $known == OFF ]] || stop_events # it was away, and another one runs them by now
+    [[ $turn == run || $known == OFF ]] || stop_events # it was away, and another member took over
     ((!undone)) || ask_server "$(alter_events as-registered) $see_registered"
 }
 
@@ -147,8 +147,8 @@ see_view() { # sets members: their names, oldest first
     members=$(by_seniority "${view#* }" | cut -d ' ' -f 1 | paste -sd ' ')
 }
 
-# Whose turn it is: that of the member that takes the writes, so that an event and the clients write in one place. Among
-# members that are there it is handed over; if the runner is gone, the oldest claims it, and the next if that one does not.
+# Chooses the runner: the writer, so that events and clients write on the same member. Live members hand the role
+# over; if the runner is gone, the oldest member claims it, or the next one if the oldest does not.
 events_turn() { # RUNNER WANTED "NAME ..."; sets turn: run | give NAME | want | claim SECONDS | others
     local name place=0 mine="" runners="" wanteds=""
     for name in $3; do
@@ -180,8 +180,8 @@ run_events() {
     say "This member now runs the cluster's events"
 }
 
-# Events begin when a second does: whoever is lost before the others know of it has its event run again. So the next look is
-# right after that, and there is one more for a server that was late.
+# Events start on the second, and run again if the runner dies before it has recorded the start. So poll just after
+# each second, and once more in case the server was late.
 set_runners_pace() {
     local microseconds=$((10#${EPOCHREALTIME#*[.,]})) till=1040000
     ((microseconds >= 300000)) || till=300000
@@ -189,13 +189,13 @@ set_runners_pace() {
     printf -v pace '%d.%06d' "$(((till - microseconds) / 1000000))" "$(((till - microseconds) % 1000000))"
 }
 
-stop_events() { # what was begun goes on to its end
+stop_events() { # running events still finish
     ask_server "SET GLOBAL event_scheduler = OFF; $register_said $register_begun" || return 1
     known=OFF
     rm -f "$runs_events"
 }
 
-give_events_to() { # MEMBER, or - as it leaves: then the next is named, and another one goes on if that does not
+give_events_to() { # MEMBER, or - when stopping: then a successor is named, and any other can step in
     local next=-
     [[ $1 != - ]] || next=$(tr ' ' '\n' <<<"$members" | grep -vxF -m 1 "$GALERA_MEMBER")
     ask_server "SET GLOBAL event_scheduler = OFF; $register_said $register_begun
@@ -206,12 +206,12 @@ give_events_to() { # MEMBER, or - as it leaves: then the next is named, and anot
     say "Handed the cluster's events over to another member"
 }
 
-claim_events() { # from the RUNNER that is gone: of two that claim at once, Galera lets one
+claim_events() { # the departed RUNNER; of two concurrent claims, Galera commits only one
     ask_server "UPDATE $register SET status = '$GALERA_MEMBER' WHERE db = '' AND name = 'runner' AND status = '$1';
         DELETE FROM $register WHERE db = '' AND name = 'wanted';"
 }
 
-# When a member is about to stop: the next one goes on at once.
+# Hands the events over before this member stops, so that the next runner continues at once.
 leave_events() {
     [[ -e $runs_events ]] || return 0
     : >"$leaves_events"

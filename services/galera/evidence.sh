@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# What a member tells a human about its decision: who answered, what, who is missing, what would end the wait.
+# Explains a verdict in the log: each member's answer, who is missing, and what would end the wait.
 
 state_text() { # DATA UUID SEQNO SAFE
     case $1 in

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# How members ask and answer one another: one line there, one line and its seal back, over TCP port 4569.
+# The peer protocol on TCP port 4569: a request of one line, and a reply of one line plus its seal.
 #
-# A line is sealed with the exchange token, so nobody without the token learns or forges anything; a nonce in the request
-# is sealed into the reply, so an old reply proves nothing.
+# The seal is a SHA-256 hash keyed with the exchange token: without the token, nobody gets a reply or can forge one.
+# The reply's seal covers the request's nonce, so an old reply cannot be replayed.
 #   request:  VERB CLUSTER MEMBER EPOCH TO_EPOCH ATTEMPT NONCE SEAL      VERB: ask | vote | release
 #   reply:    answer KEY=VALUE ...           (the line of decide.sh's table, with vote= and voted= of this member)
 #             SEAL over NONCE and that line
 
-# A remembered address is often a dead container's, and every round of questions waits for it.
+# A remembered address often belongs to a dead container, and every round of queries waits for it.
 readonly remembered_connect_seconds=0.3
 
 seal() { # TEXT; sets sealed
@@ -19,8 +19,8 @@ seal() { # TEXT; sets sealed
 }
 
 # ---- peers whose names Docker's DNS has lost ----------------------------------------------------------------------
-# Each member records the address at which it last heard each peer, as asker or as answerer, and passes the list on in its
-# answers. An address only says where to ask: whoever is there counts by its sealed answer alone.
+# Each member records the address at which it last reached each peer, as client or server, and passes the list on in
+# its answers. An address is only a hint: whatever listens there counts only through its sealed answer.
 
 remember_peer() { # MEMBER ADDRESS
     local told
@@ -29,7 +29,7 @@ remember_peer() { # MEMBER ADDRESS
     [[ $told == "$2" ]] || note "$peers_dir/$1" "$2" || :
 }
 
-# Recorded addresses, and those that peers passed on in the last round; one a line, possibly repeated.
+# Prints the recorded addresses and those that peers passed on in the last round, one per line, possibly repeated.
 remembered_peers() {
     local told addresses
     read_known_peers
@@ -63,7 +63,7 @@ listening_among() { # ADDRESS... -> those that accept a connection
 
 # ---- answering ---------------------------------------------------------------------------------------------------
 
-# This member's own line, from its notes. "-" stands for what it does not know.
+# Builds this member's answer from its state files. "-" means unknown.
 own_answer() { # [voted]
     local told data uuid seqno safe now epoch of_epoch line quiet ahead at flow backlog
     read_note "$run_dir/epoch" 00000000
@@ -72,10 +72,10 @@ own_answer() { # [voted]
     now=$told
     read_note "$run_dir/state" "- unknown - - -"
     read -r of_epoch data uuid seqno safe <<<"$told"
-    if [[ $now =~ ^(primary|nonprimary)$ ]]; then # how far a server that runs has come is not said, and not asked
+    if [[ $now =~ ^(primary|nonprimary)$ ]]; then # a running server's seqno is neither reported nor needed
         read_note "$run_dir/status"
         uuid=${told##* } data=unknown seqno=- safe=-
-    elif [[ $of_epoch != "$epoch" ]]; then # the start changed while we looked
+    elif [[ $of_epoch != "$epoch" ]]; then # the epoch changed between the two reads
         data=unknown uuid=- seqno=- safe=-
     fi
     read_view
@@ -101,13 +101,13 @@ own_answer() { # [voted]
     printf '%s' "$line"
 }
 
-read_progress() { # MICROSECONDS; sets at, flow and backlog as stall.sh noted them; 1 if that is longer ago
+read_progress() { # MICROSECONDS; sets at, flow and backlog from stall.sh's sample; 1 if that is older
     local stamp=""
     { read -r stamp at flow backlog <"$run_dir/progress"; } 2>/dev/null
     [[ $stamp =~ ^[0-9]+$ ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))
 }
 
-# yes: a birth permit lies here, it has not been used, and the data, if any, is of its making.
+# Returns yes if the volume has an unused bootstrap permit, and any data in it was created under that permit.
 read_permit() { # after find_state
     local permit
     read_note "$run_dir/permit"
@@ -120,13 +120,13 @@ read_permit() { # after find_state
     fi
 }
 
-# What an operator put down in the volume, by hand and for this one purpose: discard, consent (docs: recovery by hand).
+# Reads an override that the operator wrote into the volume for a manual recovery: discard or consent.
 read_operator_word() { # NAME
     read_note "$keep_dir/operator/$1" -
     [[ $told =~ ^[a-z0-9:-]+$ ]] || told=-
 }
 
-# Who is gone for good by the operator's word: as the program wrote it into the volume, else as the environment says.
+# Prints the members that the operator declared permanently gone: from the volume, or else from the environment.
 absent_members() {
     local told
     read_note "$keep_dir/operator/absent" "${GALERA_ABSENT:-}"
@@ -134,8 +134,8 @@ absent_members() {
     printf '%s' "$told"
 }
 
-# A peer ends its side of the connection when it has asked. socat would give the answer half a second from there, and
-# on a busy machine no answer is that fast.
+# A peer half-closes the connection after its request. By default socat then waits only 0.5 s for the reply, which is
+# too short on a busy machine.
 keep_listening() { # PORT PROGRAM
     while :; do
         as_mysql socat -t30 -T30 "TCP4-LISTEN:$1,fork,reuseaddr,max-children=64,backlog=64" "EXEC:$2" 2>/dev/null
@@ -143,17 +143,17 @@ keep_listening() { # PORT PROGRAM
     done
 }
 
-# Load balancers ask so often that a process for each question would cost more than anything else here.
+# Load balancers poll so often that a process per request would cost more than everything else here.
 keep_answering_balancers() {
     local door=$program_dir/lb-door asked=$program_dir/lb-health
     while perl -c "$door" 2>/dev/null; do
         as_mysql perl "$door" "$health_port" "$run_dir" "$asked" 10
-        pause 0.1 # a load balancer that finds nobody twice, 0.25 s apart, ends all sessions
+        pause 0.1 # two failed checks, 0.25 s apart, make a load balancer close all sessions
     done
-    keep_listening "$health_port" "$asked" # an image without perl, or without one of the modules: Red Hat has them one by one
+    keep_listening "$health_port" "$asked" # for images without perl or a module (Red Hat packages them singly)
 }
 
-serve_request() { # one request on stdin, the reply on stdout; silence for whatever is not sealed
+serve_request() { # one request on stdin, the reply on stdout; no reply without a valid seal
     local request line verb cluster from from_epoch to_epoch attempt nonce their_seal sealed voted=-
     IFS= read -r -t 10 -n 1024 request || return 0
     [[ $request =~ ^[A-Za-z0-9._\ -]+$ ]] || return 0
@@ -187,21 +187,21 @@ without_own() { # (addresses on stdin)
     done
 }
 
-# How long a peer may take to answer. One that is gone does not even accept the connection; but on a machine that is
-# overloaded everybody is slow, and who never waits longer never hears all that count.
+# Sets the timeout for a peer's answer. A dead peer does not even accept the connection, but on an overloaded machine
+# every peer is slow, and a fixed timeout might never collect all required answers.
 set_ask_limit() { # SECONDS without a decision
     ask_limit=$((2 + extra_seconds + $1 / 5))
     ((ask_limit <= 20)) || ask_limit=20
 }
 
-# Who has answered just now is there, and may only be slow, or its disk, on which a vote is written down. To begin anew for
-# that costs everybody more than to wait.
+# Extends the timeout for peers that have just answered. They are alive but may be slow, as may the disk that records
+# their vote, and restarting the election costs more than waiting.
 ask_patiently() { # ask_peer... | ask_all
     local ask_limit=$((${ask_limit:-2} + 6))
     "$@"
 }
 
-# One peer's answer, with the address it was reached at; nothing if it is silent, slow, or not one of us.
+# Prints one peer's answer and its address; nothing if the peer is unreachable, too slow, or lacks the token.
 ask_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
     local told nonce request reply line sealed
     read_id
@@ -216,7 +216,7 @@ ask_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
     printf '%s address=%s\n' "$line" "$1"
 }
 
-ask_all() { # every peer at once; their answers, one a line
+ask_all() { # queries all peers in parallel; prints one answer per line
     local told address dir
     local -a pids=()
     local -A connect_seconds=()

@@ -1,20 +1,21 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# What is MariaDB's own: its server's options, how its data and accounts are made, how it tells its position. Another flavor
-# of Galera has another file in the place of this one, and nothing else.
+# Everything specific to MariaDB: server options, the creation of data and accounts, and position recovery. Another
+# Galera flavor replaces this file.
 
 readonly recovery_options=(--wsrep-recover --wsrep-on=ON --wsrep-cluster-address=gcomm:// --disable-log-error
     --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF --innodb-buffer-pool-load-at-startup=OFF)
 readonly newborn_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-log-bin --expire-logs-days=0
     --event-scheduler=OFF --innodb-buffer-pool-dump-at-shutdown=OFF)
-# While the system tables are made: what a user's file may say of a server that is whole does not hold for them yet.
+# For creating the system tables, when some options in the user's file cannot work yet.
 readonly founding_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
-# With connections of its own, for the agents, and for our scripts while clients use up theirs (note_crowding).
+# Has its own connections: for the agents, and for our scripts when clients have used up theirs (note_crowding).
 readonly extra_port=3316
 
-# The other members run a DDL statement again with the global settings and all privileges, not with those of the client's session.
-# The options from log_bin_trust_function_creators on make the outcome the same there for what clients commonly do (docs/reference/member.md).
-default_options() { # what the user's files may change
+# Other members run a DDL statement with the global settings and all privileges, not those of the client's session.
+# The options from log_bin_trust_function_creators on give common statements the same outcome there
+# (docs/reference/member.md).
+default_options() { # defaults that the user's files may override
     cat <<-OPTIONS
 		[client-server]
 		socket=$socket
@@ -45,23 +46,23 @@ default_options() { # what the user's files may change
         _max_{file_handles,table_handles,table_lock_stat,index_stat,metadata_locks}=0
 }
 
-# What is the product's, beside what every flavor has. A directory that is listed here is no database.
+# Options that override the user's, in addition to those of all flavors. The listed directories are not databases.
 server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found "extra_port=$extra_port"; }
 cluster_options() { printf '%s\n' wsrep_on=ON; }
 transfer_options() { printf '%s\n' wsrep_sst_method=galera_swarm wsrep_sst_auth=mysql:; }
 transfer_script_options() { printf '%s\n' sst-syslog=-1 sockopt=,retry=120,interval=0.25; }
 
-# Of the client that looks at the server all the time. From 11.4 on it would shake hands for TLS even on the socket, which counts as
-# secure without (require_secure_transport), and that is most of what a look costs.
+# For the client that polls the server. From 11.4 on, it would negotiate TLS even on the socket, which would be most
+# of a poll's cost. The socket satisfies require_secure_transport without TLS.
 monitor_options() { printf '%s\n' skip-ssl; }
 
-readonly transfer_dir=.sst # what an SST brings is received in there, below the data directory
+readonly transfer_dir=.sst # where an SST is received, inside the data directory
 
-# What a killed one has left, before a server joins. The image's script does it by itself, but waits for a process that has the
-# number of the killed one, and then gives up; in a new container another one often has it (wsrep_sst_common, check_pid).
+# Removes the PID file of a killed SST before a join. The image's script would wait for a process with that PID and
+# then give up, and in a new container another process often has it (wsrep_sst_common, check_pid).
 clear_transfer() { rm -f "$data_dir/wsrep_sst.pid"; }
 
-other_server() { [[ ! -e $data_dir/mysql.ibd ]] || printf 'MySQL 8'; } # whose data lies here, if it is not ours
+other_server() { [[ ! -e $data_dir/mysql.ibd ]] || printf 'MySQL 8'; } # names the data's flavor, if not ours
 
 install_data() { # DIR, empty -> the server's system tables and our accounts; sets failure
     local install
@@ -75,8 +76,8 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
     found "$1" time_zone_statements account_statements
 }
 
-# --bootstrap ends at the first statement that fails, and heeds no accounts.
-found() { # DIR FUNCTION...: what prints the statements; sets failure
+# Runs statements with --bootstrap, which stops at the first error and ignores privileges.
+found() { # DIR FUNCTION...: functions that print the statements; sets failure
     local dir=$1 part said=$run_dir/founding.sql
     shift
     failure="the accounts could not be created"
@@ -92,19 +93,18 @@ found() { # DIR FUNCTION...: what prints the statements; sets failure
     return 1
 }
 
-time_zone_statements() { # an image without any can go without
+time_zone_statements() { # prints nothing if the image lacks the tool
     local tool
     tool=$(program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql) || return 0
     printf 'USE mysql;\n'
-    "$tool" --skip-write-binlog /usr/share/zoneinfo 2>/dev/null || : # it warns of files there that are no zones
+    "$tool" --skip-write-binlog /usr/share/zoneinfo 2>/dev/null || : # it warns about files that are not zones
 }
 
-# Whatever there is of these accounts is made anew, at birth and after the init scripts. The mysql account is the one a donor's
-# mariadb-backup uses, and the one that ends sessions: it has no password, only the server's own operating system user can be
-# it, through the socket.
+# Recreates our accounts, during the initial bootstrap and after the init scripts. The account mysql runs a donor's
+# mariadb-backup and closes sessions. It has no password: only the server's system user can log in, on the socket.
 account_statements() {
     local root monitor table ours="User IN ('', 'root', 'mysql') OR User LIKE 'galera\\_swarm%'"
-    ours="($ours) AND User <> 'galera_swarm_writer'" # a role, which tells whose privileges a read-only cluster has revoked
+    ours="($ours) AND User <> 'galera_swarm_writer'" # this role marks accounts demoted by read_only.sh
     root=$(sql_text "$secrets_dir/galera_root_password")
     monitor=$(sql_text "$secrets_dir/galera_monitor_password")
     for table in global_priv db tables_priv columns_priv procs_priv proxies_priv; do
@@ -130,9 +130,9 @@ account_statements() {
 
 # ---- dumps of other servers --------------------------------------------------------------------------------------
 
-# A dump of MySQL has its collations, which newer images know by these names (MariaDB 11.4.5), and the transactions of the
-# server that it is from. Its rows are on lines that begin with INSERT; no line is taken out, since errors tell their number.
-# Accounts of an older MariaDB are a table where there is a view now.
+# Makes a dump loadable. In a MySQL dump, renames collations to the names of MariaDB 11.4.5 and removes the source's
+# GTIDs. Lines that begin with INSERT hold rows and stay unchanged. No line is deleted, since errors cite line
+# numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a view.
 adapt_dump() { # FILE (its text on stdin)
     # shellcheck disable=SC2016 # MySQL's quotes
     if grep -aq '^-- MySQL dump ' < <(unpacked "$1" 2>/dev/null | head -n 9); then
@@ -150,8 +150,8 @@ readonly languages_of_mysql=(cs czech da danish de_pb german2 eo esperanto es sp
     hr croatian hu hungarian is icelandic la roman lt lithuanian lv latvian pl polish ro romanian sk slovak sl slovenian
     sv swedish tr turkish vi vietnamese)
 
-# A dump of all databases brings the accounts of its server, maybe by tables of an older one. Those of others stay.
-renew_accounts() { # DIR FUNCTION...: what prints further statements; sets failure
+# A dump of all databases brings its server's accounts, perhaps in an older table format. Recreates ours; others stay.
+renew_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
     local zones=:
     if [[ -n $(find "$1/mysql" -name '*.frm' -newer "$run_dir/scripts.begun" -print -quit) ]]; then
         say "Initial bootstrap: the init scripts replaced system tables; repairing them"
@@ -164,9 +164,9 @@ renew_accounts() { # DIR FUNCTION...: what prints further statements; sets failu
 renew_system_tables() { # DIR; sets failure
     local upgrade status
     upgrade=$(program mariadb-upgrade mysql_upgrade) || return 1
-    # The time zone of the user's file may be one that the dump's server did not know.
+    # The dump's server may not have known the time zone that the user's file names.
     start_newborn_server "$1" "$secrets_dir/galera_root_password" --skip-grant-tables --default-time-zone=SYSTEM || return 1
-    # Plugins belong to an installation, and the image may lack them or refuse passwords by them.
+    # Plugins belong to an installation: this image may lack them, and they may reject our passwords.
     init_client mysql >"$run_dir/upgrade.out" 2>&1 <<-SQL &&
 		DELETE FROM plugin;
 		SET @older = (SELECT COUNT(*) FROM information_schema.tables
@@ -180,15 +180,15 @@ renew_system_tables() { # DIR; sets failure
     return 1
 }
 
-# Ends each session between two of its transactions, at a moment when the client will not miss it, since what a client says
-# just then would be lost:
-# - one that has said nothing for a second;
-# - a busy one right after a statement. That statement was seen at work, so its end begins a pause: after a mere look
-#   whether the connection is still there (a ping) the next statement would follow at once;
-# - one that makes longer pauses in the first half of one, as long as they usually are.
-# Whoever gives no such moment in 12 s is ended between two of its transactions all the same. It is done in the server, with
-# nothing between the last look and the end, since a pause may be over by then. Each look at the transactions has to come
-# more than 0.1 s after the one before: else InnoDB shows the former one again, and a transaction could be overlooked.
+# Closes each session between transactions, when its client is least likely to be sending a statement, which would be
+# lost:
+# - a session that has been idle for a second;
+# - a busy session right after a statement that was seen running, since a pause then begins (after a ping, the next
+#   statement would follow at once);
+# - a session with longer pauses, in the first half of a pause of its usual length.
+# After 12 s, any moment between transactions will do. This runs in the server, so that no delay separates the last
+# check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result and a
+# transaction could be missed.
 end_pausing() { # LOGIN HOST -> sessions that are left
     local client
     client=$(program mariadb mysql) || return 1

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # names are shared with the files this is sourced beside
-# How clients are sent away without failing a write: all of a member that is about to stop, and those that came through a
-# load balancer that is.
+# Closes client sessions without failing a write: all sessions when this member is about to stop, or the sessions of a
+# load balancer that is about to stop.
 
-# First the next writer claims, then the load balancers send new connections there, then those that are here are ended
-# between two transactions. Each step has its limit: a member that has to stop does stop.
+# First the next writer claims the role, then the load balancers send new connections there, then the local sessions
+# are closed between transactions. Each step has a timeout, so that the member always stops.
 drain() {
     leave_events
     is_asked_for_writes || return 0
@@ -33,7 +33,7 @@ heir_claims() {
     return 1
 }
 
-all_asked_since() { # TIME: after it, since a second is as exact as a time is noted
+all_asked_since() { # TIME; strictly after it, since times are recorded in whole seconds
     local stamp
     while read -r stamp _; do
         ((stamp > $1)) || return 1
@@ -42,7 +42,7 @@ all_asked_since() { # TIME: after it, since a second is as exact as a time is no
 
 all_told() { ! askers | grep -qv ' 404$'; }
 
-# Load balancers that are about to stop, by their own word: whoever came through them finds another one.
+# Closes the sessions of load balancers that announced a stop, so that their clients reconnect through another.
 see_off_leavers() {
     local file
     for file in "$leavers_dir"/*; do
@@ -52,9 +52,9 @@ see_off_leavers() {
     done
 }
 
-# Clients come over TCP; on the socket and the loopback address there is only the product itself. A transaction is never interrupted here
-# (end_pausing is the flavor's).
-end_sessions() { # [HOST]: a pattern of where they come from; all clients without one. 1 if the server gave no answer
+# Closes TCP sessions, never within a transaction (end_pausing in flavor.sh). Only our own programs use the socket and
+# the loopback address.
+end_sessions() { # [HOST]: a LIKE pattern, by default all clients; 1 if the server did not answer
     local left login
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     log_in_to_end "$login"
@@ -64,8 +64,8 @@ end_sessions() { # [HOST]: a pattern of where they come from; all clients withou
     [[ -n $left ]]
 }
 
-# By the member's own account: root may have another password by now than this container's secret. By root where a cluster
-# is older than that account's right.
+# Prefers the account mysql, since root's password may have changed since this container got its secret. Uses root in
+# clusters that were created before mysql had the privilege.
 log_in_to_end() { # FILE
     local client
     client=$(program mariadb mysql) || return 1

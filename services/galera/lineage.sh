@@ -1,15 +1,16 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The lineage: the points SEQNO/ID at which this history was bootstrapped again, oldest first, "-" for none.
+# The lineage: the points SEQNO/ID at which this cluster was bootstrapped again or promoted, oldest first; "-" if
+# none.
 #
-# Members that were in one component have the same points up to there. A lineage keeps its oldest and its newest points;
-# SEQNO/0 stands for those between that were left out, with the seqno of the first of them.
-# File: the lineage; after a bootstrap also, on a second line, what it was before.
+# Members that were in one component share all points up to that time. A long lineage keeps its oldest and newest
+# points; SEQNO/0 replaces the points in between, with the seqno of the first one omitted.
+# File: the lineage; after a bootstrap, a second line holds the previous lineage.
 
-lineage_half=24 # points are kept at either end
+lineage_half=24 # points kept at each end
 
-# The lineage of data at SEQNO that is bootstrapped again. A point beyond the data was never reached: its Primary was to
-# be joined, and was not.
+# Prints LINEAGE extended by a bootstrap at SEQNO. Drops points beyond SEQNO: they were copied from a Primary
+# component that this member then failed to join.
 lineage_with() { # LINEAGE SEQNO ID
     local -a points=()
     [[ $1 == - ]] || IFS=, read -ra points <<<"$1"
@@ -23,8 +24,8 @@ lineage_with() { # LINEAGE SEQNO ID
     (IFS=, && printf '%s' "${points[*]}")
 }
 
-# Where OTHER left the way that it has in common with LINEAGE: its first point behind the last that both have. Sets
-# parting to the seqno; 1 if OTHER has no such point. Points left out are in common with nothing.
+# Finds where OTHER forked from LINEAGE: its first point after the last shared one. Sets parting to that seqno;
+# returns 1 if OTHER has no such point. Omitted points (SEQNO/0) never count as shared.
 lineage_parting() { # LINEAGE OTHER
     local -a points=()
     local i
@@ -37,7 +38,7 @@ lineage_parting() { # LINEAGE OTHER
     [[ -n $parting ]]
 }
 
-# Of two lineages in one component the one that says more: somebody in it may have lost its notes.
+# Prints the more complete of two lineages from one component, since a member may have lost its state files.
 lineage_longer() { # LINEAGE OTHER
     local one=${1##*,} other=${2##*,}
     if [[ $1 == - ]]; then
@@ -49,8 +50,8 @@ lineage_longer() { # LINEAGE OTHER
     fi
 }
 
-# This member's lineage. A bootstrap that ended before its first view was written down has let nobody in and changed
-# nothing: it never was, however often it is tried.
+# Returns this member's lineage. A bootstrap that ended before it recorded its first view admitted no joiner and
+# changed nothing, so its point is ignored, however often it is retried.
 read_lineage() { # PHASE DATA UUID SEQNO  (after read_view)
     local lineage="" before="" last
     { IFS= read -r lineage && IFS= read -r before; } 2>/dev/null <"$keep_dir/lineage"
@@ -64,21 +65,21 @@ read_lineage() { # PHASE DATA UUID SEQNO  (after read_view)
     told=$lineage
 }
 
-# The history goes on from our position, whatever somebody who was not heard holds beyond it.
+# Records that the history continues from our position, whatever an unreachable member may hold beyond it.
 extend_lineage() { # UUID SEQNO
     local told before quiet
     read_view
     read_quiet "$1" "$2"
     rm -f "$keep_dir/ahead"
-    [[ $quiet != - ]] || rm -f "$keep_dir/quiet" # the seqnos behind ours are taken again; before what is synced next
+    [[ $quiet != - ]] || rm -f "$keep_dir/quiet" # later seqnos will be reused; the sync below covers this
     read_lineage parked position "$1" "$2"
     before=$told
     note_durably "$keep_dir/lineage" "$(lineage_with "$before" "$2" "$(new_id | head -c 12)")"$'\n'"$before"
 }
 
-# A joiner learnt its lineage before it joined. Whoever it really joined may have been bootstrapped once more since.
-# Learns nothing and returns 2 if they went on from a point before SEQNO without this member, which was in a Primary view
-# there whose members all had its lineage.
+# Updates the lineage from Primary peers, which may have been bootstrapped again since this member copied theirs.
+# SEQNO is a Primary view in which all members had this member's lineage. If a peer forked before SEQNO, this member
+# has diverged: then nothing is updated, and the status is 2.
 learn_lineage() { # UUID [SEQNO]  (answers on stdin)
     local told line own lineage parting
     read_note "$keep_dir/lineage" -

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# What every part of a member knows: its names, its places, its notes, and how it speaks.
-# Sourced by the programs beside it. Sets nothing outside the two directories named here.
+# Shared by all of a member's scripts: paths, logging, and its small state files ("notes").
+# Writes only to keep_dir and run_dir.
 
 : "${data_dir:=/var/lib/mysql}"                 # the volume
-: "${keep_dir:=$data_dir/.galera-swarm}"        # what has to outlive the container: view, vote, lineage, born
-: "${run_dir:=/dev/shm/galera-swarm}"           # what ends with it; in memory, since passwords lie there
+: "${keep_dir:=$data_dir/.galera-swarm}"        # state that outlives the container: view, vote, lineage
+: "${run_dir:=/dev/shm/galera-swarm}"           # the container's own state; in memory, since it has passwords
 : "${log_file:=/run/galera-swarm/mariadbd.log}" # MariaDB appends .err to a name without an extension
 : "${secrets_dir:=/run/secrets}"
-: "${tls_dir:=/etc/galera-swarm/tls}" # certificates, which change while we run (tls.sh)
+: "${tls_dir:=/etc/galera-swarm/tls}" # certificates, which can change at run time (tls.sh)
 : "${config_dir:=/etc/mysql}"
 : "${program_dir:=/opt/galera-swarm}"
 readonly exchange_port=4569 peers_dir=$keep_dir/peers
@@ -17,16 +17,16 @@ readonly crowded_file=$run_dir/crowded.cnf # writer.sh
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 
-readonly extra_seconds=${GALERA_EXTRA_ANSWER_SECONDS:-0} # that a peer may take across datacenters
+readonly extra_seconds=${GALERA_EXTRA_ANSWER_SECONDS:-0} # extra time for a peer in another datacenter
 
-umask 022 # others read the notes
+umask 022 # other users read the state files
 
 say() { printf 'galera-swarm: %s\n' "$*"; }
 
-# A log line that programs may rely on: they read the code, never the text. providers/galera/reports.py parses it.
+# Logs a line with a reason code. Programs rely on the code, never the text; providers/galera/reports.py parses it.
 report() { say "${2//$'\n'/ } [v1 $1]"; } # CODE TEXT
 
-# The same, for why this member does not serve clients. It stays in the file `reason` until the next one, or until it serves.
+# Reports why this member does not serve clients, and keeps that in the file `reason` until it changes or is cleared.
 set_reason() { # CODE TEXT
     note "$run_dir/reason" "${2//$'\n'/ } [v1 $1]"
     report "$@"
@@ -34,18 +34,18 @@ set_reason() { # CODE TEXT
 
 clear_reason() { rm -f "$run_dir/reason"; }
 
-# Everything a member notes is small and is read while others write it, so a note is replaced whole, never edited.
-note() { # FILE TEXT: lost with the machine
+# Writes a state file. Other processes read it concurrently, so it is replaced atomically.
+note() { # FILE TEXT; not synced to disk
     local told draft
     read_id
     draft=$1.${told:0:8}
     { printf '%s\n' "$2" >"$draft" && mv -f "$draft" "$1"; } 2>/dev/null && return
-    rm -f "$draft" # a full volume: that is for the caller to tell
+    rm -f "$draft" # probably a full volume; the caller reports it
     return 1
 }
 
-# When the volume is full, the room kept for notes is given away for this one.
-note_durably() { # FILE TEXT: survives a power cut from the moment this returns
+# On a full volume, frees the reserve to make room for the file.
+note_durably() { # FILE TEXT; survives a power cut once this returns
     _note_durably "$1" "$2" && return
     [[ -e $keep_dir/reserve ]] && rm -f "$keep_dir/reserve" && _note_durably "$1" "$2"
 }
@@ -60,13 +60,13 @@ _note_durably() {
     return 1
 }
 
-keep_reserve() { # who counts has to be written down even when there is no room any more
+keep_reserve() { # reserves space, since views and votes must be recorded even on a full volume
     [[ ! -s $keep_dir/reserve ]] || return 0
     { head -c 65536 /dev/urandom >"$keep_dir/reserve" && chown mysql: "$keep_dir/reserve"; } 2>/dev/null ||
         rm -f "$keep_dir/reserve"
 }
 
-room_left() { # for a message, when that may be the trouble
+room_left() { # prints a suffix for messages if less than 64 MiB are free
     local kilobytes
     kilobytes=$(df -Pk "$data_dir" 2>/dev/null | awk 'NR == 2 { print $4 }')
     [[ ! $kilobytes =~ ^[0-9]+$ ]] || ((kilobytes >= 65536)) || printf '; the data volume has only %s KiB left' "$kilobytes"
@@ -74,7 +74,8 @@ room_left() { # for a message, when that may be the trouble
 
 disk_full_or() { if [[ -n $(room_left) ]]; then printf disk-full; else printf '%s' "$1"; fi; } # CODE
 
-# What is looked at all the time is read without a process: read_* set told, where their namesakes print it.
+# Frequent reads avoid a subshell: every read_* function that "returns" text leaves it in the variable `told`. Their
+# counterparts (noted, new_id, phase, server_line) print it.
 read_note() { # FILE [default]: its first line
     told=""
     if [[ -r $1 ]]; then
@@ -89,7 +90,7 @@ noted() { # FILE [default]
     printf '%s' "$told"
 }
 
-read_known_peers() { # ADDRESS,ADDRESS,... at which peers were last heard (exchange.sh)
+read_known_peers() { # ADDRESS,ADDRESS,... at which peers were last reached (exchange.sh)
     local file addresses=""
     for file in "$peers_dir"/*; do
         read_note "$file"
@@ -109,14 +110,14 @@ new_id() {
     printf '%s' "$told"
 }
 
-# Wakes keep_claim, once a note that it goes by has changed. One word that waits is enough, so the pipe never fills up and holds
-# up nobody, whatever has become of its reader.
+# Wakes keep_claim after a change to a state file that it depends on. Writes only if the FIFO is empty, so it never
+# fills up and blocks, even if its reader has died.
 tell_news() { [[ ! -p $run_dir/news ]] || { read -r -t 0 || echo >&0; } <>"$run_dir/news"; }
 
 set_phase() { note "$run_dir/phase" "$1" && tell_news; }
 
-# The phase others see: what the entrypoint is at, refined by what the running server last told notify.
-# A server that has been in the Primary component and is not now runs without quorum.
+# The phase that peers see: the entrypoint's phase, refined by the status that the server last passed to notify. A
+# server that has been in the Primary component and no longer is has the phase nonprimary.
 read_phase() {
     local base
     read_note "$run_dir/phase" recovering
@@ -139,7 +140,7 @@ phase() {
     printf '%s' "$told"
 }
 
-as_mysql() { # run a program as the server's user, which is what everything but PID 1 runs as
+as_mysql() { # runs a program as the server's user
     if ((EUID == 0)); then
         (become_mysql "$@")
     else
@@ -147,13 +148,13 @@ as_mysql() { # run a program as the server's user, which is what everything but 
     fi
 }
 
-become_mysql() { # PROGRAM ARGUMENT...: takes the place of this shell
+become_mysql() { # PROGRAM ARGUMENT...; replaces this shell
     ! command -v gosu >/dev/null || exec gosu mysql "$@"
-    exec chroot --userspec=mysql: --skip-chdir / "$@" # where an image has no gosu
+    exec chroot --userspec=mysql: --skip-chdir / "$@" # for images without gosu
 }
 
-# The lock ends with the descriptor, not with the program that took it. An image without flock has socat.
-take_lock() { # DESCRIPTOR [now]: 1 if somebody else has it, which only `now` does not wait for
+# The lock lasts as long as the descriptor, not the program that took it. Images without flock have socat.
+take_lock() { # DESCRIPTOR [now]; waits for the lock, or with `now` returns 1 if it is held
     if command -v flock >/dev/null; then
         flock ${2:+-n} "$1"
     else
@@ -171,7 +172,7 @@ program() { # NAME...: the first that exists
     return 1
 }
 
-# The line of releases that this image's server is of, as a number: 1011 for 10.11.14; "-" if it is not known.
+# Returns the release series of this image's server as a number: 1011 for 10.11.14; "-" if unknown.
 read_server_line() {
     read_note "$run_dir/server"
     if [[ $told =~ ^([0-9]+)\.([0-9]+)\. ]]; then
@@ -187,7 +188,7 @@ server_line() {
     printf '%s' "$told"
 }
 
-# Wait without a fork, so that a signal is handled at once.
+# Sleeps without a fork, so that signals are handled at once.
 pause() { # SECONDS
     [[ -n ${pause_fd-} ]] || exec {pause_fd}<> <(:)
     read -r -t "$1" -u "$pause_fd" || :

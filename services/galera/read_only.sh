@@ -8,7 +8,7 @@ readonly privileged="mysql.global_priv WHERE User NOT LIKE 'galera\\_swarm%' AND
     (SELECT grantee FROM information_schema.user_privileges WHERE privilege_type = 'READ_ONLY ADMIN')"
 readonly demoted="mysql.roles_mapping WHERE Role = 'galera_swarm_writer' AND Host <> ''"
 
-# A joiner gets the table only with its IST or SST, so it goes by the others' answers.
+# A joiner gets the table only with its IST or SST, so it relies on its peers' answers.
 read_only_option() {
     rm -f "$read_only_file"
     [[ -e $read_only_table ]] || grep -qs ' read_only=yes' "$run_dir/answers" || return 0
@@ -23,7 +23,7 @@ keep_read_only() {
     while pause 0.2; do
         read_phase
         if [[ $told != primary ]]; then
-            # Another member takes the replication over, so this one must not resume it when it is back.
+            # Another member takes over the replication, so this one must not resume it when it returns.
             [[ $told != nonprimary || -z $was_primary || ! -e $read_only_table ]] || as_supervisor 'STOP SLAVE' 5
             was_primary=""
             continue
@@ -43,8 +43,9 @@ keep_read_only() {
     done
 }
 
-# Accounts that ignore read_only keep that privilege only through a role, which they have to set explicitly. Sessions keep the
-# privileges that they began with, so they are closed. The last row tells a standby that this member has stopped writing.
+# Accounts that ignore read_only keep that privilege only through a role, which they must set explicitly. Sessions
+# keep their initial privileges, so they are closed. The last row shows a standby that this member has stopped
+# writing.
 refuse_writes() {
     local is_new=0
     [[ -e $read_only_file ]] || { is_new=1 && say "The cluster is now read-only; closing client sessions"; }
@@ -85,11 +86,11 @@ accept_writes() {
 		END //
 	SQL
     [[ $(noted "$read_only_file") != on ]] || say "The cluster accepts writes again"
-    ((!is_ours)) || { pause 1.5 && rm -f "$read_only_file"; } # until the health check has looked again
+    ((!is_ours)) || { pause 1.5 && rm -f "$read_only_file"; } # until the health check has polled again
 }
 
-# The head of a loop over accounts. The first member of the view gets a head start: a statement that fails because another
-# member was faster makes the whole cluster vote on the error.
+# Prints the head of a loop over accounts. The first member of the view gets a head start, because a statement that
+# fails after another member has run it makes the whole cluster vote on the error.
 for_each_account() { # "TABLE WHERE CONDITION"
     local accounts="$1 AND (User, Host) <> ('root', 'localhost')"
     cat <<-SQL

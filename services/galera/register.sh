@@ -1,17 +1,17 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The register of events: a small table that Galera replicates, and the session in which a member reads and writes it.
-#   db  name      status            altered                  ran
-#   ''  'runner'  who it is, or -   when it was switched on  the switch: 1 on, 0 off
-#   ''  'wanted'  an older member that takes over
-#   an event      what its user     when its user            when it last began
-#                 wants of it       altered it
-# The member that a statement is said to writes down what it makes of the event, since the others get each as disabled on them
-# (SLAVESIDE_DISABLED), whatever its user said; then they make their own so.
+# The register of events: a small replicated table, and the session in which a member reads and writes it.
+#   db  name      status              altered                  ran
+#   ''  'runner'  its name, or -      when it was switched     the switch: 1 on, 0 off
+#   ''  'wanted'  an older member that wants to take over
+#   an event      the status that     when the user last       when it last started
+#                 the user set        changed it
+# The member that receives a statement records the event's status, because the others get every event as
+# SLAVESIDE_DISABLED, whatever the user specified. They then correct their copies from the register.
 
 readonly register=mysql.galera_swarm_events
-readonly longest_gap=600   # seconds after which a due time that nobody served is past, as after any stop of a server
-readonly patience_unsaid=3 # seconds after which no member will say any more what the user wants of an event
+readonly longest_gap=600   # seconds after which a missed due time is skipped, as after any downtime
+readonly patience_unsaid=3 # seconds to wait for the originating member to record an event's status
 
 make_register() {
     cat <<-SQL
@@ -26,7 +26,8 @@ make_register() {
 readonly see_events="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM ($events_here) e;"
 readonly see_registered="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM $register WHERE db <> '';"
 
-# What users have said to this member since the last look. An event that is disabled on it was altered somewhere else.
+# Records the events that users changed on this member since the last poll. SLAVESIDE_DISABLED means changed
+# elsewhere.
 readonly register_said="
     INSERT INTO $register SELECT e.* FROM ($events_here) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
         LEFT JOIN mysql.galera_swarm_seen n ON n.db = e.db AND n.name = e.name
@@ -35,7 +36,7 @@ readonly register_said="
         ON DUPLICATE KEY UPDATE status = VALUES(status), altered = VALUES(altered), ran = GREATEST($register.ran, VALUES(ran));
     $see_events"
 
-# What the runner has begun, and which events are gone.
+# Records which events the runner has started, and removes dropped events.
 readonly register_begun="
     UPDATE $register s JOIN ($events_here) e ON s.db = e.db AND s.name = e.name SET s.ran = e.ran WHERE e.ran > s.ran;
     DELETE FROM $register WHERE db <> '' AND (db, name) NOT IN (SELECT e.db, e.name FROM ($events_here) e);"
@@ -46,7 +47,7 @@ readonly read_register="
             WHERE e.status <> COALESCE(s.status, '') AND (s.altered >= e.altered OR e.status = 'SLAVESIDE_DISABLED'))
         FROM $register r LEFT JOIN $register w ON w.db = '' AND w.name = 'wanted' WHERE r.db = '' AND r.name = 'runner';"
 
-# By the clock of the member before, a due time may be served that is still to come by ours.
+# The previous runner's clock may be ahead, so it may have served a due time that is still in our future.
 readonly await_clock="
     DO SLEEP((SELECT GREATEST(0, LEAST(5, MAX(ran) - UNIX_TIMESTAMP(NOW(6)))) FROM $register WHERE db <> ''));"
 
@@ -57,7 +58,7 @@ switch_scheduler() { # ON | OFF
         WHERE db = '' AND name = 'runner';"
 }
 
-# One session for all looks: a client for each would cost more than what it asks.
+# One session serves all polls, since starting a client would cost more than the queries.
 begin_session() {
     local client begun
     client=$(program mariadb mysql) || return 1
@@ -81,7 +82,7 @@ end_session() {
     into="" from=""
 }
 
-ask_server() { # STATEMENTS; sets answer to its lines; 1 if there is none, and says what the server does not take
+ask_server() { # STATEMENTS; sets answer to the output and logs SQL errors; 1 if the server does not answer
     local line
     [[ -n $into ]] || begin_session || { pace=5 && return 1; }
     answer=""
@@ -97,11 +98,11 @@ ask_server() { # STATEMENTS; sets answer to its lines; 1 if there is none, and s
     return 1
 }
 
-tell_trouble() { # LINE: once, until it is another one
+tell_trouble() { # LINE; logs an error unless it repeats the last one
     local said=$1
     [[ ! $1 =~ ^(ERROR\ [^:]*)\ at\ line\ [0-9]+(:.*) ]] || said=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
     case $said in
-    'ERROR 1213 '* | 'ERROR 1047 '* | *'Not connected to Primary'*) return ;; # another member was faster; or it is out for now
+    'ERROR 1213 '* | 'ERROR 1047 '* | *'Not connected to Primary'*) return ;; # a conflict, or no quorum
     "$trouble") return ;;
     'ERROR 1045 '*) say "No event runs on this member until root@localhost has the stack's root password" ;;
     esac

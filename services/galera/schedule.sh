@@ -1,21 +1,21 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# How this server's own events are seen and changed, without a word to the other members. What is MariaDB's own: another
-# flavor of Galera has another file in the place of this one.
+# Reads and changes this server's events without replicating the changes. Specific to MariaDB; another Galera flavor
+# replaces this file.
 
-readonly scheduler_unset=OFF # what event_scheduler is when nobody says anything
+readonly scheduler_unset=OFF # the server's default for event_scheduler
 
-# One row for each event: db, name, status, and as seconds of the epoch when it was altered by a user and when it last began.
+# One row per event: db, name, status, and the Unix times of its last change by a user and its last start.
 readonly events_here="SELECT db, name, status, UNIX_TIMESTAMP(modified) AS altered,
     COALESCE(TIMESTAMPDIFF(SECOND, '1970-01-01', last_executed), 0) AS ran FROM mysql.event"
 
-# Says in SQL that all events that are enabled here are put aside, so that the scheduler can start with none; or that those
-# that differ from the register (register.sh) become as that has them.
+# Prints SQL that either disables all locally enabled events, so that the scheduler starts with none (aside), or gives
+# events their status from the register (as-registered; see register.sh).
 #
-# ALTER EVENT is what reaches the scheduler's queue. It counts the next due time from the session's own time: with the one
-# at which the event last began, a due time that nobody has served since comes at once. One that is due every few seconds has
-# missed several: then that is said again for each, as soon as the scheduler has taken the one before. Everything else that
-# ALTER EVENT writes over is put back: whose character set and definer an event has is its user's concern.
+# Only ALTER EVENT updates the scheduler's queue. It computes the next due time from the session's timestamp, so
+# setting that to the event's last start makes a missed due time fire at once. A frequent event has missed several, so
+# the statement is repeated for each, as soon as the scheduler has taken the previous one. Everything else that ALTER
+# EVENT overwrites, such as the character set and definer, belongs to the user and is preserved.
 alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'"
     if [[ $1 == as-registered ]]; then

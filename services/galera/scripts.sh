@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The init scripts: run once, in the order of their names, by a server on the new data that only they can reach. They may be
-# what people wrote for the stock image (stock.sh), or dumps of other servers (adapt_dump, renew_accounts in flavor.sh).
+# Runs the init scripts once, in name order, against a private server on the new data. They may be scripts written for
+# the official image (stock.sh), or dumps of other servers (adapt_dump and renew_accounts in flavor.sh).
 
 : "${stock_scripts:=/docker-entrypoint-initdb.d}"
-: "${patience_script:=600}" # seconds in which a script has to do something that can be seen
+: "${patience_script:=600}" # seconds that a script may run without visible progress
 
 run_init_scripts() { # DATADIR
     local dir=$1 one failed=""
@@ -25,19 +25,20 @@ run_init_scripts() { # DATADIR
     [[ -z $failed ]] && forget_replication_from_nobody "$dir" && renew_accounts "$dir" statements_against_declared
 }
 
-keep_access() { # DATADIR: a dump may have brought other accounts, and they may count already
+keep_access() { # DATADIR; a dump may have replaced the accounts, and the new ones may already be in effect
     init_client -e 'DO 0' 2>/dev/null ||
         { stop_newborn_server && renew_accounts "$1" && start_newborn_server "$1" "$secrets_dir/galera_root_password"; }
 }
 
-# A dump may tell its place in the log of its server (--master-data). That is for replicas, and whoever wants one names the
-# server, too: it is the fourth line.
-forget_replication_from_nobody() { # DATADIR, without a server
+# A dump may set a replication position (--master-data). It is kept only if a source host, the fourth line of
+# master.info, is set too.
+forget_replication_from_nobody() { # DATADIR, while no server runs
     [[ ! -e $1/master.info || -n $(sed -n 4p "$1/master.info") ]] ||
         rm -f "$1"/{master,multi-master,relay-log}.info "$1"/*-relay-bin.*
 }
 
-# Sets scripts: what came with the permit, and what lies in the image. Scripts may name each other by the image's directory.
+# Sets scripts to the files that came with the permit and those in the image. Links the former into the image's
+# directory, since scripts may refer to each other by that path.
 find_init_scripts() {
     local one LC_ALL=C
     for one in "$stock_scripts"/*; do
@@ -49,7 +50,7 @@ find_init_scripts() {
     ln -sf "$@" "$stock_scripts/" 2>/dev/null || :
 }
 
-# The database for scripts that name none, unless a script makes it by itself.
+# Creates the default database for scripts that select none, unless a script creates it.
 make_declared_database() {
     local name charset collation one
     declared_database=""
@@ -69,10 +70,10 @@ creates_database() { # NAME (a script on stdin)
         LC_ALL=C grep -aiE "[\`[:space:]]$name([\`;\"'[:space:]]|\$)" >/dev/null
 }
 
-# In the place of the line with which a dump begins the tables of its own server, where they do not fit ours.
+# Replaces a dump's USE `mysql` where its system tables are incompatible with ours.
 readonly foreign_accounts="SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'accounts of another kind of server: dump with --databases';"
 
-statements_against_declared() { # accounts that the program makes itself, once the cluster is there
+statements_against_declared() { # drops the accounts that the Pulumi program creates later
     local user host
     [[ -e $keep_dir/birth/accounts ]] || return 0
     while read -r user host; do
@@ -119,7 +120,7 @@ play_sql() { # FILE
     unpacked "$1" | adapt_dump "$1" | init_client "${into[@]}"
 }
 
-unpacked() { # FILE: by what is in it, whatever its name says
+unpacked() { # FILE; detects compression by content, not by name
     case $(head -c 4 "$1" | od -An -tx1 | tr -d ' \n') in
     1f8b*) gzip -dc "$1" ;;
     fd377a58) xz -dc "$1" ;;
@@ -128,7 +129,7 @@ unpacked() { # FILE: by what is in it, whatever its name says
     esac
 }
 
-# Root's password comes on a descriptor, and stays a variable of that one shell: neither argument nor environment.
+# Root's password arrives on a descriptor and stays a shell variable, never an argument or in the environment.
 play_shell() { # FILE
     [[ $1 != "$keep_dir"/* ]] || LC_ALL=C sed -i '1s/^\xef\xbb\xbf//; s/\r$//' "$1"
     # shellcheck disable=SC2016 # expanded by that shell
@@ -137,7 +138,7 @@ play_shell() { # FILE
         bash -c '. "$1" && . "$0"' "$1" "$program_dir/stock.sh" 5<"$secrets_dir/galera_root_password"
 }
 
-# Signs of work: what it says or writes, and five seconds of the server's processor time.
+# Kills a script that makes no progress: no output, no change in the data's size, and under 5 s of the server's CPU.
 end_idle_script() { # PID DATADIR
     local seen="" now since=$SECONDS
     while pause 3; do
@@ -146,19 +147,19 @@ end_idle_script() { # PID DATADIR
         [[ $now == "$seen" ]] || { seen=$now && since=$SECONDS; }
         ((SECONDS - since >= patience_script)) || continue
         : >"$run_dir/script.idle"
-        printf '%s\n' "$1" | with_descendants | xargs -r kill -KILL 2>/dev/null # one may be gone by now
+        printf '%s\n' "$1" | with_descendants | xargs -r kill -KILL 2>/dev/null # some may have exited
         return
     done
 }
 
-last_errors() { # FILE...: the server's own words, or else the last lines
+last_errors() { # FILE...; the last error lines, or else the last lines
     local text
     text=$(tail -qn 200 "$@" 2>/dev/null)
     text=$(grep -aE '^ERROR|\[ERROR\]' <<<"$text" | grep -av 'Aborting$' || grep -av '^[[:space:]]*$' <<<"$text")
     tail -n 3 <<<"${text:-it said nothing}" | without_secrets
 }
 
-# Whatever a script or the server says may hold root's password, also as a shell shows it, or a statement with another one.
+# Masks root's password, also in shell-quoted form, and passwords in SQL statements. Any output may contain them.
 without_secrets() {
     LC_ALL=C awk -v file="$secrets_dir/galera_root_password" '
         function hide(text, word, at, done) {
@@ -187,15 +188,15 @@ without_secrets() {
 
 # ---- the server and its client -----------------------------------------------------------------------------------
 
-readonly newborn_pid_file=$run_dir/newborn/mysqld.pid # relay logs are called by it, and have to be found again
+readonly newborn_pid_file=$run_dir/newborn/mysqld.pid # relay logs are named after it, so keep the usual name
 
-stop_newborn_server() { # newborn_pid is the shell around the server: to end that one would leave the server on the data
+stop_newborn_server() { # newborn_pid is only the wrapping shell; killing it would leave the server running
     local pid
     pid=$(noted "$newborn_pid_file")
     [[ -n $pid ]] && kill -TERM "$pid" && wait "$newborn_pid"
 }
 
-start_newborn_server() { # DATADIR PASSWORD_FILE OPTION...: that of root; sets failure
+start_newborn_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...; sets failure
     mkdir -p "$run_dir/home" "${newborn_pid_file%/*}" && chown mysql: "${newborn_pid_file%/*}" || return 1
     newborn_server "$1" --socket="$run_dir/newborn.sock" --log-error="$run_dir/newborn.log" --pid-file="$newborn_pid_file" \
         --max-allowed-packet=1G "${@:3}" &
@@ -209,7 +210,7 @@ start_newborn_server() { # DATADIR PASSWORD_FILE OPTION...: that of root; sets f
     return 1
 }
 
-# What the user's files say to clients counts, but for the way to this server.
+# The user's client options apply, except for how to connect.
 init_client_config() { # PASSWORD_FILE
     local login=$run_dir/home/.my.cnf directory
     client_config "$run_dir/login" root "$1" || return 1

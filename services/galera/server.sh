@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The server's configuration and its start. What the product owns is written after the user's files, so it wins.
+# Configures and starts the server. Options that we control follow the user's files, so they take precedence.
 
 readonly socket=/run/mysqld/mysqld.sock
 
@@ -14,9 +14,9 @@ galera_library() {
     return 1
 }
 
-# Failure detection, so that one dead member holds up a write for no more than 3 s: keepalive < suspect < inactive must
-# hold, and install < inactive. A member that stays mute for suspect_timeout is put out, and comes back by IST.
-# pc.recovery is off: a Primary is bootstrapped by the vote of the members alone, never by a file left behind.
+# The timeouts ensure that a dead member delays a write by at most 3 s. Galera requires keepalive < suspect < inactive
+# and install < inactive. A member that is silent for suspect_timeout is evicted, and returns by IST.
+# pc.recovery is off, so that only the members' election bootstraps a Primary component, never a leftover file.
 provider_options() {
     printf '%s;' evs.keepalive_period=PT0.5S evs.inactive_check_period=PT0.25S evs.suspect_timeout=PT1.5S \
         evs.inactive_timeout=PT4S evs.install_timeout=PT3S evs.join_retrans_period=PT0.3S gmcast.peer_timeout=PT2S \
@@ -26,9 +26,9 @@ provider_options() {
     members_tls_options
 }
 
-# Galera checks who signed the other one's certificate, and no name in it. A socket that takes both kinds of connections
-# (socket.dynamic) waits up to 0.75 s for the first word of each new one, and everything else waits with it: others may have
-# to be waited for that often (gu_asio_stream_engine.cpp).
+# Galera verifies the issuer of a peer's certificate, but no name. A socket that accepts both TLS and plain
+# connections (socket.dynamic) blocks for up to 0.75 s on each new one (gu_asio_stream_engine.cpp). Several such waits
+# can add up, hence the longer timeouts.
 members_tls_options() {
     [[ -n ${GALERA_TLS_MEMBERS-} ]] || return 0
     printf '%s;' socket.ssl=yes "socket.ssl_cert=$run_dir/tls/members.pem" "socket.ssl_key=$run_dir/tls/members.pem" \
@@ -37,13 +37,14 @@ members_tls_options() {
         evs.inactive_timeout=PT12S evs.install_timeout=PT10S gmcast.peer_timeout=PT6S
 }
 
-# One file has certificate and key, so that both are replaced at once (tls.sh).
+# One file holds the certificate and its key, so that they are replaced together (tls.sh).
 tls_options() {
     [[ -z ${GALERA_TLS_CLIENTS-} ]] || printf '%s\n' "ssl_cert=$run_dir/tls/clients.pem" "ssl_key=$run_dir/tls/clients.pem"
 }
 
-# For wsrep_sst_galera_swarm, which takes them where a transfer is encrypted. With ssl-mode alone the script of MariaDB before
-# 10.11.19, 11.4.13 and 11.8.9 goes on in clear text where it lacks a certificate or a key (MDEV-28233); with encrypt=3 it ends.
+# Options that wsrep_sst_galera_swarm selects for an encrypted transfer. With ssl-mode alone, MariaDB before 10.11.19,
+# 11.4.13 and 11.8.9 falls back to plain text if a certificate or key is missing (MDEV-28233); with encrypt=3 it
+# fails.
 transfer_tls_options() {
     [[ -z ${GALERA_TLS_MEMBERS-} ]] || printf '%s\n' '[sst-tls]' transferfmt=socat encrypt=3 ssl-mode=VERIFY_CA \
         "tca=$run_dir/tls/members-authority.pem" "tcert=$run_dir/tls/members.pem" "tkey=$run_dir/tls/members.pem"
@@ -55,7 +56,7 @@ write_server_config() {
     umask 077
     {
         default_options
-        for directory in "$config_dir/mariadb.conf.d" "$config_dir/conf.d"; do # the user's files, in the latter, win
+        for directory in "$config_dir/mariadb.conf.d" "$config_dir/conf.d"; do # the user's files are in the latter
             [[ ! -d $directory ]] || printf '!includedir %s/\n' "$directory"
         done
         cat <<-OWNED
@@ -89,8 +90,8 @@ write_server_config() {
     keep_logs
 }
 
-# Logs that the user has in a directory of their own would go with the container, or end the server where the image lacks
-# that directory. The binary log decides on transactions after a crash, so it has to stay with the data.
+# Links the user's log directories into the volume. Otherwise the logs would be lost with the container, or the server
+# would fail if the image lacks the directory. Crash recovery needs the binary log, so it must stay with the data.
 keep_logs() {
     local directory kept
     my_print_defaults --defaults-file="$run_dir/my.cnf" mysqld server mariadb mariadbd galera 2>/dev/null |
@@ -104,9 +105,9 @@ keep_logs() {
     return 0
 }
 
-# While the server is nearly full, crowded_file leads to its extra port, and there has root stand in for mysql, which only the
-# socket admits. The later option wins.
-client_config() { # FILE USER PASSWORD_FILE [OPTIONS]: so that no password is in an argument list
+# While the server is nearly full, crowded_file redirects clients to the extra port. There root replaces mysql, which
+# can log in only on the socket. The later option wins.
+client_config() { # FILE USER PASSWORD_FILE [OPTIONS]; keeps passwords out of argument lists
     local password before="" after=""
     [[ ! -e $crowded_file ]] || case $2 in
     root | galera_swarm_monitor) before="!include $crowded_file" ;;
@@ -114,7 +115,7 @@ client_config() { # FILE USER PASSWORD_FILE [OPTIONS]: so that no password is in
     esac
     password=$(noted "$3")
     password=${password//\\/\\\\} password=${password//\"/\\\"}
-    # Clients of 11.4 and newer would verify the certificate, on a socket that nobody else can answer.
+    # From 11.4 on, clients would verify the certificate, needlessly on a local socket.
     (umask 077 && printf '%s\n' '[client]' ${4:+"$4"} ${before:+"$before"} "user=$2" "password=\"$password\"" "socket=$socket" \
         "${GALERA_TLS_CLIENTS:+disable-ssl-verify-server-cert}" ${after:+"$after"} >"$1") && chown mysql: "$1"
 }
@@ -128,7 +129,7 @@ ip_number() {
     printf '%s' "$((($1 << 24) | ($2 << 16) | ($3 << 8) | $4))"
 }
 
-# The networks of /proc/net/route on stdin: NETWORK MASK as numbers, the default route as "0 0 INTERFACE".
+# Parses /proc/net/route on stdin into NETWORK MASK INTERFACE, with numbers; the default route is "0 0 INTERFACE".
 local_networks() {
     local interface destination mask
     while read -r interface destination _ _ _ _ _ mask _; do
@@ -138,8 +139,9 @@ local_networks() {
     done
 }
 
-# A member has an address on each of its networks, one of them (docker_gwbridge) useless to peers. Ours is the one that
-# the peers' name resolves to; else the one in a peer's network; else the one that has not the default route.
+# A member has an address in each of its networks, and peers cannot reach the one in docker_gwbridge. Prefers the
+# address that the peers' name resolves to, then one in a peer's network, then one on an interface without the default
+# route.
 own_address() { # PEER_ADDRESS...
     local own address peer network mask interface resolved gateway=""
     own=$(hostname -I | tr ' ' '\n' | grep -E '^[0-9.]+$')
@@ -180,8 +182,8 @@ server_version() { # 10.11.14
     server=$(program mariadbd mysqld) && "$server" --no-defaults --version | sed 's/.* Ver //; s/[^0-9.].*//'
 }
 
-# Not even the recovery of its position may be tried on data that a server of a newer line has served.
-is_newer_data() { # sets told to the version that it was served by last
+# Was the data last used by a newer release series? Then not even its position may be recovered.
+is_newer_data() { # sets told to the version that last used it
     local own
     own=$(server_line)
     read_note "$keep_dir/server"
@@ -190,7 +192,7 @@ is_newer_data() { # sets told to the version that it was served by last
 
 # ---- running -----------------------------------------------------------------------------------------------------
 
-# view_floor: no view that this run of the server may write down is as old as that, -1 if it founds its component.
+# view_floor: this run of the server records only views with a higher seqno; -1 when it bootstraps.
 start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     local server address=$1 told demand file
     local -a options=("${@:3}")
@@ -203,7 +205,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     # shellcheck disable=SC2207 # one word or none from each
     options+=($(scheduler_option) $(read_only_option))
     while read -r file; do
-        take_tls_file "$file" # settling may have lasted until they were renewed
+        take_tls_file "$file" # it may have been renewed while the member was parked
     done < <(tls_files)
     secure_transport
     [[ $demand == OFF ]] || options+=(--require-secure-transport=ON)
@@ -221,7 +223,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     log_pid=$!
 }
 
-# The scripts of an SST outlive the server that has begun it, and the next SST would wait for their end.
+# Kills SST scripts, which outlive their server and would block the next SST.
 end_transfer() {
     local -a begun=()
     mapfile -t begun < <(grep -las wsrep_sst_ /proc/[0-9]*/cmdline | cut -d / -f 3 | with_descendants)
@@ -229,7 +231,7 @@ end_transfer() {
     return 0
 }
 
-with_descendants() { # the processes on stdin, and all that they have started
+with_descendants() { # (PIDs on stdin) -> those PIDs and all their descendants
     { sed 's/^/root /' && cat /proc/[0-9]*/status 2>/dev/null; } | awk '
         $1 == "root" { root[$2] = 1 }
         $1 == "Pid:" { pid = $2 }

@@ -31,7 +31,7 @@ reopen_slow_log() { # USER SECRET
         as_mysql timeout 4 "$client" --defaults-file="$login" -e "$without_quorum; FLUSH LOCAL SLOW LOGS" 2>/dev/null
 }
 
-# The server is asked, since several options and SET GLOBAL can name the file.
+# Asks the server, since several options and SET GLOBAL can name the file.
 find_slow_log() { # sets file
     local is_on name
     read -r is_on name <<<"$(as_supervisor "$without_quorum; SELECT @@global.slow_query_log, @@slow_query_log_file" 4)"

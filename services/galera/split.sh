@@ -1,15 +1,15 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Split brain: two components of one history are Primary side by side. Galera keeps a minority from it, but the operator may
-# promote one while the others are Primary out of sight, or frozen, and Primary again when they thaw. Two such components do
-# not look for each other any more: without somebody who ends it they go their ways for ever.
+# Split brain: two Primary components with one cluster UUID. Galera prevents a minority from becoming Primary, but the
+# operator may promote one while the majority is unreachable, or frozen and Primary again when it resumes. The two
+# components no longer look for each other, so they would diverge forever.
 #
-# The lineage tells whom the operator chose. The component that was left behind stops its servers, and its members settle: who
-# holds a transaction that the other does not parks with it, the rest joins.
+# The lineage shows which side the operator promoted. The other side stops its servers, and its members decide again:
+# a member parks if it holds a transaction that the promoted side lacks, and joins otherwise.
 
-# Asks nobody as long as all peers are in the view. Twice the same before it believes it: a view may be about to change.
+# Queries no peer while all are in the view. Acts only on two equal results in a row, since a view may be changing.
 consider_split() { # PHASE
-    local before=$split word names ask_limit=$((4 + extra_seconds)) # whatever it was before the server ran: who is silent must not hold up the rest
+    local before=$split word names ask_limit=$((4 + extra_seconds)) # reset, so that a dead peer cannot stall the loop
     split=""
     [[ $1 == primary ]] && is_time_to_look && somebody_is_outside || return 0
     split=$(ask_all | table 0 | judge_split)
@@ -25,8 +25,8 @@ consider_split() { # PHASE
     leave_to_vote
 }
 
-# Looking for peers takes processes. Whoever has seen a larger view misses somebody, and looks each time. Others look every fifth
-# time while they find nobody: their server may have started when the rest was out of sight already.
+# Looking for peers starts processes. A member that has seen a larger view misses a peer, and looks every time. Others
+# look every fifth time while they find none, in case their server started after the partition.
 is_time_to_look() {
     local told commas
     read_note "$run_dir/view_now"
@@ -38,7 +38,7 @@ is_time_to_look() {
     return 1
 }
 
-somebody_is_outside() { # of the view this server is in
+somebody_is_outside() { # is there a peer outside this server's view?
     local told address
     local -a nameless=()
     read_note "$run_dir/view_now"
@@ -54,7 +54,7 @@ somebody_is_outside() { # of the view this server is in
     return 1
 }
 
-# PURE, as decide. behind: this member's component was left behind. torn: nobody knows which was. ahead: the other was.
+# Pure, like decide. WORD is behind (this component was left behind), ahead (the other was) or torn (unknown).
 judge_split() { # (the table on stdin) -> WORD REASON, or nothing
     local LC_ALL=C
     local self="" absent="" waited="" member parting word=""
@@ -62,7 +62,7 @@ judge_split() { # (the table on stdin) -> WORD REASON, or nothing
     _decide_read && [[ -n ${known[$self]-} && ${field[$self.phase]} == primary ]] || return 0
     local -a others=("${!known[@]}")
     _sort others
-    # Who has not learnt of its own component's promotion yet, or has failed to, goes by those in its view.
+    # Use the most complete lineage in the view, since this member may not have learnt of its own side's promotion.
     for member in "${others[@]}"; do
         [[ ${field[$member.phase]} == primary && ${field[$member.uuid]} == "${field[$self.uuid]}" ]] || continue
         _in_list "$member" "${field[$self.view]}" || continue

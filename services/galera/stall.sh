@@ -8,19 +8,20 @@
 # last condition (activity.sh) spares a long ALTER, a large transaction, a starved CPU and a slow disk, however long they take.
 #
 # $run_dir/progress  MICROSECONDS POSITION FLOW BACKLOG   from each poll; FLOW: free | paused (by another) | pausing | mute
-# $run_dir/stalled   STATUS CAUSE                 STATUS: what port 9200 answers at best
-# $run_dir/in_step   the backlog figure at which nothing was waiting to be applied
+# $run_dir/stalled   STATUS CAUSE                 STATUS: the best HTTP status that port 9200 may return
+# $run_dir/in_step   the backlog value at which nothing was waiting to be applied
 
 : "${stall_pace:=0.6}"
-# Samples in a row without work. They are counted, not timed, so that a busy or frozen machine stretches them.
+# Thresholds in consecutive idle samples. They are counted, not timed, so that a busy or frozen machine stretches
+# them.
 readonly samples_to_leave_pool=$((2 + ${GALERA_EXTRA_STALL_SAMPLES:-0}))
 readonly samples_to_end_sessions=$((samples_to_leave_pool + 3)) samples_to_restart=$((samples_to_leave_pool + 5))
-# For a member that pauses nobody, and for such a member whose applier waits for a lock, which a dump may soon release.
+# Grace for a member that pauses no peer; longer if its applier waits for a lock, which a dump may soon release.
 readonly samples_while_harmless=25 samples_behind_lock=90
 
-# ---- with each poll of the server: starts no process while transactions are applied, or none arrive -------------------------
+# ---- at each poll; starts no process while transactions are applied or none arrive ------------------------------------------
 
-note_progress() { # takes its figures out of the array `is`; keeps position and suspected for the next call
+note_progress() { # removes its values from the array `is`; keeps position and suspected for the next call
     local told before=${position:--} flow=free backlog=- waited=${suspected-}
     position=$before
     if [[ ${is[wsrep_last_committed]-} =~ ^[0-9]+$ ]]; then
@@ -54,12 +55,12 @@ examine_stall() { # POSITION
     local -A ran=() switched=() was_runnable=()
     exec {lock}>"$run_dir/stall.lock" && take_lock "$lock" now && stands_still || return 0
     [[ $flow != mute ]] || pauses_all_others || { pause 1 && return; }
-    sample_work # to compare the next one with
+    sample_work # the baseline for the next sample
     while pause "$stall_pace" && stands_still; do
         sample_work
         case $? in
         0) idle=0 ;;
-        1) if [[ $flow == mute ]]; then ((idle += 2)); else ((++idle)); fi ;; # it took seconds to notice that it is mute
+        1) if [[ $flow == mute ]]; then ((idle += 2)); else ((++idle)); fi ;; # the timeout already took seconds
         *) continue ;;
         esac
         stands_still || break
@@ -67,7 +68,7 @@ examine_stall() { # POSITION
             judge_stall || break
         else
             end_stall
-            [[ $flow != mute ]] || break # no change of its position would end this
+            [[ $flow != mute ]] || break # its position is unknown, so nothing else would end the loop
         fi
     done
     end_stall
@@ -82,7 +83,7 @@ runs_in_component() {
 }
 
 judge_stall() { # 1 when there is nothing more to examine
-    local was_behind=$ahead # before this sample read the position: a peer that was heard after it may only have been faster
+    local was_behind=$ahead # known before this sample read the position; a peer queried later may just be faster
     if [[ $flow == mute ]]; then
         pauses_all_others && relieve_cluster
         return
@@ -94,8 +95,8 @@ judge_stall() { # 1 when there is nothing more to examine
     fi
     ((idle >= samples_to_leave_pool)) || return 0
     if [[ -z $was_behind ]]; then
-        [[ $cause != disk-full ]] || note_stall 200 # its rows are as new as anybody's
-    elif [[ -n $desynced && $flow != pausing ]]; then # for a backup or an SST: it pauses nobody, and keeps its sessions
+        [[ $cause != disk-full ]] || note_stall 200 # its rows are as recent as any peer's
+    elif [[ -n $desynced && $flow != pausing ]]; then # backup or SST: it pauses no peer, so sessions stay
         [[ $cause == disk-full ]] || cause=paused
         note_stall 404
     else
@@ -103,14 +104,15 @@ judge_stall() { # 1 when there is nothing more to examine
     fi
 }
 
-# A server that does not answer has no known position. If all others are paused and none of them asks for that, it does.
-# Otherwise it is left alone: one that is merely full of clients has a single connection left, for its administrator.
+# An unresponsive server has no known position. If all peers are paused and none requests the pause, this server must
+# be the cause. Otherwise it is left alone: a server that is merely full needs its one spare connection for an
+# administrator.
 pauses_all_others() {
     hear_peers
     ((peers && paused == peers))
 }
 
-# Step by step, and no further than the others need. Only a full disk is certain from the start.
+# Escalates step by step, and only as far as the peers need. Only a full disk is certain from the start.
 relieve_cluster() { # 1 when the server was killed
     local grace=$samples_while_harmless
     [[ $cause != stalled-lock ]] || grace=$samples_behind_lock
@@ -123,7 +125,7 @@ relieve_cluster() { # 1 when the server was killed
     fi
 }
 
-hear_peers() { # sets peers (in its view), heard, able (not stalled themselves), paused, leaving, and ahead to one that is
+hear_peers() { # sets the counts peers, heard, able (not stalled), paused and leaving, and ahead to a peer's name
     local told line answers view_uuid view_seqno view_members ask_limit=$((2 + extra_seconds))
     answers=$(ask_all | in_one_view | grep -F ' phase=primary ')
     read_newest_view <<<"$answers"
@@ -143,7 +145,7 @@ hear_peers() { # sets peers (in its view), heard, able (not stalled themselves),
     done <<<"$answers"
 }
 
-# A view is applied in order with the transactions, so a stalled member does not learn by itself that another one has left.
+# Views are applied in order with transactions, so a stalled member learns only from its peers that another has left.
 read_newest_view() { # (answers on stdin); sets view_seqno and view_members
     local told line
     read_view
@@ -156,7 +158,7 @@ read_newest_view() { # (answers on stdin); sets view_seqno and view_members
     done
 }
 
-# ---- what is done about it --------------------------------------------------------------------------------------------------
+# ---- remedies ---------------------------------------------------------------------------------------------------------------
 
 stall_text() {
     case $cause in
@@ -184,7 +186,7 @@ end_stall() {
     report applying "This member applies transactions again"
 }
 
-# Kept for `status`, since the member may be well again before anybody looks.
+# Kept for `status`, since the member may have recovered before anybody checks.
 note_incident() { # WHAT_IS_DONE
     local text
     TZ=UTC printf -v text '%(%F %T)T UTC: %s. It had stopped applying transactions because %s' -1 "$1" "$(stall_text)"
@@ -192,19 +194,19 @@ note_incident() { # WHAT_IS_DONE
     set_reason "$cause" "$text"
 }
 
-# The server does not say who holds the lock. Ending all sessions costs less than the restart that would come next.
+# The server does not show who holds the lock. Closing all sessions costs less than the restart that would follow.
 end_lock_holders() {
     note_incident "Closed this member's client sessions to unblock the cluster"
     as_supervisor "$(as_supervisor 'SHOW PROCESSLIST' |
         awk -F '\t' '$2 !~ /^(system user|event_scheduler|galera_swarm_monitor)$/ { print "KILL CONNECTION " $1 ";" }') DO 0"
 }
 
-# A server that is stuck inside the commit order cannot shut down, so it is killed; what it has committed is in its redo log,
-# and the rest comes by IST. That counts as a crash, so the others must have the quorum without it, or it gives up its weight
-# first. If all are stalled they stay: they can still serve reads.
+# A server stuck inside the commit order cannot shut down, so it is killed; its commits are in the redo log, and IST
+# brings the rest. That counts as a crash, so either the others have quorum without it, or it first gives up its
+# weight. If all members are stalled, they stay, since they can still serve reads.
 #
-# Members leave one at a time, since Galera drops the quorum when a weight changes while a member fails. Each announces it
-# before it hears the others, so that of two at least one sees the other and tries again later.
+# Members leave one at a time, since Galera loses quorum if a weight changes while a member fails. Each announces its
+# intent before it queries its peers, so of any two, at least one sees the other and retries later.
 leave_stalled() { # 1 if it stays
     local told
     : >"$run_dir/left_stalled"
@@ -224,7 +226,7 @@ leave_stalled() { # 1 if it stays
 give_up_weight() {
     ((heard == peers)) || return 1
     set_weight 0 && return
-    set_weight 1 # the change may have been only late
+    set_weight 1 # the change may yet take effect
     return 1
 }
 
@@ -238,10 +240,10 @@ set_weight() { # NUMBER. With the plugin wsrep_provider loaded, each option of G
     return "$failed"
 }
 
-# ---- coming back ------------------------------------------------------------------------------------------------------------
+# ---- rejoining --------------------------------------------------------------------------------------------------------------
 
-# A member that stalls again each time it has joined pauses the cluster each time. So from the second stall within ten
-# minutes on it waits before it joins: 30 s, then twice as long, up to 8 minutes.
+# A member that stalls after every join pauses the cluster each time. So from the second stall within ten minutes, it
+# backs off before it joins: 30 s, doubling up to 8 minutes.
 count_stall() {
     rm -f "$run_dir"/{progress,in_step}
     [[ -e $run_dir/left_stalled ]] || return 0
@@ -251,7 +253,7 @@ count_stall() {
     ((++stalls))
 }
 
-# It still votes while it waits. One that needs an SST is not held back for space: the SST deletes what fills its disk.
+# A waiting member still votes. A full disk does not delay a member that needs an SST, which deletes the old data.
 may_join() { # else sets verdict
     local room=""
     [[ $data != position || -n $(verdict_field discard) ]] || room=$(room_left)

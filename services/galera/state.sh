@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# This member's own state: what its volume holds and how far that data goes. Reads only; the server's own recovery run
-# (--wsrep-recover) is the one thing here that writes, and only what crash recovery writes.
+# Determines what this member's volume holds, and the data's position. Read-only, except for the server's recovery run
+# (--wsrep-recover), which writes only what crash recovery writes.
 #
 # Sets: data (none | null | foreign | position | unknown), uuid, seqno, safe; and why, when data is unknown.
 
-# grastate.dat as it is, or nothing of it if any of it makes no sense (a power cut leaves it empty).
+# Reads grastate.dat, and ignores all of it if the UUID or seqno is malformed (a power cut leaves it empty).
 read_grastate() { # sets saved_uuid saved_seqno saved_safe
     local file=$data_dir/grastate.dat uuid_line seqno_line safe_line
     saved_uuid=- saved_seqno=- saved_safe=-
@@ -17,12 +17,12 @@ read_grastate() { # sets saved_uuid saved_seqno saved_safe
     saved_uuid=$uuid_line saved_seqno=$seqno_line saved_safe=${safe_line:--}
 }
 
-# "Recovered position: UUID:SEQNO" of a recovery log on stdin; a GTID tail after a comma is not ours.
+# Prints UUID:SEQNO from "Recovered position:" in the recovery log on stdin, without the GTID that may follow a comma.
 recovered_position() {
     sed -n "s/.*WSREP[]:]* Recovered position:[[:space:]]*\([0-9a-f-]\{36\}:-\{0,1\}[0-9]*\).*/\1/p" | tail -n 1
 }
 
-# Is there anything in the volume besides our notes and what a server leaves without data?
+# Does the volume hold anything besides our state files and what a server without data leaves behind?
 has_strange_files() {
     local one
     for one in "$data_dir"/* "$data_dir"/.[!.]*; do
@@ -36,7 +36,7 @@ has_strange_files() {
     return 1
 }
 
-made_by() { noted "$data_dir/galera-swarm-birth"; } # the permit this data was made by; gone once an SST replaced the data
+made_by() { noted "$data_dir/galera-swarm-birth"; } # the permit that created this data; an SST removes it
 
 find_state() {
     data=unknown uuid=- seqno=- safe=- why=""
@@ -56,7 +56,7 @@ find_state() {
     fi
 }
 
-# Seconds until the next try. Soon at first: a recovery that was killed tells nothing about the data, and all wait for it.
+# Seconds until the next try. Short at first: a killed recovery does not mean bad data, and all peers are waiting.
 recovery_delay() { # FAILED_TRIES
     printf '%s' "$(($1 < 6 ? 1 << ($1 - 1) : 30))"
 }
@@ -80,7 +80,7 @@ recover_state() {
     fi
 }
 
-# The data carries no position. Data that a birth permit made is at the beginning of its history: nothing was committed.
+# Classifies data without a position. If a bootstrap permit created it, nothing has been committed to it yet.
 unrecovered_state() {
     if [[ -n $(made_by) ]]; then
         data=none
@@ -92,7 +92,7 @@ unrecovered_state() {
     fi
 }
 
-run_recovery() { # the log of the recovery run
+run_recovery() { # prints the log of the recovery run
     local out=$run_dir/recovery.log server
     server=$(program mariadbd mysqld) || return 1
     rm -f "$out" "$run_dir/recovery.err"

@@ -1,15 +1,15 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # for the script that comes after this
-# What the stock image offers its init scripts (docker-entrypoint.sh of MariaDB/mariadb-docker and docker-library/mysql):
-# sourced by the shell of one script, before it. The client logs in by itself (~/.my.cnf), and -uroot -p"$MYSQL_ROOT_PASSWORD"
-# does no harm. The password is not exported: a program that wants it in its environment has to be given it by the script.
+# What the official image provides to init scripts (docker-entrypoint.sh of MariaDB/mariadb-docker and
+# docker-library/mysql). Sourced before each script. The client logs in through ~/.my.cnf, and -uroot
+# -p"$MYSQL_ROOT_PASSWORD" also works. The password is not exported; a script must export it if a program needs it.
 
 IFS= read -r MYSQL_ROOT_PASSWORD <&5 || [[ -n $MYSQL_ROOT_PASSWORD ]]
 exec 5<&-
 MARIADB_ROOT_PASSWORD=$MYSQL_ROOT_PASSWORD
 mysql=(docker_process_sql)
 
-command -v mysql >/dev/null || mysql() { mariadb "$@"; } # newer images have the one name only
+command -v mysql >/dev/null || mysql() { mariadb "$@"; } # newer images have only the mariadb names
 command -v mysqladmin >/dev/null || mysqladmin() { mariadb-admin "$@"; }
 
 mysql_note() { printf '[Note] %s\n' "$*"; }
@@ -27,7 +27,7 @@ docker_sql_escape_string_literal() {
     printf '%s\n' "${escaped//\'/\\\'}"
 }
 
-# A file that is not executable is sourced there, by a shell that ends at the first error.
+# The official image sources a script that is not executable, in a shell that exits at the first error.
 if [[ ! -x $0 ]]; then
     shopt -s nullglob
     set -eo pipefail

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2004,SC2034,SC2154 # the arrays are decide's own, and associative
-# The table decide.sh reads, in arrays: known (who was heard), conflict (who answers from two places), field (MEMBER.KEY);
-# and the small questions that every rule asks. Part of decide.sh, and as pure.
+# Parses the input of decide.sh into the arrays known (members that answered), conflict (members that answered with
+# two epochs) and field (MEMBER.KEY), and has the predicates that the rules share. Pure, like decide.sh.
 
 readonly _uuid='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
 readonly _name='[A-Za-z0-9][A-Za-z0-9._-]*'
@@ -29,7 +29,7 @@ _decide_answer() {
     local pair key
     for pair in $1; do
         key=${pair%%=*}
-        [[ $pair == [a-z]*=* && -z ${a[$key]-} ]] || return 0 # not an answer: its member stays unheard
+        [[ $pair == [a-z]*=* && -z ${a[$key]-} ]] || return 0 # malformed: ignore the whole answer
         a[$key]=${pair#*=}
     done
     _decide_valid || return 0
@@ -44,8 +44,8 @@ _decide_answer() {
     done
 }
 
-# A regular expression is compiled at each match, and one with a large bound takes longer than all else here: lengths of
-# what every answer carries are compared.
+# Bash compiles a regular expression at each match, and a large repetition bound costs more than everything else here.
+# So the lengths of fields that every answer has are compared separately.
 _decide_valid() { # of the array a
     local number='(0|[1-9][0-9]{0,17})' name
     [[ ${a[member]-} =~ ^$_name$ && ${#a[member]} -le 63 ]] || return 1
@@ -77,7 +77,7 @@ _in_list() { [[ ,$2, == *,"$1",* ]]; } # NAME LIST
 
 _at() { printf '%s:%s' "${field[$1.uuid]}" "${field[$1.seqno]}"; }
 
-# Sorts the array of that name, in the order of the bytes. Tables are small.
+# Sorts the named array in byte order. Insertion sort, since tables are small.
 _sort() { # ARRAY
     local -n items=$1
     local i j item
@@ -91,9 +91,9 @@ _sort() { # ARRAY
     done
 }
 
-# Does MEMBER's data go beyond the point where its history and LINEAGE's part? That is looked up from both sides: LINEAGE
-# was bootstrapped again without the end of MEMBER's data, or MEMBER's branch without data that went on as LINEAGE, up to
-# SEQNO at least ("" when it runs and goes on). Sets parting.
+# Has MEMBER's data diverged from LINEAGE? Sets parting to the seqno of the fork. There are two cases: LINEAGE was
+# bootstrapped from a point before the end of MEMBER's data; or MEMBER's branch was bootstrapped from a point that
+# both it and LINEAGE have passed. SEQNO is the position of LINEAGE's data, or "" if it runs and still advances.
 _parted() { # MEMBER LINEAGE SEQNO
     local own=${field[$1.seqno]} theirs="" mine=""
     ! lineage_parting "${field[$1.lineage]}" "$2" || theirs=$parting
@@ -105,12 +105,12 @@ _parted() { # MEMBER LINEAGE SEQNO
     [[ -n $parting ]]
 }
 
-# Is MEMBER's data beyond the parting that _parted has found nothing but views? Then it has nothing to lose, and that part
-# of its history is another one all the same.
+# Does MEMBER's data after the fork that _parted found consist only of view changes? Then it has no transaction to
+# lose, although that part of its history still differs.
 _only_views_beyond_parting() { [[ ${field[$1.quiet]} != - ]] && ((${field[$1.quiet]} <= parting + 1)); } # MEMBER
 
-# Two that are Primary of one history, each in a view without the other's members: two components, and not one that is about
-# to change. Views are written down before they are acted on, so members of one component share somebody.
+# Are two Primary members of one cluster UUID in disjoint views? That means two components, not a view change in
+# progress: views are recorded before they take effect, so the views of one component's members always overlap.
 _apart() { # MEMBER OTHER
     local name
     [[ ${field[$1.uuid]} == "${field[$2.uuid]}" ]] && _shows_own_view "$1" && _shows_own_view "$2" || return 1
@@ -121,7 +121,7 @@ _apart() { # MEMBER OTHER
 
 _shows_own_view() { _in_list "$1" "${field[$1.view]}" && [[ ${field[$1.view_uuid]} == "${field[$1.uuid]}" ]]; }
 
-# Was OTHER's component bootstrapped or promoted without MEMBER's, and not the other way round? Sets parting.
+# Was OTHER's component bootstrapped or promoted without MEMBER's, and not the reverse? Sets parting.
 _left_behind() { # MEMBER OTHER
     ! lineage_parting "${field[$2.lineage]}" "${field[$1.lineage]}" &&
         lineage_parting "${field[$1.lineage]}" "${field[$2.lineage]}"

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # names are shared with the files this is sourced beside
-# Certificates: the one that clients are shown, and the one that members show each other, which has an authority of its own:
-# whoever has a certificate of that one may join the cluster. The program lays them into a volume of the server
-# (providers/galera/tls_files.py), where root alone reads them. The database server has copies in memory, and reads new ones
-# while it runs. Each certificate is in one file with its key, so that both are replaced at once.
+# The certificates for clients and for traffic between members. The latter has its own CA, since any certificate from
+# that CA can join the cluster. The Pulumi program writes them to a volume that only root can read
+# (providers/galera/tls_files.py). The database server uses copies in memory, and reloads them while it runs. Each
+# certificate shares a file with its key, so that they are replaced together.
 
 tls_files() {
     [[ -z ${GALERA_TLS_CLIENTS-} ]] || printf '%s\n' clients.pem
@@ -21,7 +21,7 @@ await_certificates() { # no server starts without them
     done < <(tls_files)
 }
 
-# With the time of the original, by which another one is known.
+# Copies the file with its modification time, which is how a renewal is detected.
 take_tls_file() { # NAME
     local draft=$run_dir/tls/new
     { cp -p "$tls_dir/$1" "$draft" && chown mysql: "$draft" && mv -f "$draft" "$run_dir/tls/$1"; } 2>/dev/null
@@ -29,8 +29,8 @@ take_tls_file() { # NAME
 
 is_another() { [[ $1 -nt $2 || ($1 -ot $2 && -e $1) ]]; } # FILE COPY: a clock may have been set back
 
-# Beside a server that runs, again and again, and without a process as long as nothing has changed. What cannot be taken up
-# now is tried at the next look.
+# Called periodically while the server runs; starts no process unless a file has changed. A failed reload is retried
+# at the next call.
 renew_certificates() {
     local file client login said
     local -a renewed=()
@@ -43,8 +43,8 @@ renew_certificates() {
         take_tls_file "$file"
     done
     client_config "$login" mysql "$secrets_dir/galera_monitor_password"
-    # Galera's, too (sql_reload.cc). Without quorum a server takes only what changes no data, and that only where it is told so
-    # (wsrep_dirty_reads): it may lack the quorum because nobody believes its old certificate.
+    # This reloads Galera's certificates too (sql_reload.cc). wsrep_dirty_reads allows the statement without quorum,
+    # which the server may have lost because its peers reject the old certificate.
     if said=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
         -e 'SET SESSION wsrep_dirty_reads = ON; FLUSH LOCAL SSL' 2>&1); then
         say "Loaded the new certificates: ${renewed[*]}"
@@ -57,8 +57,8 @@ renew_certificates() {
 
 # ---- clients without TLS ---------------------------------------------------------------------------------------------------
 
-# They are refused while two say so: the settings (clients), whose file comes before the stack's own clients are changed, and
-# the end of that change (demanded). So nobody is shut out on the way there, or on the way back.
+# Plain connections are refused only if two files agree: `clients`, written before the stack's own clients change, and
+# `demanded`, written after they have. So no client is locked out while TLS is being required, or made optional again.
 secure_transport() { # sets demand
     local told
     demand=OFF
@@ -67,8 +67,8 @@ secure_transport() { # sets demand
     [[ $told != required ]] || demand=ON
 }
 
-# The server's own variable, which it takes while it runs; only root may set it.
-demand_tls() { # beside a server that runs, again and again, and without a process as long as nothing has changed
+# require_secure_transport is dynamic, but only root may set it.
+demand_tls() { # called periodically; starts no process unless the setting has changed
     local told demand client login said
     secure_transport
     read_note "$run_dir/secure_transport" OFF

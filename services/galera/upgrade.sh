@@ -1,17 +1,17 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The server's own tables (the database mysql) are those of one line of releases, such as 10.11. A server of a newer line runs
-# on them, but lacks what they lack, until mariadb-upgrade has put them right. Each member does that for itself, by statements
-# that are not replicated: the others may still run the older server.
+# The system tables (the database mysql) belong to one release series, such as 10.11. A newer server runs on them, but
+# lacks some features until mariadb-upgrade has run. Each member upgrades its own tables without replicating the
+# statements, since the others may still run the older server.
 #
-# Whether they fit is in the data itself, since that may come from another member: a table's file has the version of the
-# server that last made or checked it, and as long as an upgrade is not done there is a table that says so.
+# The state of the upgrade is read from the data, which may come from another member: a table's file records the
+# server version that last created or checked it, and a marker table exists while an upgrade is unfinished.
 #
-# $run_dir/tables tells whoever gives the next member its server:  fit | behind | failed TRIES REASON
+# $run_dir/tables has the state for a rolling upgrade:  fit, behind, or failed TRIES REASON
 
 readonly unfinished=galera_swarm_upgrade # in the database mysql
 
-tables_line() { # of the server that they were made or checked by
+tables_line() { # the release series that last created or checked the system tables
     local version
     version=$(od -An -tu4 -j51 -N4 "$data_dir/mysql/global_priv.frm" 2>/dev/null) && printf '%d' "$((version / 100))"
 }
@@ -20,21 +20,21 @@ tables_fit() {
     [[ ! -e $data_dir/mysql/$unfinished.frm && $(tables_line) == "$(server_line)" ]]
 }
 
-# As soon as the data is there, and before the server calls itself Synced.
+# Called as soon as the data is present, before the server reports Synced.
 see_tables() {
     [[ ! -e $run_dir/tables ]] || return 0
     if tables_fit; then note "$run_dir/tables" fit; else note "$run_dir/tables" behind; fi
 }
 
-# The swarm goes on to the next member once this is noted (health).
+# This file makes the health check pass, and Swarm continue with the next member.
 note_synced() {
     local told
     read_note "$run_dir/tables" fit
     [[ $told != fit ]] || note "$run_dir/once_synced" yes
 }
 
-# Beside the server, until it is done or the server ends. Who was a donor or without quorum meanwhile becomes Primary once
-# more: one after another, since each run of mariadb-upgrade would take the other one's account away.
+# Runs in the background until the upgrade is done or the server exits. A member that becomes Primary again (after
+# donating or losing quorum) starts another run. The lock keeps two runs from dropping each other's account.
 renew_tables() {
     local told tries=0 turn
     exec {turn}>"$run_dir/upgrade.lock" && take_lock "$turn"
@@ -48,7 +48,7 @@ renew_tables() {
             return
         fi
         report upgrade-failed "Cannot upgrade the system tables: $failure"
-        # Once may be the fault of a statement of another member that met it.
+        # A single failure may come from a conflict with another member's statement.
         ((++tries < 3)) || note "$run_dir/tables" "failed $tries ${failure//$'\n'/; }"
         pause "$((tries < 3 ? 3 : 20))"
     done
@@ -87,7 +87,7 @@ begin_upgrade() {
 	SQL
 }
 
-# A full check is what surely marks a table as one of this release.
+# Only a full check reliably stamps a table with this release.
 end_upgrade() {
     locally <<-SQL
 		CHECK TABLE mysql.global_priv;
@@ -96,7 +96,7 @@ end_upgrade() {
 	SQL
 }
 
-locally() { # (statements on stdin) as root, and without a word to the other members
+locally() { # runs the statements on stdin as root, without replicating them
     client_config "$run_dir/login" root "$secrets_dir/galera_root_password" &&
         { printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF, slow_query_log = OFF;\n' && cat; } |
         as_mysql "$client" --defaults-file="$run_dir/login"

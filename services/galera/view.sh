@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The last Primary view: who was in the cluster when this member last had a quorum. Written by notify, read by everybody.
-# File: UUID SEQNO NAME,NAME,...   SEQNO is -1 when the view's place in the order could not be found out.
-# A Primary view takes a seqno as a transaction does. The file quiet knows since when there were only views: data that goes
-# beyond another's by nothing else has nothing to lose.
-# File: UUID FIRST LAST   of seqnos that are views, one after another
+# The last Primary view: the members of the cluster when this member last had quorum. notify writes it.
+# File view: UUID SEQNO NAME,NAME,...   SEQNO is -1 if the view's seqno could not be determined.
+# A Primary view consumes a seqno, like a transaction. The file quiet records the latest run of consecutive views: a
+# member that is ahead of another only by views has no transaction to lose.
+# File quiet: UUID FIRST LAST   the seqnos of that run
 
-# Sets view_uuid, view_seqno, view_members; "-" where there is none or the file makes no sense.
+# Sets view_uuid, view_seqno and view_members; "-" if the file is missing or malformed.
 read_view() {
     local told
     view_uuid=- view_seqno=- view_members=-
@@ -24,8 +24,8 @@ member_names() { # MEMBERS
     done | LC_ALL=C sort -u | paste -sd, -
 }
 
-# The seqno of the newest view in the server's log, if it is this very view; else -1. The server logs a view right before
-# it calls notify, from the same thread, and a primary view of Galera 4 takes a seqno of its own.
+# Prints the seqno of the newest view in the server's log if it matches UUID and NAMES; otherwise -1. The server logs
+# a view just before it calls notify, from the same thread, and in Galera 4 each Primary view has its own seqno.
 logged_seqno() { # UUID NAMES  (log on stdin)
     awk -v uuid="$1" -v names="$2" '
         /^View:/ || /Recovered view from SST:/ { id = status = list = ""; inside = 1; next }
@@ -45,8 +45,8 @@ logged_seqno() { # UUID NAMES  (log on stdin)
         }'
 }
 
-# Writes the view down. In one run of the server an older view never replaces a newer one: the events that an IST brings
-# replay views that are history. A view that cannot be written is forgotten: no view at all parks, an old one misleads.
+# Records the view. While a server runs, an older view never replaces a newer one, because an IST replays past views.
+# If the write fails, the file is removed: a missing view parks the member, whereas a stale one would mislead it.
 record_view() { # UUID NAMES SEQNO
     local told
     read_note "$run_dir/newest_view" -1
@@ -60,8 +60,8 @@ record_view() { # UUID NAMES SEQNO
     (($3 < 0)) || note "$run_dir/newest_view" "$3"
 }
 
-# Views one right after another had no transaction between them. It lasts for one way of the history: who joins or loses
-# track begins anew.
+# Tracks the run of views with consecutive seqnos, which had no transaction between them. A run is valid for one
+# branch of the history only, so it restarts after a join or a view with an unknown seqno.
 note_quiet() { # UUID SEQNO of a view
     local told uuid first last
     read_note "$keep_dir/quiet" "- - -1"
@@ -75,7 +75,7 @@ note_quiet() { # UUID SEQNO of a view
     fi
 }
 
-# The first of the views that data at this position ends with, nothing but views behind it; "-" if it ends with another event.
+# Sets quiet to the first seqno of the run of views that ends at this position; "-" if no recorded run ends there.
 read_quiet() { # UUID SEQNO; sets quiet
     local told
     quiet=-
@@ -84,8 +84,8 @@ read_quiet() { # UUID SEQNO; sets quiet
     [[ ${BASH_REMATCH[1]} != "$1" || ${BASH_REMATCH[3]} != "$2" ]] || quiet=${BASH_REMATCH[2]}
 }
 
-# Whom a Primary that went on without this member consists of. They count for it as those of its last view do: what the
-# operator has chosen is not undone because it is down, or cannot be heard, while this member waits with what only it holds.
+# Records the members of a Primary component that continued without this member. Elections then wait for them as for
+# members of the last view, so this member cannot undo the operator's promotion while they are down or unreachable.
 # File ahead: UUID NAME,NAME,...
 note_ahead() { # UUID NAMES
     [[ $(noted "$keep_dir/ahead") == "$1 $2" ]] || note_durably "$keep_dir/ahead" "$1 $2"
@@ -103,7 +103,7 @@ count_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_member
     done
 }
 
-newest_primary_view() { # (answers on stdin) -> the highest seqno of a view that a Primary member shows, else -1
+newest_primary_view() { # (answers on stdin) -> the highest view seqno among Primary members, else -1
     sed -n 's/.* phase=primary .* view_seqno=\([0-9-]*\) .*/\1/p' | { cat && printf '%s\n' -1; } | sort -rn | grep -m 1 -E '^-?[0-9]+$'
 }
 

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Two members never bootstrap at the same time, whatever each of them heard: who wants to bootstrap needs the vote of
-# everybody it heard and everybody that counts, and each member, itself included, promises its vote to one at a time.
+# Voting prevents two simultaneous bootstraps, whichever peers each candidate reached. A candidate needs the vote of
+# every member that answered or is required, and each member, the candidate too, votes for one candidate at a time.
 #
-# A promise is kept in the volume as MEMBER/EPOCH/ATTEMPT. It does not age. It ends when the candidate takes it back, when
-# the candidate answers in a later start or without a candidacy, when a Primary is there, or when the operator
+# A vote (a "promise") is stored in the volume as MEMBER/EPOCH/ATTEMPT and never expires. It ends when the candidate
+# releases it, answers with another epoch or is no longer a candidate, when a member is Primary, or when the operator
 # declares the candidate absent.
 
 read_promise() { read_note "$keep_dir/vote" -; }
@@ -19,7 +19,7 @@ _with_vote_locked() {
     return "$status"
 }
 
-# Prints granted, or why not. A vote is for the very start that showed the candidate its final position.
+# Prints granted, or the reason for refusing. A voter grants only in the epoch whose position the candidate saw.
 grant_vote() { # MEMBER EPOCH ATTEMPT EPOCH_OF_THE_VOTER
     _with_vote_locked _grant "$@"
 }
@@ -41,7 +41,7 @@ _grant() {
     if note_durably "$keep_dir/vote" "$1/$2/$3"; then printf 'granted'; else printf 'unwritable'; fi
 }
 
-# Joining, unless a vote was given since that PROMISE was seen: from here on none is.
+# Enters the phase joining, in which no vote is granted; fails if a vote was granted after PROMISE was read.
 vote_to_join() { # PROMISE
     _with_vote_locked _vote_to_join "$1"
 }
@@ -52,7 +52,7 @@ _vote_to_join() {
     [[ $now == - || $now == "$1" ]] && set_phase joining
 }
 
-release_vote() { _with_vote_locked _release "$1"; } # MEMBER/EPOCH/ATTEMPT: only this very promise
+release_vote() { _with_vote_locked _release "$1"; } # MEMBER/EPOCH/ATTEMPT; releases only this exact vote
 
 _release() {
     local told
@@ -60,7 +60,7 @@ _release() {
     [[ $told != "$1" ]] || rm -f "$keep_dir/vote"
 }
 
-# Ends a promise that was there before the answers were asked for, and that these answers show to be over.
+# Releases PROMISE if the answers show that it is obsolete. It must have been read before they were requested.
 review_promise() { # PROMISE  (answers on stdin)
     local told member=${1%%/*} epoch line
     [[ $1 != - && -n $1 ]] || return 0
@@ -77,8 +77,8 @@ review_promise() { # PROMISE  (answers on stdin)
     [[ ,$(absent_members), != *,"$member",* ]] || release_vote "$1"
 }
 
-# Asks every voter for its vote. On success this member holds its own and all of theirs; else nobody's, and
-# vote_refused tells why. The attempt's id is in vote_attempt.
+# Requests every voter's vote for the attempt vote_attempt. On success this member holds all of them and its own;
+# otherwise it releases them, and vote_refused has the reason.
 win_votes() { # VOTERS(comma list)  (answers on stdin)
     local told line member epoch answers granted
     answers=$(cat)
@@ -113,7 +113,7 @@ give_votes_back() { # (answers on stdin)
     release_vote "$GALERA_MEMBER/$told/$vote_attempt"
 }
 
-promises_to() { # PROMISE  (answers on stdin) -> who shows this very promise, in the order of the names
+promises_to() { # PROMISE  (answers on stdin) -> the members that show this exact vote, sorted
     local line
     while IFS= read -r line; do
         [[ $(answer_field "$line" vote) != "$1" ]] || printf '%s\n' "$(answer_field "$line" member)"

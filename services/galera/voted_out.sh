@@ -25,7 +25,7 @@ record_vote() { # if the server's log says that it has lost one
 }
 
 votes_on() { # POSITION (a server's log on stdin) -> galera-1: success, galera-2: error 1146
-    # This member's own success is no vote if the others had decided before.
+    # This member's own success is not logged as a vote if the others had already decided.
     sed -nE -e "s/.*Vote 0 \(success\) on $1 .*/$GALERA_MEMBER Success/p" \
         -e "s/.*Member [0-9]+\(([A-Za-z0-9._-]+)\) (initiates|responds to) vote on $1,[0-9a-f]+:/\1 /p" | LC_ALL=C awk '{
         codes = ""
@@ -33,14 +33,14 @@ votes_on() { # POSITION (a server's log on stdin) -> galera-1: success, galera-2
         print $1 ": " ($2 == "Success" ? "success" : "error" codes) }' | LC_ALL=C sort -u | paste -sd, | sed 's/,/, /g'
 }
 
-# Only on the way into a Primary component, so that a resync never gives up the only copy.
+# Called only when joining a Primary component, so that a resync never discards the only copy.
 take_resync_request() { # 1 if there is none; sets wanted_donor
     wanted_donor=$(noted "$resync_file")
     [[ -e $resync_file ]] && mkdir -p "$voted_out_dir/$EPOCHSECONDS" &&
         mv -f "$resync_file" "$voted_out_dir/$EPOCHSECONDS/pending"
 }
 
-# Before an SST, with grastate.dat already saying that the data has no position: a move that is interrupted continues next time.
+# Runs before an SST, once grastate.dat has no position, so that an interrupted move resumes at the next start.
 keep_data_aside() {
     local pending place kilobytes
     for pending in "$voted_out_dir"/*/pending; do
@@ -62,7 +62,8 @@ old_data() { # ACTION of find...
         ! -name '*.pem' "$@"
 }
 
-# After the SST a tenth of the volume is still free, which is where the disk alert fires; of a large volume, as much as the data.
+# After the SST, a tenth of the volume (the disk alert's threshold) or the size of the data must be free, whichever is
+# less.
 has_room_for() { # KILOBYTES
     df -Pk "$data_dir" | awk -v data="$1" 'NR == 2 { spare = $2 / 10; exit !($4 >= data + (spare < data ? spare : data)) }'
 }

@@ -1,13 +1,13 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Looks after a server that runs: ends a birth, tells how far an SST is, keeps the log small, starts a server again that
-# answers nothing, and takes a member that has lost its quorum for good, or joins a Primary that is none any more, out of
-# there, so that it can vote.
+# Supervises a running server: completes the initial bootstrap, reports SST progress, truncates the log and restarts
+# an unresponsive server. Stops the server for an election if quorum cannot return, or if the component that it is
+# joining is no longer Primary.
 
 readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 patience_broken=5 patience_void=10
 : "${patience_mute:=60}" # seconds
 
-watch_server() { # runs beside the server until it is killed
+watch_server() { # runs in the background until it is killed
     local told now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
     local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_told=""
     watch_given_transfers &
@@ -55,8 +55,8 @@ watch_change() { # PHASE
     esac
 }
 
-# Who is Primary in a view without this member is of another component, and may have been promoted without it.
-in_one_view() { # (answers on stdin) -> those that have this member in their view
+# A member that is Primary in a view without this member is in another component, which may have been promoted.
+in_one_view() { # (answers on stdin) -> the answers whose view includes this member
     local told line
     while IFS= read -r line; do
         read_field "$line" view
@@ -64,12 +64,12 @@ in_one_view() { # (answers on stdin) -> those that have this member in their vie
     done
 }
 
-# In every new Primary view: the operator may have promoted this component through another member, which has noted the
-# point. Asked a few times, and then now and then, until all of the very same view have answered; taught is the seqno of the
-# last such view.
+# Updates the lineage in each new Primary view: the operator may have promoted this component through another member,
+# which recorded the point. Queries a few times, then every 30 ticks, until all members of this exact view have
+# answered; taught is the seqno of the last such view.
 #
-# A member that was left behind by a promotion, and has lost its quorum since, may be found by the promoted component and
-# caught up from where it stands: by then it holds transactions of two branches. It settles, with the lineage that it had.
+# A member that a promotion left behind, and that then lost quorum, may be merged into the promoted component and
+# caught up from its position. It then holds transactions of two branches, so it stops and keeps its old lineage.
 learn_from_component() { # PHASE
     local told view answers names status
     read_note "$run_dir/view_now"
@@ -91,29 +91,29 @@ learn_from_component() { # PHASE
     ((status || $(grep -c . <<<"$answers") < ${#names})) || lessons=0 taught=$view_seqno
 }
 
-# How far the way of this member is known to be its own, if it has lost the quorum since; else -1: nobody was left behind.
+# Prints the seqno up to which this member's lineage is confirmed, if it has lost quorum since; otherwise -1.
 own_way() {
     local told
     read_note "$run_dir/lost" -1
     if ((told >= taught)); then printf '%s' "$taught"; else printf -- -1; fi
 }
 
-# Has the server that starts met a Primary component? Until then it holds nothing of it and can be ended at any time.
+# Has the starting server reached a Primary component? Until then it holds none of its data, and is safe to kill.
 met_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
 
-# Is it in one now? The log's last word on its own state tells; out of the component that state is OPEN or CLOSED.
+# Is the server in a Primary component now? Outside one, the last state in its log is OPEN or CLOSED.
 in_primary() {
     [[ $(grep -oE 'Shifting [^ ]+ -> [^ ]+' "$log_file" | tail -n 1) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]
 }
 
-# A member killed with others and started at once still sees a Primary that has not noticed their death, and that ends
-# as soon as it does. Waiting there for it to come back would keep everybody waiting. So would one whose donor lost its
-# power in the midst of a transfer: nothing ends that. It gives a Primary that it has met a minute to come back, but a few
-# seconds if that cannot come back by itself.
+# Cancels a join when no member is Primary any more, since waiting would block the election. A member that was killed
+# with others and restarted at once may see a Primary component that has yet to notice their loss. A donor may also
+# lose power during a transfer, which then never ends. A component that the server had reached gets a minute to
+# return, or a few seconds if it cannot recover by itself.
 consider_giving_up() {
     local answers patience=$patience_together
     set_ask_limit "$((doubts * 10))"
-    if in_primary || { answers=$(ask_all) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then # asking takes a while
+    if in_primary || { answers=$(ask_all) && grep -qF ' phase=primary ' <<<"$answers"; } || in_primary; then # the query takes time
         doubts=0
         return
     fi
@@ -126,8 +126,8 @@ consider_giving_up() {
     fi
 }
 
-# A joiner that was out of the view in the midst of its transfer needs another one: its donor has ended the former, and the
-# group would not take it. The server asks for one by itself, unless the script of the former still waits for data.
+# A joiner that dropped out of the view during its transfer needs a new one: the donor has aborted the first, and the
+# group would reject it. The server requests one by itself, unless the first transfer's script still waits for data.
 consider_joining_anew() {
     local shifts
     shifts=$(grep -oE 'Shifting [^ ]+ -> [^ ]+' "$log_file")
@@ -143,8 +143,8 @@ consider_joining_anew() {
     return 1
 }
 
-# Has one of those that were Primary when this member joined them begun anew? A component without quorum heals by itself
-# only with everybody that was in it.
+# Has any member restarted that was Primary when this member began to join? A component without quorum recovers by
+# itself only if all its members return in the same run.
 met_anew() { # (answers on stdin)
     local line before
     while IFS= read -r line; do
@@ -154,18 +154,18 @@ met_anew() { # (answers on stdin)
     return 1
 }
 
-# A server that has left the group by itself (a failed IST, an inconsistency) stays up, and never comes back.
+# A server that has left the group by itself (failed IST, inconsistency) keeps running and never rejoins.
 consider_restarting() {
     tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || return 0
     record_vote
     say "The server has left the cluster by itself; restarting it"
-    # Whoever shut it down over SQL wants its pages written.
+    # After a SHUTDOWN statement, allow time to flush pages.
     leave_to_vote "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' && printf 60 || printf 10)"
 }
 
-# A server that was Primary once and answers nothing over SQL for a minute, while a Primary goes on without it, does not
-# come back by itself; to the swarm its process looks well. As long as nobody has put it out it may be only its clients
-# that hold it up, and those of its peers: then it has ten times as long.
+# Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component continues
+# without it: it will not recover, and Swarm sees a healthy process. A server that is still in the view gets ten times
+# as long, since client load may be blocking it and its peers alike.
 consider_mute() { # PHASE
     local answer="" mute_for
     if [[ ! -e $run_dir/was_primary || $1 == stopping ]] || ! is_mute; then
@@ -180,7 +180,7 @@ consider_mute() { # PHASE
     leave_to_vote 10
 }
 
-# Only what says that nobody is there: any other word is an answer, and a client that cannot be started proves nothing.
+# Only a timeout or connection failure counts. Any other error is an answer, and a missing client proves nothing.
 is_mute() { # sets answer
     local admin status
     ! was_just_synced || return 1
@@ -192,7 +192,7 @@ is_mute() { # sets answer
     [[ $status == 124 || $answer == *"Can't connect"* || $answer == *'Lost connection'* || $answer == *'gone away'* ]]
 }
 
-is_put_out() { # MUTE_FOR: does a Primary go on without this member?
+is_put_out() { # MUTE_FOR; does a Primary component continue without this member?
     local told line
     set_ask_limit "$1"
     while IFS= read -r line; do
@@ -202,9 +202,9 @@ is_put_out() { # MUTE_FOR: does a Primary go on without this member?
     return 1
 }
 
-# Ends the server so that this member settles again. One that does not hold the Primary's data yet, or has left the
-# group, need not end in order; while it waits for a Primary it does not even hear TERM.
-leave_to_vote() { # [SECONDS it has to end in order]
+# Stops the server so that this member decides again. A server that has not reached a Primary component, or has left
+# the group, needs no graceful stop; while it waits for a Primary component it even ignores TERM.
+leave_to_vote() { # [SECONDS allowed for a graceful stop]
     : >"$run_dir/step_down"
     if met_primary; then
         kill -TERM "$server_pid"
@@ -220,23 +220,23 @@ tell_transfer() {
     set_reason sst-progress "SST: ${kilobytes%%[!0-9]*} KiB received"
 }
 
-tell_room() { # before it is the reason for something worse
+tell_room() { # warns of a filling disk before it causes a failure
     local room
     room=$(room_left)
     [[ -z $room ]] || report disk-low "${room#; }"
 }
 
-# In place: the server appends, and tail follows the truncation.
+# Truncates in place: the server appends, and tail follows the truncation.
 trim_log() {
     local size
     size=$(stat -c %s "$log_file" 2>/dev/null || printf 0)
     ((size <= log_limit)) || { : >"$log_file" && say "Truncated the server's log at $size bytes"; }
 }
 
-# A component without quorum heals by itself when the network does, as long as everybody in it still runs. If all that
-# count can be heard, nobody is Primary, and one of them does not run any more, it cannot: then this member stops its
-# server, in order, and votes with the others. If they all run and can be heard, but do not find together for a minute,
-# the same. If somebody that counts is silent, it stays: silence is not death.
+# A component without quorum recovers with the network, provided that all its members still run. If all required
+# members answer, none is Primary and one is parked, it cannot recover: this member then stops its server gracefully
+# and votes. It does the same if all run but have not reconnected within a minute. If a required member is
+# unreachable, the server keeps running, because that member may still be alive.
 consider_stepping_down() { # SECONDS_ALONE
     local verdict
     set_ask_limit "$1"
@@ -275,8 +275,8 @@ stepping_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASO
     else printf 'no all required members run, and should reconnect'; fi
 }
 
-# The table as it would be if every member without quorum had stopped its server: is anybody missing then? What their
-# positions are does not matter for that.
+# Rewrites the table as if every member without quorum had parked, to learn whether a required member is missing.
+# Positions do not matter for that.
 as_if_parked() {
     sed -E '/ phase=nonprimary /s/ phase=nonprimary data=[^ ]* uuid=([^ ]*) seqno=[^ ]* / phase=parked data=position uuid=\1 seqno=0 /'
 }

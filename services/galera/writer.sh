@@ -1,23 +1,23 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Which member takes the writes, so that every load balancer sends them to the same one without asking another; and how
-# a member leaves without failing a write.
+# Chooses the writer, so that all load balancers send writes to the same member without coordinating, and answers
+# their health checks.
 #
-# The writer is the member that has been in the present view for longest, of those that may serve clients. Who joined
-# when is in the ids of the view, which all members share: so nothing has to be elected, and whoever comes back is last.
-# Load balancers ask two paths of port 9200:   /  may clients read here?   /writer  do the writes come here?
-#   200 yes   404 no, but leave those that are here   503 no, and nobody can stay
-# One that is about to stop itself asks /leaving, and its clients are sent away.
+# The writer is the oldest member of the current view that can serve clients. The view's ids, which all members share,
+# contain the time of joining, so no election is needed, and a returning member comes last.
+# Load balancers poll two paths on port 9200:   /  may clients read here?   /writer  is this the writer?
+#   200 yes   404 no, but keep existing connections   503 no, and close them
+# A load balancer that is about to stop requests /leaving, and its sessions are closed.
 
 readonly leavers_dir=$run_dir/leavers
 readonly asked_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer serves_file=$run_dir/serves
-readonly recent=5              # seconds in which a load balancer that is there has asked again
-readonly fresh_us=3000000      # how long the last word of keep_claim on whether clients are served holds
-readonly remembered_us=5000000 # how long it stands for a look that says nothing
-# A member that is dead has left the view by then; one that is only slow has answered.
+readonly recent=5              # seconds within which a live load balancer polls again
+readonly fresh_us=3000000      # how long a cached health result is valid
+readonly remembered_us=5000000 # how long it may replace a poll without a result
+# Within this time a dead member has left the view, and a slow one has answered.
 readonly silence_seconds=$((3 + ${GALERA_EXTRA_SILENCE_SECONDS:-0}))
 
-# Members of a view, oldest first: NAME ADDRESS. An id is a UUID of version 1: when its server joined.
+# Prints the members of a view, oldest first: NAME ADDRESS. An id is a version 1 UUID, with the time of joining.
 by_seniority() { # MEMBERS (UUID/NAME/ADDRESS:PORT,...)
     local one id rest address
     for one in ${1//,/ }; do
@@ -38,8 +38,8 @@ seniors() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /,\$d"; }
 
 others() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /d"; }
 
-# The status another member's port 9200 answers with: 200, 404, 503; 000 if it refuses or is not reached; nothing if it
-# is silent: its kernel takes the connection, and nobody answers.
+# Prints the HTTP status from another member's port 9200: 200, 404 or 503; 000 if the connection fails; nothing if the
+# connection is accepted but no answer arrives.
 status_of() { # ADDRESS PATH
     local said
     said=$(timeout "$((1 + extra_seconds))" socat -t"$((1 + extra_seconds))" - "TCP4:$1:$health_port,connect-timeout=$extra_seconds.5" \
@@ -51,7 +51,7 @@ status_of() { # ADDRESS PATH
     esac
 }
 
-# ---- what is answered ------------------------------------------------------------------------------------------------
+# ---- the health result -----------------------------------------------------------------------------------------------
 
 readonly see_service="
     SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_ready',
@@ -60,7 +60,7 @@ readonly see_service="
     SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
         'max_connections')"
 
-serves_clients() { # says why, or why not; 2 when there is no answer of any kind
+serves_clients() { # prints the reason; 0 yes, 1 no, 2 if the server does not answer at all
     local client name value
     local -A is=()
     client=$(program mariadb mysql) || return 1
@@ -70,11 +70,11 @@ serves_clients() { # says why, or why not; 2 when there is no answer of any kind
     judge
 }
 
-judge() { # by what is in is
+judge() { # evaluates the array `is`
     local word="" reason
     if ((!${#is[@]})); then
         printf 'no answer over SQL' && return 2
-    elif [[ "${!is[*]}" == "ERROR 1040"* ]]; then # as many clients as it takes are no illness
+    elif [[ "${!is[*]}" == "ERROR 1040"* ]]; then # a server at max_connections is not unhealthy
         printf 'full of clients'
         ! read_service "$remembered_us" || [[ $word != no ]]
         return
@@ -100,18 +100,18 @@ judge() { # by what is in is
     return 1
 }
 
-# Beside keep_claim, since an answer may take long.
+# Runs apart from keep_claim, since a poll may be slow.
 keep_noting() {
     local looker="" looks=0 asks="" hears="" synced_by="" position=- suspected="" examiner=""
-    trap '' PIPE # a session that has ended is begun again
+    trap '' PIPE # a closed session is reopened
     while :; do
         note_service
         pause 0.8
     done
 }
 
-# A client for each look would cost more than everything else here, so one serves them all. It connects anew after every tenth,
-# since whoever comes has to get in, too. One that was ended proves nothing, and a new one is asked at once.
+# One client serves all polls, since starting one each time would cost more than everything else here. It reconnects
+# after ten polls, to check that new clients can log in. A closed session proves nothing, so it is replaced at once.
 look_at_service() { # sets is
     if [[ -n ${looker-} ]]; then
         ask_looker
@@ -130,14 +130,14 @@ begin_looks() {
     rm -f "$way"
 }
 
-end_looks() { # a client whose server hangs does not end by itself
+end_looks() { # the client of a hung server does not exit by itself
     [[ -n ${looker-} ]] || return 0
     kill -KILL "$looker" 2>/dev/null
     exec {asks}>&- {hears}<&-
     looker=""
 }
 
-ask_looker() { # 1 if the session has ended, 2 if nothing comes
+ask_looker() { # 1 if the session was closed, 2 on a timeout
     local name value status=0 first=""
     is=()
     ((++looks <= 10)) || first=$'connect\n' looks=1
@@ -151,15 +151,15 @@ ask_looker() { # 1 if the session has ended, 2 if nothing comes
     return "$((status > 128 ? 2 : 1))"
 }
 
-# What SQL says now, for everybody who asks within the next moments. One look without an answer is no evidence yet: on 503
-# a load balancer ends all sessions, and the member may only be slow.
+# Polls the server and caches the result for health checks. A single unanswered poll is tolerated: the member may only
+# be slow, and on 503 a load balancer closes all sessions.
 note_service() {
     local said word reason now=no
     local -A is=()
     look_at_service
     note_crowding
     note_progress
-    if [[ "${!is[*]} ${is[*]}" == "${synced_by-}" ]]; then # as nearly always, and without a process
+    if [[ "${!is[*]} ${is[*]}" == "${synced_by-}" ]]; then # the usual case, without a subshell
         now=yes said=Synced
     else
         said=$(judge)
@@ -170,13 +170,13 @@ note_service() {
         [[ $said != Synced ]] || synced_by="${!is[*]} ${is[*]}"
     fi
     printf '%s\n' "${is[event_scheduler]-}" >"$run_dir/scheduler_seen"
-    [[ $said != 'local state 3' ]] || return 0 # Joined: the phase refuses clients, and this must not outlast it
+    [[ $said != 'local state 3' ]] || return 0 # Joined: the phase already refuses clients; do not cache it longer
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$said" >"$serves_file"
 }
 
 # A full server has one more connection for administrators, which any client occupies while it logs in. So from 90 % of
 # max_connections until they are below 80 %, our clients and an SST use the extra port (client_config).
-note_crowding() { # takes its figures out of the array `is`
+note_crowding() { # removes its values from the array `is`
     local used=${is[Threads_connected]-} most=${is[max_connections]-} draft=$crowded_file.new
     unset 'is[Threads_connected]' 'is[max_connections]'
     [[ "${!is[*]}" != 'ERROR 1040'* ]] || used=1 most=1
@@ -193,25 +193,25 @@ crowded_login() { # FILE
         printf '%s\n' host=127.0.0.1 "port=$extra_port" ${GALERA_TLS_CLIENTS:+ssl} >>"$1"
 }
 
-read_service() { # MICROSECONDS; sets word and reason to the last ones noted; 1 if they are older than that
+read_service() { # MICROSECONDS; sets word (yes or no) and reason from the cache; 1 if it is older
     local stamp=""
     { read -r stamp word reason <"$serves_file"; } 2>/dev/null
     [[ $stamp =~ ^[0-9]+$ && -n $word ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))
 }
 
-was_just_synced() { # by the last look: so nobody else has to start a client for it
+was_just_synced() { # from the cache, which saves the caller from starting a client
     local word reason
     read_service "$fresh_us" && [[ "$word $reason" == 'yes Synced' ]]
 }
 
-# ---- who asks --------------------------------------------------------------------------------------------------------
+# ---- the load balancers that poll ------------------------------------------------------------------------------------
 
-# In place, since all of these have one length: in a file that is emptied first keep_claim would find now and then that nobody asks.
+# Overwrites in place (all lines have one length); if the file were truncated, keep_claim could see it empty.
 note_asker() { # ADDRESS PATH STATUS
     [[ ! $1 =~ ^[0-9.]+$ ]] || printf '%s %s\n' "$EPOCHSECONDS" "$3" 1<>"$asked_dir/$1${2//\//-}"
 }
 
-# Whoever asked within the last seconds: TIME STATUS
+# Prints TIME STATUS for each recent poll.
 askers() {
     local file stamp status
     for file in "$asked_dir"/*; do
@@ -231,6 +231,6 @@ is_asked_for_writes() {
     return 1
 }
 
-note_leaver() { # ADDRESS, of a load balancer: only those have asked who takes the writes
+note_leaver() { # ADDRESS; accepted only from a load balancer, which has polled for the writer
     [[ ! $1 =~ ^[0-9.]+$ || ! -e $asked_dir/$1-writer ]] || : >"$leavers_dir/$1"
 }

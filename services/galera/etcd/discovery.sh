@@ -1,13 +1,13 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# How members find one another, in mode `homogeneous`: each tells etcd every few seconds where and how it is, under a lease,
-# so that what a dead member said goes by itself. etcd also keeps what has to happen once only:
-#   /galera/CLUSTER/nodes/MEMBER   address, state, uuid, seqno and SST bytes of a member, for as long as its lease lives
-#   /galera/CLUSTER/initialized    the permit by which this cluster was, or is being, born; written once
-#   /galera/CLUSTER/uuid           the history UUID it was born with; written once
-#   /galera/CLUSTER/bootstrap      who bootstraps now; under the lease of that member
-# The decision itself stays where it is: etcd tells addresses, and what the members say is asked of them. An etcd that does
-# not answer forbids every bootstrap; a Primary is still found, by the name in the swarm's DNS that Synced members share.
+# Peer discovery in mode `homogeneous`: every few seconds, each member registers its address and state in etcd, under a
+# lease, so that a dead member's entry expires. etcd also records what must happen only once:
+#   /galera/CLUSTER/nodes/MEMBER   a member's address, state, uuid, seqno and SST bytes, under its lease
+#   /galera/CLUSTER/initialized    the permit of the initial bootstrap; written once
+#   /galera/CLUSTER/uuid           the cluster UUID; written once
+#   /galera/CLUSTER/bootstrap      the member that is bootstrapping, under its lease
+# The rules of decide.sh still apply: etcd supplies addresses, and peers are queried directly. While etcd is down, no
+# member may bootstrap, but a Primary component is still found through the DNS name that Synced members share.
 
 # shellcheck source=services/galera/etcd/etcd.sh
 . "${BASH_SOURCE[0]%/*}/etcd.sh"
@@ -24,7 +24,7 @@ start_discovery() {
     keep_registered &
 }
 
-end_discovery() { # after the server has ended: peers need not wait for the lease to run out
+end_discovery() { # after the server has exited, so that peers need not wait for the lease to expire
     local lease
     lease=$(noted "$run_dir/lease")
     : >"$run_dir/unregistered"
@@ -40,7 +40,7 @@ keep_registered() {
     done
 }
 
-# One turn: the lease lives on, our own entry is there under it, and the entries of all are noted for peer_addresses.
+# Renews the lease, updates this member's entry, and caches all entries for peer_addresses.
 register() {
     local told lease entries entry
     if ! { lease=$(_living_lease) && entries=$(etcd_values "$root_key/nodes/"); }; then
@@ -102,7 +102,7 @@ own_entry() { # PHASE
         "$GALERA_MEMBER" "$announced_address" "$state" "$uuid" "$seqno" "${bytes:-0}"
 }
 
-running_state() { # PHASE -> wsrep_local_state_comment and wsrep_last_committed, as far as the server tells
+running_state() { # PHASE -> wsrep_local_state_comment and wsrep_last_committed, if the server answers
     local client name value
     local -A is=()
     client=$(program mariadb mysql) || return 1
@@ -119,16 +119,16 @@ note_lines() { # FILE LINES
     draft=$(mktemp "$1.XXXXXXXX") && printf '%s\n' "$2" >"$draft" && mv -f "$draft" "$1"
 }
 
-# ---- who is there ------------------------------------------------------------------------------------------------
+# ---- finding peers -----------------------------------------------------------------------------------------------
 
-# By the register, and by the DNS: the one knows members that are not well yet, the other answers when etcd does not.
+# Uses both sources: etcd lists members that are not healthy yet, and DNS works when etcd is down.
 everybody() { registered_peers; resolved_lines; }
 
 peer_addresses() {
     { registered_peers && resolved_peers; } | sort -u | without_own
 }
 
-registered_peers() { # addresses of the members that the register showed last
+registered_peers() { # the members' addresses, as last read from etcd
     local value entry
     [[ -r $run_dir/registered && ! -e $run_dir/etcd_silent ]] || return 0
     while read -r value; do
@@ -137,9 +137,9 @@ registered_peers() { # addresses of the members that the register showed last
     done <"$run_dir/registered"
 }
 
-# ---- what happens once -------------------------------------------------------------------------------------------
+# ---- claims that etcd arbitrates ---------------------------------------------------------------------------------
 
-# A Primary of another history than the one this cluster was born with is not ours. Without etcd our own data decides.
+# Refuses a Primary component with a UUID other than the recorded one. If etcd is down, our own data decides.
 claim_join() { # UUID
     local pinned
     pinned=$(etcd_value "$root_key/uuid") || return 0
@@ -147,7 +147,8 @@ claim_join() { # UUID
         "you stop the wrong cluster, or correct $root_key/uuid in etcd"
 }
 
-# By the very permit that began, and only until there is a history: killed on the way, the same birth goes on.
+# Allowed only with the first permit used, and only until the cluster has a UUID, so an interrupted attempt can
+# resume.
 claim_birth() { # PERMIT
     local begun pinned
     if ! { begun=$(etcd_value "$root_key/initialized") && pinned=$(etcd_value "$root_key/uuid"); }; then
@@ -178,7 +179,8 @@ claim_bootstrap() { # UUID
     fi
 }
 
-# One transaction: nobody else bootstraps, what we have read is still so, and from now on we do, for as long as we live.
+# In one transaction: checks that no other member bootstraps and that the values read still hold, and takes the claim
+# under our lease.
 _claim() { # COMPARISONS WRITES
     local lease mine wrote
     mine="$GALERA_MEMBER $(noted "$run_dir/epoch") $(new_id)"
@@ -187,7 +189,7 @@ _claim() { # COMPARISONS WRITES
     note "$run_dir/claim" "$mine"
     rm -f "$run_dir/remembered"
     wrote=$(etcd_write "$(absent "$root_key/bootstrap"),$1" "${2:+$2,}$(put "$root_key/bootstrap" "$mine" "$lease")")
-    if [[ $wrote != yes ]]; then # the answer may be lost, and the claim be ours all the same
+    if [[ $wrote != yes ]]; then # the write may have succeeded although its reply was lost
         [[ $(etcd_value "$root_key/bootstrap") != "$mine" ]] || return 0
         _refuse "etcd records that another member is bootstrapping" "that member is Primary, or its lease of $lease_seconds s expires"
     fi
@@ -198,7 +200,7 @@ _refuse() { # REASON UNTIL
     return 1
 }
 
-# The first Primary gives the cluster its UUID. An etcd that has lost its data learns it from the Primary that runs.
+# The first Primary member records the cluster UUID. An etcd that lost its data gets it from a running Primary member.
 remember_birth() {
     local told uuid
     [[ ! -e $run_dir/remembered ]] && read_phase && [[ $told == primary ]] || return 0
@@ -208,7 +210,7 @@ remember_birth() {
     [[ -z $(etcd_write "$(absent "$root_key/uuid")" "$(put "$root_key/uuid" "$uuid")") ]] || : >"$run_dir/remembered"
 }
 
-release_claim() { # once the bootstrap it was for is over, well or not
+release_claim() { # once the bootstrap has succeeded or failed
     local told claim
     read_note "$run_dir/claim"
     claim=$told

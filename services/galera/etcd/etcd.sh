@@ -1,18 +1,19 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# etcd's v3 API in bash: its JSON gateway over TLS with a client certificate, through socat, which the image has for its SST.
+# A client for etcd's v3 JSON gateway, over TLS with a client certificate. It uses socat, which the image has for SST.
 #
-# Keys and values travel as base64, numbers as strings of digits, so an answer has no white space, escapes or brackets but
-# its own. Whatever does not look so to the last character is no answer: then nothing is known, and nothing is allowed.
+# Keys and values are base64 and numbers are digit strings, so a response has no escapes, and no white space or
+# brackets inside strings. A response that does not match exactly counts as none: nothing is known, so nothing is
+# allowed.
 
-: "${etcd_limit:=262144}" # bytes of an answer; a longer one is cut, and so no answer
+: "${etcd_limit:=262144}" # bytes; a longer response is truncated, and so rejected
 readonly etcd_seconds=3
 readonly _b64='[A-Za-z0-9+/]*={0,2}' _digits='"[0-9]{1,20}"'
 readonly _header='"header":\{("[a-z_]+":"[0-9]+",?)*\}'
 
 b64() { printf '%s' "$1" | base64 -w0; }
 
-# The body of the first endpoint's answer, the one that answered last time first.
+# Prints the response body from the first endpoint that answers, starting with the one that answered last time.
 etcd_call() { # PATH BODY
     local told last endpoint
     read_note "$run_dir/etcd_endpoint"
@@ -28,8 +29,8 @@ etcd_call() { # PATH BODY
 
 _etcd_ask() { # ENDPOINT PATH BODY
     local reply head body
-    # HTTP/1.0 spares the pieces of a chunked answer. The door stays open to write (shut-none), because the server takes
-    # the end of what we send for the end of our interest.
+    # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server treats a
+    # half-close as a cancelled request.
     reply=$(printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %s\r\n\r\n%s' \
         "$2" "$1" "${#3}" "$3" | timeout "$etcd_seconds" socat "-t$etcd_seconds" - "$(_etcd_door "$1"),shut-none" 2>/dev/null |
         head -c "$etcd_limit" | tr '\000' '\001')
@@ -40,8 +41,8 @@ _etcd_ask() { # ENDPOINT PATH BODY
     printf '%s' "$body"
 }
 
-# The certificate lies where the members' own do (tls.sh), if they have a place for any, and may be another one at the next
-# question. While it is missing nobody is reached, since nothing goes there in clear text.
+# Prints the socat address. The certificate is beside the members' own (tls.sh) if they have that volume, and may
+# change between requests. While it is missing, requests fail instead of falling back to plain text.
 _etcd_door() { # ENDPOINT
     local files
     if [[ -n ${GALERA_TLS_CLIENTS-} ]]; then
@@ -57,11 +58,11 @@ _etcd_door() { # ENDPOINT
 
 # ---- keys and values ---------------------------------------------------------------------------------------------
 
-# The values, in base64 and one a line, of the key, or of every key that begins with it if it ends in a slash.
+# Prints the value of KEY, or of every key under it if it ends in a slash: in base64, one per line.
 etcd_values() { # KEY
     local body query rest list=""
     query="\"key\":\"$(b64 "$1")\""
-    [[ $1 != */ ]] || query+=",\"range_end\":\"$(b64 "${1%/}0")\"" # 0 comes next after /
+    [[ $1 != */ ]] || query+=",\"range_end\":\"$(b64 "${1%/}0")\"" # "0" follows "/" in ASCII
     body=$(etcd_call /v3/kv/range "{$query}") || return 1
     [[ $body =~ ^\{$_header(,\"kvs\":\[(.*)\])?(,\"count\":$_digits)?\}$ ]] || return 1
     rest=${BASH_REMATCH[3]}
@@ -73,15 +74,15 @@ etcd_values() { # KEY
     printf '%s' "$list"
 }
 
-etcd_value() { # KEY: its value, nothing if there is no such key; fails if nobody knows
+etcd_value() { # KEY; prints its value, or nothing if it does not exist; fails if etcd does not answer
     local found
     found=$(etcd_values "$1") || return 1
     [[ -z $found ]] || base64 -d <<<"$found"
 }
 
-# A transaction: every comparison must hold for all the writes, or nothing is written.
-# COMPARISONS and WRITES are what absent, equal, put and drop print, joined by commas.
-etcd_write() { # COMPARISONS WRITES -> yes | no; fails if nobody knows
+# A transaction: the writes happen only if every comparison holds.
+# COMPARISONS and WRITES are the output of absent, equal, put and drop, joined by commas.
+etcd_write() { # COMPARISONS WRITES -> yes | no; fails if the outcome is unknown
     local body
     body=$(etcd_call /v3/kv/txn "{\"compare\":[$1],\"success\":[$2]}") || return 1
     if [[ $body =~ ^\{$_header,\"succeeded\":true(,\"responses\":\[.*\])?\}$ ]]; then
@@ -110,7 +111,7 @@ etcd_grant() { # SECONDS -> the lease's id
     printf '%s' "${BASH_REMATCH[2]}"
 }
 
-etcd_keep() { # LEASE: 0 it lives on, 1 it is over, 2 nobody knows
+etcd_keep() { # LEASE; 0 renewed, 1 expired, 2 unknown
     local body
     body=$(etcd_call /v3/lease/keepalive "{\"ID\":\"$1\"}") || return 2
     [[ $body =~ ^\{\"result\":\{$_header,\"ID\":\"$1\"(,\"TTL\":\"([0-9]{1,10})\")?\}\}$ ]] || return 2

@@ -1,23 +1,23 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# What is Percona XtraDB Cluster's own (8.0, image percona/percona-xtradb-cluster), in the place of MariaDB's.
+# Replaces MariaDB's flavor.sh for Percona XtraDB Cluster 8.0 (image percona/percona-xtradb-cluster).
 #
-# From the image's Dockerfile and entrypoint (github.com/percona/percona-docker, percona-xtradb-cluster-8.0): mysqld of MySQL
-# 8, user mysql (1001), /usr/lib64/galera4/libgalera_smm.so, /etc/mysql/conf.d, socat, hostname, mysql and mysqladmin; no
-# gosu and perhaps no flock (become_mysql and take_lock do without). Notes of the log are kept (verbosity 3): positions and
-# views are told by them, as "[WSREP] Recovered position: UUID:SEQNO".
+# From the image's Dockerfile and entrypoint (github.com/percona/percona-docker, percona-xtradb-cluster-8.0): mysqld
+# of MySQL 8, user mysql (1001), /usr/lib64/galera4/libgalera_smm.so, /etc/mysql/conf.d, socat, hostname, mysql and
+# mysqladmin; no gosu and perhaps no flock (become_mysql and take_lock have fallbacks). The log verbosity is 3,
+# because positions and views are logged as notes, such as "[WSREP] Recovered position: UUID:SEQNO".
 
 readonly recovery_options=(--wsrep-recover --wsrep-cluster-address=gcomm:// --log-error="$run_dir/recovery.err"
     --log-error-verbosity=3 --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF
     --innodb-buffer-pool-load-at-startup=OFF)
-# Without the provider nothing is replicated, so the data has no position yet; without binlog no file of one comes with it.
-# A dump locks its tables, which strict mode does not allow.
+# Without the provider nothing is replicated, so the data has no position yet; without a binary log it includes no log
+# files. Dumps lock their tables, which strict mode forbids.
 readonly newborn_options=(--wsrep-provider=none --skip-networking --skip-log-bin --innodb-buffer-pool-dump-at-shutdown=OFF
     --event-scheduler=OFF --pxc-strict-mode=PERMISSIVE)
 
-# Strict mode is said, since without a word whoever bootstraps would be the only member without it. What the server would
-# tell its makers stays here (an older server does not know the option).
-default_options() { # what the user's files may change
+# Strict mode is set explicitly, or the bootstrapping member would be the only one without it. Telemetry is disabled
+# with loose_, since older servers do not know the option.
+default_options() { # defaults that the user's files may override
     cat <<-OPTIONS
 		[client]
 		socket=$socket
@@ -34,22 +34,22 @@ default_options() { # what the user's files may change
 
 server_options() { printf '%s\n' log_error_verbosity=3 mysqlx=OFF; }
 
-# Encryption is on by default, with certificates that every server makes for itself: no other one would trust them. And the
-# server would sleep for 10 s before it stops, so that load balancers notice; ours have been told by then (drain).
+# Encryption is on by default, with self-signed certificates that no other server would trust. The server would also
+# sleep 10 s before stopping so that load balancers notice; drain has already notified ours.
 cluster_options() { printf '%s\n' pxc_encrypt_cluster_traffic=OFF pxc_maint_transition_period=0; }
 
-# Only scripts that wsrep_sst_allowed_methods names can be the method. It makes its own account for each transfer.
+# The method must be in wsrep_sst_allowed_methods. The server creates an account for each transfer.
 transfer_options() { printf '%s\n' wsrep_sst_method=xtrabackup-v2; }
 transfer_script_options() { printf '%s\n' sst-syslog=-1; }
 
-monitor_options() { :; } # this client has no TLS on a socket unless it is told so
+monitor_options() { :; } # this client uses TLS on a socket only on request
 
-# What an SST brings is received in there, below the data directory, unless a tmpdir of the user's is another place. The
-# server's script ends when it finds one there, and one that was killed leaves it.
+# Where an SST is received, inside the data directory, unless the user sets a tmpdir. The server's script fails if the
+# directory exists, and a killed SST leaves it behind.
 readonly transfer_dir=sst-xb-tmpdir
-clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # before a server joins; never beside one that runs
+clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # before a join; never while a server runs
 
-other_server() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; } # whose data lies here, if it is not ours
+other_server() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; } # names the data's flavor, if not ours
 
 install_data() { # DIR, empty -> the server's system tables and our accounts; sets failure
     local server
@@ -59,11 +59,11 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
         failure="the server cannot make its data: $(last_errors "$run_dir/install.log" "$run_dir/install.out")"
         return 1
     }
-    # root has no password yet; only mysql and root reach the socket. An init file would be no way: its errors stop nothing.
+    # root has no password yet, but only mysql and root can reach the socket. An init file would ignore errors.
     found "$1" /dev/null "--default-time-zone=SYSTEM" time_zone_statements account_statements
 }
 
-found() { # DIR PASSWORD_FILE OPTION FUNCTION...: what prints the statements; sets failure
+found() { # DIR PASSWORD_FILE OPTION FUNCTION...: functions that print the statements; sets failure
     local part said=$run_dir/founding.sql status
     (umask 077 && : >"$said") || return 1
     for part in "${@:4}"; do
@@ -84,8 +84,8 @@ time_zone_statements() { # one name in the system's files is longer than its col
     { "$tool" /usr/share/zoneinfo 2>/dev/null || :; } | sed 's/Local time zone must be set--see zic manual page/FCTY/'
 }
 
-# The mysql account ends sessions, root's too, so it has to be a system user. To know it by the operating system's user would
-# take a plugin that is not loaded; the monitor's password does not change either.
+# The account mysql closes sessions, including root's, so it needs SYSTEM_USER. Socket authentication needs a plugin
+# that is not loaded, so it has the monitor's password, which never changes.
 account_statements() {
     local root monitor
     root=$(sql_text "$secrets_dir/galera_root_password")
@@ -104,8 +104,8 @@ account_statements() {
 	SQL
 }
 
-# Accounts and system tables of another server are refused, whichever it is. Transactions that it has seen are none of ours;
-# and the client here stumbles over the first line of a dump of MariaDB.
+# Makes a dump loadable: refuses the accounts and system tables of any other server, removes the source's GTIDs, and
+# removes the first line of a MariaDB dump, which this client cannot parse.
 adapt_dump() { # FILE (its text on stdin)
     # shellcheck disable=SC2016 # MySQL's quotes
     LC_ALL=C sed -E '1s,^/\*M!999999\\- .*,,
@@ -113,14 +113,14 @@ adapt_dump() { # FILE (its text on stdin)
         s/^USE `mysql`;$/'"$foreign_accounts/"
 }
 
-# Without the tables of accounts nobody is refused; they count again from the first statement on.
-renew_accounts() { # DIR FUNCTION...: what prints further statements; sets failure
+# --skip-grant-tables allows the login; the first statement, FLUSH PRIVILEGES, enables accounts again.
+renew_accounts() { # DIR FUNCTION...: functions that print further statements; sets failure
     found "$1" "$secrets_dir/galera_root_password" --skip-grant-tables flush_statement account_statements "${@:2}"
 }
 
 flush_statement() { printf 'FLUSH PRIVILEGES;\n'; }
 
-# At first only sessions that have said nothing for a while; then, of those that are busy, whoever draws breath.
+# Closes sessions that have been idle for a while first, then busy sessions in ever shorter pauses.
 end_pausing() { # LOGIN HOST -> sessions that are left
     local left="" pace
     for pace in "3 100" "6 20" "6 5"; do
@@ -131,9 +131,9 @@ end_pausing() { # LOGIN HOST -> sessions that are left
     printf '%s' "$left"
 }
 
-# MySQL has no blocks outside of a procedure, and a procedure would be replicated. So one session looks and ends, over and
-# over. Clients come over TCP; on the socket there is only the product itself. Each look at the transactions has to come
-# more than 0.1 s after the one before: else InnoDB shows the former one again. TIME_MS is Percona Server's.
+# MySQL has no compound statements outside procedures, and a procedure would be replicated, so one session polls and
+# kills in a loop. Only our own programs use the socket. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB
+# repeats its cached result. TIME_MS is specific to Percona Server.
 end_idle() { # LOGIN HOST SECONDS MILLISECONDS -> sessions that are left
     local client until=$((EPOCHSECONDS + $3)) line left="" ends from into
     client=$(program mysql) || return 1

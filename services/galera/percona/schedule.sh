@@ -1,18 +1,18 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Percona XtraDB Cluster's own way of seeing and changing its events, in the place of MariaDB's: they are in the data
-# dictionary, which only statements change, and ALTER EVENT cannot be prepared.
+# Replaces MariaDB's schedule.sh for Percona XtraDB Cluster. Its events are in the data dictionary, which only
+# statements can change, and ALTER EVENT cannot be prepared.
 
-readonly scheduler_unset=ON # what event_scheduler is when nobody says anything
+readonly scheduler_unset=ON # the server's default for event_scheduler
 
-# One row for each event: db, name, status, and as seconds of the epoch when it was altered by a user and when it last began.
-# From 8.4 on, one that is disabled on replicas is called REPLICA_SIDE_DISABLED.
+# One row per event: db, name, status, and the Unix times of its last change by a user and its last start. From 8.4
+# on, the status SLAVESIDE_DISABLED is called REPLICA_SIDE_DISABLED.
 readonly events_here="SELECT event_schema AS db, event_name AS name,
     REPLACE(status, 'REPLICA_SIDE_', 'SLAVESIDE_') AS status, UNIX_TIMESTAMP(last_altered) AS altered,
     COALESCE(UNIX_TIMESTAMP(CONVERT_TZ(last_executed, time_zone, '+00:00')), 0) AS ran FROM information_schema.events"
 
-# As MariaDB's, but the session is asked for the statements first. They come in hex, since a name may hold anything, and in
-# the character set that the event has, if that is latin1 or a kind of utf8; all others know the same ASCII.
+# As for MariaDB, but a query builds the statements first. They are returned in hex, since names may contain anything,
+# and in the event's character set if that is latin1 or a utf8 variant; all others agree on ASCII.
 alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'" word since client connection hex
     if [[ $1 == as-registered ]]; then

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # names are shared with the files this is sourced beside
-# MySQL 8 upgrades its own tables by itself, before it serves anybody.
+# MySQL 8 upgrades its system tables itself, before it accepts clients.
 
 see_tables() { :; }
 renew_tables() { :; }
