@@ -1,4 +1,4 @@
-"""Starts the package beside this file. `look` comes every second, so it imports no more than it needs."""
+"""Starts the agent's command line. `look` runs every second, so the job commands import little."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""What every job of an agent works with."""
+"""The context that all of an agent's jobs share."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -15,9 +15,7 @@ from .system import wait_for
 
 @dataclass(frozen=True, kw_only=True)
 class Agent:
-    """It runs in its member's image, for mariadb-backup has to match the server, and with its files and
-    volume.
-    """
+    """Runs in its member's image, since mariadb-backup must match the server, and shares its volume."""
 
     config: Config
     cluster: Cluster
@@ -26,20 +24,20 @@ class Agent:
 
     @contextmanager
     def reading(self) -> Iterator[None]:
-        """Meanwhile no agent begins to prune. The cluster may be down: then none does anyway."""
+        """Keeps agents from pruning during the block. If the cluster is down, none prunes anyway."""
         with self.notebook.claim("reading", needed=False):
             with suppress(SqlError):
                 wait_for(lambda: not is_claimed(self.notebook.read(), "tidy"), 900, 1)
             yield
 
     def whose_turn(self, failures: int = 0) -> str:
-        """The member to back up after so many failures: each time the next one. Empty if none is Synced."""
+        """The member to back up; each failure selects the next one. Empty if none is Synced."""
         names = candidates(self.cluster.standings())
         return names[failures % len(names)] if names else ""
 
 
 def connect(config: Config, *, to_source: bool = False) -> Agent:
-    """Opens nothing yet. to_source: its repository is that of `backup.restoreFrom`."""
+    """Builds an Agent without connecting yet. to_source: use the repository of `backup.restoreFrom`."""
     cluster = Cluster(config)
     notebook = Notebook(cluster, config.member)
     repository = (

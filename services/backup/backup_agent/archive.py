@@ -1,12 +1,12 @@
-"""Archives the binary log of one member: the one whose turn a backup is. All members log the same GTIDs.
+"""Archives the binary log of the member that is next to be backed up. All members log the same GTIDs.
 
-A snapshot holds all closed files from one on. Each replaces the one before, until it is so large that the
-next one begins behind it. A member that received its data by SST has no older log, so the archive may get a
-gap when that member takes over. The gap is then put into the notebook, and any agent whose member has it
-fills it.
+A snapshot holds all closed files from a starting file on. Each snapshot supersedes the previous one until it
+reaches a size limit; then the next one starts after it. A member that received an SST has no older log, so
+the archive may get a gap when that member takes over. The gap is recorded in the notebook, and any agent
+whose member has those transactions fills it.
 
-Snapshots are placed by the cluster's domain alone. Where there are foreign domains (gtid.py), the agent
-therefore writes a transaction before each snapshot, and snapshots overlap by at least one of the cluster's.
+Snapshots are ordered by the cluster's GTID domain alone. With foreign domains (gtid.py), the agent therefore
+writes a transaction before each snapshot, and snapshots overlap by at least one of the cluster's.
 """
 
 import functools
@@ -29,15 +29,15 @@ from .sql import SqlError
 from .system import new_id, note, now, say, text_of
 from .timeline import Timeline
 
-#: In the spool: until when all is archived and why nothing later; restic's errors; a wish to archive now.
+#: Files in the spool: the time archived so far, with any error; restic's errors; a request to archive now.
 ARCHIVED, ERRORS, WAKE = "archived", "archive.err", "archive-now"
 _POSITION = "SELECT @@gtid_binlog_pos"
 _IDLE_SECONDS = 300
 _MOST_FILES, _MOST_BYTES = 100, 1 << 30
-#: Seconds for which another member archives after ours could not.
+#: Seconds for which a member is skipped after it has failed to archive.
 _EXCUSED_SECONDS = 600
 _SUPERSEDED = 10
-#: Of the repository's disk. The archive goes on for longer than backups do.
+#: Minimum free space on the repository's disk. Archiving continues for longer than backups do.
 _FREE_PERCENT = 5
 
 
@@ -51,13 +51,13 @@ def log_directory(agent: Agent) -> Path:
 
 @functools.lru_cache(maxsize=4 * _MOST_FILES)
 def _read(path: Path, line: Timeline, _version: tuple[int, int]) -> LogFile:
-    """Every round asks again, and the cluster's first transaction may be at the end of a large file."""
+    """Cached, since every round asks again and the first transaction may be at the end of a large file."""
     with binlog.opened(path) as data:
         return log_file(path.name, binlog.head(data, line.domain), line.domain, line.local)
 
 
 class MemberLog:
-    """The files of this agent's member, read in its volume."""
+    """The binary log files of this agent's member, read from its volume."""
 
     def __init__(self, agent: Agent, line: Timeline) -> None:
         self._agent, self._line = agent, line
@@ -66,7 +66,7 @@ class MemberLog:
         self.names = [row[0] for row in rows]
 
     def read(self, name: str) -> LogFile:
-        """How a file begins."""
+        """Describes a file by its first events."""
         one = self._head(name)
         return replace(one, is_first=one.before in (None, self._origin))
 
@@ -84,13 +84,12 @@ class MemberLog:
         return _read(self._directory / name, self._line, (found.st_size, found.st_mtime_ns))
 
     def after(self, number: int) -> list[LogFile]:
-        """See `files_after`. The last one is the file that is being written."""
+        """The files with transactions after `number` (`files_after`). The last is still being written."""
         return files_after(map(self.read, reversed(self.names)), number)
 
     def portion(self, files: Sequence[LogFile]) -> tuple[int, int]:
-        """How many of these, without the last, go into one snapshot; and if that is then full, the index of
-        the file that begins the next one, else 0.
-        """
+        """How many of the files, never the last, go into one snapshot; and the index of the file that starts
+        the next snapshot if this one is full, else 0."""
         size = 0
         for count, one in enumerate(files[:-1], start=1):
             size += (self._directory / one.name).stat().st_size
@@ -99,7 +98,7 @@ class MemberLog:
         return len(files) - 1, 0
 
     def save(self, files: Sequence[LogFile], *, at: int | None = None, parent: str = "") -> str:
-        """All of them but the last, which tells where they end. Returns the snapshot's ID."""
+        """Saves all files but the last, which only marks where they end. Returns the snapshot's ID."""
         agent, paths = self._agent, [self._directory / one.name for one in files[:-1]]
         tags = [
             *(
@@ -116,22 +115,22 @@ class MemberLog:
 
 
 class Archiver:
-    """One in each agent; `poll` is called every few seconds."""
+    """Archives when it is this member's turn. Every agent calls `poll` every few seconds."""
 
     def __init__(self, agent: Agent) -> None:
         self._agent = agent
         self._line = ""
         self._files: list[LogFile] = []
-        """Those of the newest snapshot and the one behind them; empty until it is known where to begin."""
+        """The newest snapshot's files and the file after them; empty until the start is known."""
         self._parent, self._at = "", 0
         self._position: tuple[int, set[Gtid]] | None = None
         self._superseded: list[str] = []
-        self._faults, self._said = 0, ""
+        self._faults, self._last_error = 0, ""
         self._examined: tuple[Note, ...] = ()
         self._offered = Note()
 
     def poll(self, *, is_urgent: bool = False) -> None:
-        """Archive if it is this member's turn; else fill a gap. is_urgent: also without new transactions."""
+        """Archives if it is this member's turn, else fills gaps. is_urgent: even if nothing is new."""
         self._at = 0 if is_urgent else self._at
         agent, began, state = self._agent, now(), self._agent.config.spool / ARCHIVED
         notes = agent.notebook.read()
@@ -144,13 +143,13 @@ class Archiver:
         except (BackupError, OSError) as exc:
             self._files, self._faults = [], self._faults + 1
             note(state, f"{(text_of(state).split() or ['0'])[0]}\t{exc}")
-            if str(exc) != self._said:
+            if str(exc) != self._last_error:
                 say(f"the binary log is not archived: {exc}")
-            self._said = str(exc)
+            self._last_error = str(exc)
             if self._faults % 3 == 0:
                 agent.notebook.write("nologs", str(exc))
             return
-        self._faults, self._said = 0, ""
+        self._faults, self._last_error = 0, ""
         note(state, str(began))
         self._watch_gaps(notes)
         self._forget_superseded(notes)
@@ -170,9 +169,9 @@ class Archiver:
         is_idle = (number, foreign) == self._position
         if self._files and is_idle and now() - self._at < _IDLE_SECONDS:
             return
-        percent, words = room_left(notes, now())
+        percent, advice = room_left(notes, now())
         if percent < _FREE_PERCENT:
-            raise BackupError(words)
+            raise BackupError(advice)
         if foreign or len(self._files) < 2:  # a log that began with an SST may hide foreign domains
             write = replacing("count", Note(agent.config.member, now(), new_id()))
             with suppress(SqlError):  # a long DDL statement blocks writes, and must not block the archive
@@ -182,16 +181,16 @@ class Archiver:
         files = self._continued(log) if archived is None else log.after(archived)
         if archived is not None:
             self._parent, self._examined = "", ()
-        if not files:  # the member has other files by now
+        if not files:  # the member's files have expired or been replaced
             self._files = []
             self._archive(notes)
         elif len(files) > 1 and files[0].before is not None:
             self._save(log, files, at)
-            # One more snapshot follows the last transaction, so that its own second can be restored soon.
+            # One more snapshot follows the last transaction, so that its second becomes restorable soon.
             self._position, self._at = (number, foreign), at if is_idle else 0
 
     def _archived(self, line: Timeline, present: int) -> int:
-        """The transaction to go on from: the last archived one, or else the first that a backup needs."""
+        """The transaction to continue from: the last archived one, or else the first that a backup needs."""
         catalogue = self._agent.repository.open()
         needed = min((one.gtid.number for one in catalogue.backups if one.line == line.name), default=present)
         return min(
@@ -199,7 +198,7 @@ class Archiver:
         )
 
     def _continued(self, log: MemberLog) -> list[LogFile]:
-        """Nothing if the files have expired, or an SST has brought others of the same names."""
+        """The files since the current snapshot's start; none if they expired or an SST replaced them."""
         base = self._files[0]
         if base.name not in log.names:
             return []
@@ -228,7 +227,7 @@ class Archiver:
         del self._superseded[:500]
 
     def _watch_gaps(self, notes: Notes) -> None:
-        """After taking over and after each backup, and until a gap is filled or given up."""
+        """Looks for gaps after a takeover and after each backup, until each is filled or given up."""
         agent, missing = self._agent, notes["missing"]
         is_overdue = bool(missing.at) and now() - missing.at > 3 * agent.config.archive_seconds + 30
         if (notes["full"], missing) == self._examined and not is_overdue:
@@ -266,7 +265,7 @@ class Archiver:
         self._offered = missing
 
     def _fill(self, gap: Gap, notes: Notes) -> bool:
-        """Whether this member's log had it."""
+        """Archives the gap from this member's log. Returns whether the log had it."""
         line = timeline.present(self._agent, notes)
         if line.name != gap.line:
             return False

@@ -33,13 +33,13 @@ Span = tuple[int, int]
 
 @dataclass(frozen=True, kw_only=True)
 class Head:
-    """How a file begins. listed: the position before it. first: its first transaction in each domain read."""
+    """The start of a file. listed: the position before it. first: its first transaction in each domain."""
 
     listed: Position
     first: Position
 
     def before(self, domain: int) -> int | None:
-        """The last number before the file. After an SST the list is empty, however far the cluster is."""
+        """The last sequence number before the file. After an SST, the file's GTID list is empty."""
         listed, first = self.listed.get(domain), self.first.get(domain)
         if first and (not listed or first.number <= listed.number):
             return first.number - 1
@@ -48,7 +48,7 @@ class Head:
 
 @dataclass(slots=True)
 class Transaction:
-    """spans: where its events are in the file."""
+    """A transaction in a log file. spans: the byte ranges of its events."""
 
     gtid: Gtid
     time: int
@@ -57,7 +57,7 @@ class Transaction:
 
 @contextmanager
 def opened(path: Path) -> Iterator[Bytes]:
-    """The content of a log file, which the kernel pages in and out."""
+    """Memory-maps a log file."""
     with path.open("rb") as file:
         if file.read(len(MAGIC)) != MAGIC:
             message = f"{path.name} is not a binary log"
@@ -67,7 +67,7 @@ def opened(path: Path) -> Iterator[Bytes]:
 
 
 def files_in(directory: Path) -> list[Path]:
-    """Those of a snapshot that was restored there, oldest first."""
+    """The log files of a snapshot that was restored into the directory, oldest first."""
     files = [path for path in directory.rglob("*") if path.is_file()]
     return sorted(files, key=lambda path: int(path.suffix[1:]))
 
@@ -91,7 +91,7 @@ def gtid_at(data: Bytes, start: int) -> tuple[Gtid, int, int]:
 
 
 def _listed_at(data: Bytes, start: int) -> list[Gtid]:
-    """One for each domain and server; the newest of a domain comes last."""
+    """The GTID list event at `start`: one GTID per domain and server, a domain's newest last."""
     body = start + HEADER.size
     count = struct.unpack_from("<I", data, body)[0] & 0x0FFFFFFF
     return [Gtid(*_LISTED.unpack_from(data, body + 4 + index * _LISTED.size)) for index in range(count)]
@@ -165,7 +165,7 @@ def _ends_transaction(data: Bytes, kind: int, start: int, end: int, flags: int) 
 
 
 def write_relay_log(data: Bytes, spans: list[Span], path: Path) -> None:
-    """A file with the log's format description and these parts of it."""
+    """Writes a relay log with the source file's format description and the given spans."""
     _, _, described = next(events(data))
     with path.open("wb") as file:
         for start, end in [(0, described), *spans]:

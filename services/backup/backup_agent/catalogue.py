@@ -1,5 +1,4 @@
-"""What a backup repository holds, read from restic's list of snapshots. The tags of a snapshot say what it
-is:
+"""The content of a backup repository, read from restic's list of snapshots. Tags identify each snapshot:
 
 full   name member line [keep]           the stream of mariadb-backup
 end    of at gtid version size [seqno point]   completes the backup with that name
@@ -39,15 +38,16 @@ class Keep(NamedTuple):
 
 
 def parse_keep(text: str) -> Keep:
-    """The inverse of `str`."""
+    """Parses the format of `Keep.__str__`."""
     return Keep(*map(int, text.split(".")))
 
 
 @dataclass(frozen=True, kw_only=True)
 class Entry:
-    """at: all that was committed until then is in it. line: its GTID timeline (timeline.py).
+    """A backup or an archived log.
 
-    seqno, point: how far Galera had counted by then, and the last point of the cluster's lineage.
+    at: it holds everything committed until then. line: its GTID timeline (timeline.py).
+    seqno, point: Galera's seqno at that time, and the last point of the cluster's lineage.
     foreign: its last GTIDs in foreign domains; the newest of a domain comes last.
     """
 
@@ -62,7 +62,7 @@ class Entry:
 
     @property
     def short(self) -> str:
-        """The ID as people see it."""
+        """The abbreviated ID that users see."""
         return self.id[:8]
 
 
@@ -87,11 +87,11 @@ class Log(Entry):
 
     @property
     def domain(self) -> int:
-        """The cluster's."""
+        """The cluster's GTID domain."""
         return _domain_of(self.line)
 
     def replays(self, domain: int) -> bool:
-        """Where the local domain is unknown, a restore replays only the cluster's."""
+        """Whether a restore replays the domain. If the local one is unknown, only the cluster's is."""
         return domain == self.domain or self.local not in (None, domain)
 
 
@@ -99,8 +99,8 @@ class Log(Entry):
 class Part:
     """A snapshot that belongs to the backup named `of`: `end`, `rows`, `proof`, or a `full` without its end.
 
-    until, failed: of a proof. is_retried: the failure may pass, as an outage or a lack of memory does.
-    is_partial: the test could not compare all tables.
+    The rest describes a restore test: `until` when it got, and why it `failed`. is_retried: the failure may
+    be temporary, like an outage or a lack of memory. is_partial: the test could not compare all tables.
     """
 
     id: str
@@ -117,7 +117,7 @@ class Part:
 
 @dataclass(frozen=True, kw_only=True)
 class Catalogue:
-    """Backups and logs are sorted, oldest first."""
+    """A repository's snapshots. Backups and logs are sorted, oldest first."""
 
     backups: list[Backup] = field(default_factory=list)
     logs: list[Log] = field(default_factory=list)
@@ -131,10 +131,10 @@ class Catalogue:
         """The snapshot with the checksums that were taken after a backup."""
         return next((one for one in self.parts if one.kind == "rows" and one.of == backup.name), None)
 
-    def proof_of(self, backup: Backup) -> Part | None:
+    def test_result_of(self, backup: Backup) -> Part | None:
         """The latest result of a restore test for the log that follows a backup."""
-        proofs = (one for one in reversed(self.parts) if one.kind == "proof" and one.of == backup.name)
-        return max(proofs, key=lambda one: one.started, default=None)
+        results = (one for one in reversed(self.parts) if one.kind == "proof" and one.of == backup.name)
+        return max(results, key=lambda one: one.started, default=None)
 
 
 def series(version: str) -> str:
@@ -143,12 +143,12 @@ def series(version: str) -> str:
 
 
 def foreign_tags(gtids: Sequence[Gtid]) -> list[str]:
-    """A tag cannot contain commas."""
+    """The tag for foreign GTIDs, joined by `+` since a tag cannot contain commas."""
     return [f"foreign={'+'.join(map(str, gtids))}"] if gtids else []
 
 
 def read_catalogue(text: str) -> Catalogue:
-    """From the output of `restic snapshots --json`. Snapshots that are not ours are left out."""
+    """Parses the output of `restic snapshots --json`, ignoring snapshots that are not ours."""
     try:
         tagged = [
             (one, dict(tag.partition("=")[::2] for tag in one.get("tags") or ())) for one in json.loads(text)

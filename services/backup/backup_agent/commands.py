@@ -4,7 +4,7 @@ do start JOB [WORD...]      begin a job: take | prove BACKUP | fetch UUID BACKUP
                             | extract-ID BACKUP TARGET REQUEST | find WORDS SINCE
 do stop JOB                 interrupt it
 do look JOB BYTE            its state, and its output from that byte on
-do ask QUESTION [WORD...]   an answer at once
+do ask QUESTION [WORD...]   answer at once
 
 With `--source` as the first word, a job or a question reads the repository of `backup.restoreFrom`.
 """
@@ -55,7 +55,7 @@ def main() -> int:
 
 
 def _outcome(action: Callable[[], object]) -> int:
-    """The reason of a failure is the last line."""
+    """Runs the action and returns an exit status. A failure prints its reason as the last line."""
     try:
         return int(action() is False)
     except (BackupError, OSError) as exc:
@@ -87,19 +87,19 @@ def _in_prover(agent: Agent, words: Sequence[str], data: Path) -> None:
         extract(connect(agent.config, to_source=words[0] == "extract-source"), data, *words[1:])
 
 
-def _backups(agent: Agent, *, with_proofs: bool = False) -> Iterable[str]:
-    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_proofs: ARCHIVED PROVEN FAILURE PARTIAL too."""
+def _backups(agent: Agent, *, with_tests: bool = False) -> Iterable[str]:
+    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_tests: ARCHIVED TESTED FAILURE PARTIAL too."""
     catalogue = agent.repository.catalogue()
     reaches = windows.reaches(catalogue)
     for one in catalogue.backups:
         archived, restorable, proven, failed, is_partial = reaches[one.id]
         fields = (one.short, one.at, one.member, one.size, one.gtid, one.version, restorable or one.at)
-        more = (archived, proven, failed or "-", int(is_partial)) if with_proofs else ()
+        more = (archived, proven, failed or "-", int(is_partial)) if with_tests else ()
         yield "\t".join(map(str, (*fields, *more)))
 
 
 def _state(agent: Agent) -> list[str]:
-    """`serves`: its member is Synced or a donor."""
+    """The state of a restore, and `serves` if the member is Synced or a donor."""
     found = restore.state(agent.config)
     with suppress(SqlError):
         found["serves"] = "yes" if agent.cluster.own.status("wsrep_local_state") in ("2", "4") else ""
@@ -137,7 +137,7 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
         "\t".join(map(str, (what, *row))) for what, row in agent.notebook.read().items()
     ],
     "backups": _backups,
-    "windows": lambda agent: _backups(agent, with_proofs=True),
+    "windows": lambda agent: _backups(agent, with_tests=True),
     "plan": _plan,
     "archive": _archive,
     "keep-state": keep_state,

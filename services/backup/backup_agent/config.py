@@ -1,4 +1,4 @@
-"""What an agent is told by its environment (components/backup), and where its files are."""
+"""An agent's settings from its environment (components/backup), and its paths."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
@@ -21,33 +21,33 @@ class Config:
     s3_region: str = ""
     source_s3_region: str = ""
     source_cluster: str = ""
-    """In the repository of `backup.restoreFrom`; empty if it has only one."""
+    """The cluster to restore from the repository of `backup.restoreFrom`; empty if it has only one."""
 
     archive_seconds: int = 20
-    """Between two checks for new transactions."""
+    """The interval between checks for new transactions."""
     stream_seconds: int = 600
-    """For which a backup may make no progress."""
+    """How long a backup may make no progress."""
     free_percent: int = 10
-    """Of the repository's disk, which a backup leaves free."""
+    """The share of the repository's disk that a backup leaves free."""
 
     restic: Path = Path("/opt/restic/restic")
     data_dir: Path = Path("/var/lib/mysql")
     secrets_dir: Path = Path("/run/secrets")
     run_dir: Path = Path("/dev/shm/galera-swarm")  # noqa: S108 -- the members' own, in memory for its passwords
     spool: Path = Path("/run/galera-swarm-backup")
-    """What ends with the container."""
+    """Temporary files, which are lost with the container."""
     store_dir: Path = Path("/opt/backup-store")
     """The repository, on the server that has it."""
     metrics_dir: Path = Path("/run/backup-figures")
 
     @property
     def keep_dir(self) -> Path:
-        """The member's notes in its volume (services/galera/member.sh)."""
+        """The member's state files in its volume (services/galera/member.sh)."""
         return self.data_dir / ".galera-swarm"
 
     @property
     def backup_dir(self) -> Path:
-        """What the agent tells the member (member/beside) and the prover."""
+        """The agent's requests to the member (member/beside) and to the prover."""
         return self.keep_dir / "backup"
 
     @property
@@ -61,7 +61,7 @@ class Config:
 
 
 def read_config(environ: Mapping[str, str]) -> Config:
-    """From environment variables."""
+    """Builds the Config from environment variables."""
     member = environ["GALERA_MEMBER"]
     given: dict[str, Any] = {"member_host": member}
     for one in fields(Config):

@@ -1,4 +1,4 @@
-"""What an agent does by itself: backups and restore tests when they are due, the archive, metrics."""
+"""An agent's background work: scheduled backups and restore tests, log archiving and metrics."""
 
 import shutil
 import threading
@@ -20,17 +20,17 @@ from .system import note, now, remove, remove_if_empty, say, server_version, tex
 from .take import take
 from .tidy import UNTIDY, tidy
 
-#: Seconds between two checks of the notebook, and while something is due.
+#: Seconds between checks of the notebook: normally, and while something is due.
 _CALM, _EAGER = 15, 2
-#: Seconds for which a member that has started is left to joiners, if some member is not Synced.
+#: Seconds after its start in which a member stays free for joiners, if any member is not Synced.
 _JOINER_SECONDS = 120
-#: Seconds until the repository is tidied again after that has failed.
+#: Seconds until a failed cleanup of the repository is retried.
 _TIDY_SECONDS = 900
 _STARTED = "started"
 
 
 def serve(agent: Agent) -> None:
-    """Never returns."""
+    """Runs the agent's loops forever."""
     config = agent.config
     remove(config.keep_dir / "restore" / "data.tmp", config.keep_dir / "restore" / "logs.tmp")
     remove_if_empty(config.keep_dir / "restore")
@@ -55,15 +55,15 @@ def serve(agent: Agent) -> None:
 
 
 def repeat(step: Callable[[], float]) -> None:
-    """For ever; a step returns the seconds until the next. A failure is logged once, and ends nothing."""
-    said = ""
+    """Repeats a step, which returns the seconds until the next. Logs a failure once, and continues."""
+    last_error = ""
     while True:
         try:
-            pause, said = step(), ""
+            pause, last_error = step(), ""
         except (BackupError, OSError) as exc:
-            if str(exc) != said:
+            if str(exc) != last_error:
                 say(str(exc))
-            pause, said = 5, str(exc)
+            pause, last_error = 5, str(exc)
         except Exception:  # noqa: BLE001 -- a bug in one loop must not end backups
             traceback.print_exc()
             pause = 60
@@ -71,7 +71,7 @@ def repeat(step: Callable[[], float]) -> None:
 
 
 def watch_member(agent: Agent) -> float:
-    """Tells the others its free space, and makes a backup due after a change that is not logged."""
+    """Publishes the member's free space, and makes a backup due after a change that is not logged."""
     space.publish(agent)
     if agent.whose_turn() == agent.config.member:
         known, found = agent.notebook.read()["unlogged"].text, agent.cluster.own.value(plugins.UNLOGGED)
@@ -83,9 +83,7 @@ def watch_member(agent: Agent) -> float:
 
 
 def stopped(agent: Agent) -> None:
-    """The container ends: the member takes its clients back, and another agent need not wait for
-    our claims.
-    """
+    """Cleans up when the container stops: lets the member's clients return, and releases our claims."""
     config = agent.config
     remove(config.backup_dir / "wish")
     wait_for(lambda: "restic" not in map(_name_of, Path("/proc").glob("[0-9]*")), 3)  # it removes its lock
@@ -117,9 +115,9 @@ class Scheduler:
             with suppress(TakenError):
                 take(agent)
             notes = agent.notebook.read()
-        # Also if the next backup is due already: else frequent backups would leave no time for these.
+        # Even if the next backup is already due, or frequent backups would leave no time for these.
         if not is_claimed(notes, "job") and not is_claimed(notes, "reading") and not self._test.is_alive():
-            if "proof" in notes or "unproven" in notes:  # nothing comes before the first test
+            if "proof" in notes or "unproven" in notes:  # the first test precedes any cleanup
                 self._tidy()
             self._start_test(notes)
         return _CALM
@@ -141,7 +139,7 @@ class Scheduler:
             self._test.start()
 
     def _is_test_due(self, notes: Notes) -> bool:
-        """Beside this member."""
+        """Whether a restore test is due and should run beside this member."""
         agent, config = self._agent, self._agent.config
         is_due = is_test_due(notes, due=latest_due(now(), config.verify), now=now())
         return is_due and agent.whose_turn() == config.member and not prover.is_busy(config)
@@ -166,14 +164,16 @@ class Scheduler:
         return not (is_unscheduled_first and self._awaits_restore())
 
     def _awaits_restore(self) -> bool:
-        """An empty cluster on another one's repository: its backup would become the one that is restored."""
+        """Whether the cluster is empty and its repository is inherited. A backup would hide the real one."""
         if self._inherits is False or tables.has_any(self._agent.cluster.own):
             return False
         if self._inherits is None:
             self._inherits = False
-            with suppress(BackupError):  # the backup will tell what is wrong with the repository
-                born = self._agent.notebook.read()["born"].at
-                self._inherits = any(one.at < born for one in self._agent.repository.catalogue().backups)
+            with suppress(BackupError):  # the backup itself will report the problem
+                enabled_at = self._agent.notebook.read()["born"].at
+                self._inherits = any(
+                    one.at < enabled_at for one in self._agent.repository.catalogue().backups
+                )
         return self._inherits
 
     def _is_own_turn(self, notes: Notes) -> bool:
@@ -188,33 +188,32 @@ class Scheduler:
 
 
 class RoomWatch:
-    """The repository's disk may be a member's, too. Only this server sees it; the notebook tells
-    the others.
-    """
+    """Publishes the free space of the repository's disk, which a member may share. Only this server sees
+    it."""
 
     def __init__(self, agent: Agent) -> None:
-        self._agent, self._told = agent, ""
+        self._agent, self._published = agent, ""
 
     def poll(self) -> float:
         """Seconds until the next check."""
         config, usage = self._agent.config, shutil.disk_usage(self._agent.config.store_dir)
         percent = usage.free * 100 // max(usage.used + usage.free, 1)
         state = "enough" if percent >= config.free_percent else f"{percent} {now() // 300}"
-        if state == "enough" != self._told:
+        if state == "enough" != self._published:
             self._agent.notebook.delete("room")
-        elif state != self._told:
+        elif state != self._published:
             self._agent.notebook.write(
                 "room",
                 f"{percent} the disk of the backup repository, beside {config.member}, has only"
                 f" {percent} % free:"
                 " keep fewer backups (backup.keep), or give them another place (backup.to)",
             )
-        self._told = state
+        self._published = state
         return 10
 
 
 def health_now(agent: Agent) -> list[health.Health]:
-    """Only the agent that archives, or did so last, has a line for the log."""
+    """The health lines. Only the agent that archives, or did so last, has one for the log."""
     config, restoring = agent.config, restore.health(agent.config)
     try:
         notes = agent.notebook.read()
@@ -235,7 +234,7 @@ def health_now(agent: Agent) -> list[health.Health]:
 
 
 def _write_metrics(agent: Agent) -> float:
-    """Without an answer the file grows old, which an alert notices."""
+    """If no member answers, the file goes stale, which raises an alert."""
     with suppress(SqlError):
         note(agent.config.metrics_dir / "backup.prom", health.metrics(health_now(agent)).rstrip())
     return 60

@@ -1,4 +1,4 @@
-"""What a partial restore creates: the wanted objects of a server on restored data, defined for the copy."""
+"""Reads the objects of a partial restore from a server on restored data, and adapts them to the copy."""
 
 import difflib
 import json
@@ -29,7 +29,7 @@ _SECONDS = 600
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
-    """Either a whole database, or tables. into: the new database."""
+    """What to restore: a whole database, or tables. into: the new database."""
 
     into: str
     database: str = ""
@@ -42,7 +42,7 @@ class Request:
 
 
 def read_request(text: str, *, ignores_case: bool) -> Request:
-    """From the JSON of operations/backup/extract.py."""
+    """Parses the JSON of operations/backup/extract.py."""
     given = json.loads(text)
 
     def stored(name: str) -> str:
@@ -54,7 +54,7 @@ def read_request(text: str, *, ignores_case: bool) -> Request:
 
 @dataclass(frozen=True, kw_only=True)
 class Definition:
-    """original: its statement at that moment. text: for the copy. settings: what the statement depends on."""
+    """An object's CREATE statement: `original` as restored, `text` for the copy, and its session settings."""
 
     kind: str
     name: Name
@@ -77,7 +77,7 @@ class Table:
 
 @dataclass(kw_only=True)
 class Copy:
-    """options: of the database. tables: sequences first. left_out: each with the reason."""
+    """What to create. options: the database's. tables: sequences first. left_out: each with its reason."""
 
     options: str
     tables: list[Table] = field(default_factory=list)
@@ -91,7 +91,7 @@ def names_in(server: Client) -> Rows:
 
 
 def table_definitions(server: Client, names: Sequence[Name]) -> dict[Name, str]:
-    """Exact, with the defaults of TIMESTAMP columns in UTC."""
+    """The tables' exact definitions, with the defaults of TIMESTAMP columns in UTC."""
     session, end = "SET SESSION wsrep_sync_wait = 15, sql_quote_show_create = 1", f"$${new_id()}$$"
 
     def ask(statement: str) -> list[str]:
@@ -106,7 +106,7 @@ def table_definitions(server: Client, names: Sequence[Name]) -> dict[Name, str]:
 
 
 class Reader:
-    """Of a server on restored data. present: the running cluster's `names_in`."""
+    """Reads definitions from a server on restored data. present: the running cluster's `names_in`."""
 
     def __init__(self, server: Client, request: Request, present: Rows, *, ignores_case: bool) -> None:
         self._server, self._request, self._ignores_case = server, request, ignores_case
@@ -114,7 +114,7 @@ class Reader:
         self._present = present
 
     def copy(self) -> Copy:
-        """Raises BackupError if something that is wanted was not there, or cannot be restored."""
+        """Plans the copy. Raises BackupError if a requested object did not exist or cannot be restored."""
         copy = Copy(options=self._options())
         listed = self._listed(self._request.sources)
         wanted = list(listed) if self._request.database else self._named(listed)
@@ -155,7 +155,7 @@ class Reader:
         return f"COLLATE {collations[self._request.sources[0]]}"
 
     def _of(self, databases: Iterable[str], select: str, rest: str = "") -> Rows:
-        """select: begins with the database's name, and ends with its column. Case matters in that name."""
+        """Rows for the databases, matched by case. `select` starts and ends with the database column."""
         return [
             row
             for database in databases

@@ -3,7 +3,7 @@
 import re
 
 _BLANK = r"(?:\s|/\*.*?\*/|(?:\#|--\s)[^\n]*+)"
-#: What follows is cut off: the end of a password cannot be told without the session's sql_mode.
+#: Everything after a match is cut, since finding a password's end needs the session's sql_mode.
 _CREDENTIAL = re.compile(
     rf"""(\bIDENTIFIED{_BLANK}++(?:BY|VIA|WITH)\b | \bSET{_BLANK}++PASSWORD(?={_BLANK}*+(?:=|FOR\b))
     | (?:PASSWORD|PASSWD|\bPWD)(?={_BLANK}*+(?:=|\(?{_BLANK}*+['"]))).*""",
@@ -17,11 +17,11 @@ class BackupError(Exception):
 
 
 class BrokenError(BackupError):
-    """What the repository holds does not give the cluster's data back. Another try would not help."""
+    """The repository's content does not reproduce the cluster's data. A retry would not help."""
 
 
 class UnreadableError(BrokenError):
-    """The repository does not give a snapshot back whole."""
+    """A snapshot cannot be read completely from the repository."""
 
 
 class NoSpaceError(BackupError):
@@ -46,5 +46,5 @@ def last_errors(output: str, count: int = 3) -> str:
 
 
 def printable(text: str) -> str:
-    """Names are the users' text: control characters must not break a line, or reach a terminal."""
+    """Escapes control characters, so that users' names cannot break a line or control a terminal."""
     return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)

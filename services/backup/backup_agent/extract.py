@@ -26,12 +26,12 @@ from .system import say, wait_for
 
 LEFT_OUT = "galera_swarm_left_out"
 _UNFINISHED, _FINISHED = "galera-swarm: unfinished restore", "galera-swarm: restored to "
-#: Errors of the connection or the cluster, which say nothing about the statement.
+#: Errors of the connection or the cluster, not of the statement.
 _TRANSIENT = re.compile(r"ERROR (2\d\d\d|1040|1047|1053|1205|1213|1290|1317|1927)\b")
 
 
 def request_extract(agent: Agent, *words: str) -> bool:
-    """Has the prover do it, so that its memory is not taken from the archive or a backup."""
+    """Delegates a partial restore to the prover, so that it takes no memory from the archive or a backup."""
     job = "extract-source" if isinstance(agent.repository, SourceRepository) else "extract"
     with prover.volume_for_restore(agent.config):
         status = prover.delegate(agent.config, [job, *words])
@@ -41,7 +41,7 @@ def request_extract(agent: Agent, *words: str) -> bool:
 
 
 def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
-    """data: where to unpack. wanted, to: as for `plan`. text: the request."""
+    """Runs a partial restore. data: where to unpack. wanted, to: as for `plan`. text: the request."""
     ignores_case = agent.cluster.anywhere("SELECT @@lower_case_table_names")[0][0] != "0"
     request, target = read_request(text, ignores_case=ignores_case), parse_target(to)
     asked, into = f"{type(agent.repository).__name__} {wanted} {to} {request}", identifier(request.into)
@@ -81,7 +81,7 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
 
 
 def _mark(asked: str, into: str, present: Rows) -> str:
-    """Ends the comment of a finished copy. It fits only while the copy has all of its objects."""
+    """A digest for the comment of a finished copy. It matches only while the copy has all its objects."""
     names = sorted(name for database, name in present if database == into)
     return f"({hashlib.sha256(f'{asked} {names}'.encode()).hexdigest()[:8]})"
 
@@ -95,7 +95,7 @@ def _is_refusal(exc: BackupError) -> bool:
 
 
 def _check_request(agent: Agent, request: Request, rows: Part | None, present: Rows) -> None:
-    """What the backup's list of tables tells before it is unpacked."""
+    """Checks names and free space against the backup's list of tables, before unpacking it."""
     sizes = tables.sizes(agent.repository.read("dump", rows.id, "/rows")) if rows else {}
     known = {*sizes, *((database, "") for database, _ in sizes), *map(tuple, present)}
     for name in request.tables or [Name(request.database, "")]:
@@ -107,7 +107,7 @@ def _check_request(agent: Agent, request: Request, rows: Part | None, present: R
 
 
 def _comment_of(agent: Agent, database: str) -> str | None:
-    """None if there is no such database."""
+    """The database's comment; None if it does not exist."""
     rows = agent.cluster.anywhere(
         "SET SESSION wsrep_sync_wait = 1; SELECT schema_name, schema_comment FROM "
         "information_schema.schemata",
@@ -117,7 +117,7 @@ def _comment_of(agent: Agent, database: str) -> str | None:
 
 
 def _refuse_existing(database: str, comment: str | None, present: Rows) -> None:
-    """A copy whose tables have all been moved out may be replaced."""
+    """Refuses an existing database, unless it is unfinished or all its tables have been moved out."""
     held = _held(comment or "")
     is_emptied = held and {name for one, name in present if one == database} <= {"", LEFT_OUT}
     if comment not in (None, _UNFINISHED) and not is_emptied:
@@ -129,7 +129,7 @@ def _refuse_existing(database: str, comment: str | None, present: Rows) -> None:
 
 
 def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
-    """Creates the database, in the place of an unfinished one that nobody has added anything to."""
+    """Creates the database, replacing an unfinished one if nobody has added anything to it."""
     into, comment = identifier(request.into), _comment_of(agent, request.into)
     present = names_in(loader.writer)
     _refuse_existing(request.into, comment, present)
@@ -153,7 +153,7 @@ def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
 
 
 def _fill(agent: Agent, loader: Loader, source: Client, request: Request, copy: Copy) -> None:
-    """Triggers come after the rows, which they would otherwise change."""
+    """Creates all objects. Triggers come after the rows, which they would otherwise change."""
     for number, table in enumerate(copy.tables, start=1):
         loader.create_table(table)
         if table.is_sequence:
@@ -170,20 +170,20 @@ def _fill(agent: Agent, loader: Loader, source: Client, request: Request, copy: 
 
 
 def _progress(agent: Agent, table: Table) -> Callable[[int], None]:
-    told = time.monotonic()
+    reported_at = time.monotonic()
 
     def progress(rows: int) -> None:
-        nonlocal told
-        if time.monotonic() - told > 10:
+        nonlocal reported_at
+        if time.monotonic() - reported_at > 10:
             space.check_all(agent, 0, "the rest of the copy")
             say(printable(f"{table.name}: {rows} of about {max(rows, table.rows)} rows"))
-            told = time.monotonic()
+            reported_at = time.monotonic()
 
     return progress
 
 
 def _create_programs(loader: Loader, programs: Sequence[Definition]) -> list[tuple[Definition, str]]:
-    """Those that the cluster refuses. A view may need another one, so they get further tries."""
+    """Returns the programs that the cluster refuses. Retries them, since a view may need another."""
     refused = []
     for program in programs:
         try:
@@ -202,7 +202,7 @@ def _create_programs(loader: Loader, programs: Sequence[Definition]) -> list[tup
 
 
 def _disable_events(agent: Agent, database: str) -> None:
-    """The other members have them as disabled only on replicas, which a later switch-on would override."""
+    """Disables the events everywhere. SLAVESIDE_DISABLED, as other members have them, could be overridden."""
     for member in agent.cluster.everybody():
         with suppress(SqlError):
             member.query(

@@ -23,10 +23,10 @@ _LARGE, _LONGEST_PATH = 1 << 20, 4096
 
 
 class Compressor(threading.Thread):
-    """size: the bytes so far. status: not 0 unless all input has been compressed."""
+    """Compresses a stream with zstd. size: the bytes so far. status: 0 once all input is compressed."""
 
     def __init__(self, source: IO[bytes], sink: IO[bytes], log: IO[bytes]) -> None:
-        """source: a pipe. It is closed at the end, so that its writer does not wait for ever."""
+        """source: a pipe. It is closed at the end, so that its writer does not block forever."""
         super().__init__(daemon=True)
         self._source, self._sink, self._log = source, sink, log
         self._zstd: subprocess.Popen[bytes] | None = None
@@ -34,13 +34,13 @@ class Compressor(threading.Thread):
         self.size, self.status = 0, 1
 
     def run(self) -> None:
-        """Until the input ends, or zstd or the reader of its output fails."""
+        """Compresses until the input ends, or zstd or its reader fails."""
         with self._source:
             try:
                 self._begin_frame()
                 while self._copy_chunk():
                     pass
-                self._copy(1 << 62)  # what is no chunk that we know
+                self._copy(1 << 62)  # the rest, which is no known chunk
                 self.status = self._end_frame()
             except OSError:
                 self.status = self._end_frame() or 1
@@ -69,7 +69,7 @@ class Compressor(threading.Thread):
         return data
 
     def _copy(self, count: int) -> None:
-        """From pipe to pipe, within the kernel."""
+        """Copies from pipe to pipe within the kernel."""
         while count and (moved := os.splice(self._source.fileno(), self._input, min(count, _LARGE))):
             count, self.size = count - moved, self.size + moved
 

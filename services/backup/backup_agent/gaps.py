@@ -24,12 +24,12 @@ class Gap:
 
 @dataclass(frozen=True, kw_only=True)
 class LogFile:
-    """One file of a member. before: the last transaction before it; None if the file does not tell.
+    """One of a member's binary log files. before: the last transaction before it; None if unknown.
 
-    repeats: it begins with a number that an earlier file has, too. Its server had lost its last transactions
-    in a crash and received them again, or others, so no earlier file leads into it.
+    repeats: it starts with a number that an earlier file also has. Its server lost its last transactions in a
+    crash and then received the same or different ones, so no earlier file leads into it.
     foreign: the position before it in foreign domains. is_first: no older file of the member has the
-    transaction `before`. A log that began with an SST does not list the foreign domains from before that.
+    transaction `before`. A log that began with an SST does not list earlier foreign domains.
     """
 
     name: str
@@ -39,17 +39,18 @@ class LogFile:
     is_first: bool = False
 
     def is_after(self, number: int) -> bool:
-        """Whether something that follows this transaction of the cluster may lie before the file."""
+        """Whether anything that follows this transaction of the cluster may be in an earlier file."""
         return self.start is None or self.start > number
 
     @property
     def start(self) -> int | None:
-        """Nothing after this transaction lies before the file. Foreign ones may have followed `before`."""
+        """A transaction after which nothing is in an earlier file. Foreign ones may have followed
+        `before`."""
         return None if self.before is None else self.before + (self.is_first or bool(self.foreign))
 
 
 def log_file(name: str, head: Head, domain: int, local: int) -> LogFile:
-    """What the start of a file says."""
+    """Describes a file by its first events."""
     listed, first = head.listed.get(domain), head.first.get(domain)
     repeats = bool(listed and first and first.number <= listed.number)
     return LogFile(
@@ -76,13 +77,13 @@ def files_after(newest_first: Iterable[LogFile], number: int) -> list[LogFile]:
 
 
 def resumed_at(files: Sequence[LogFile]) -> int:
-    """The index of the file that has to begin the snapshot after one of all these but the last."""
+    """The index of the file that must start the next snapshot, after one with all but the last file."""
     last = files[-1].before or 0
     return next((index for index in reversed(range(len(files))) if not files[index].is_after(last)), 0)
 
 
 def gaps(catalogue: Catalogue, line: str, now: int) -> list[Gap]:
-    """Those after the last day's backups, or after the newest one; the latest gap last."""
+    """The gaps after the last day's backups, or else after the newest backup; the latest last."""
     backups = [one for one in catalogue.backups if one.line == line]
     recent = [one for one in backups if one.at >= now - _DAY] or backups[-1:]
     if not recent:
@@ -99,5 +100,5 @@ def _uncovered(reached: int, covered: Sequence[tuple[int, int]]) -> Iterator[tup
 
 
 def needs_backup(catalogue: Catalogue, gap: Gap) -> bool:
-    """Whether no backup lies behind the gap, so that the present cannot be restored."""
+    """Whether no backup follows the gap, so that the present cannot be restored."""
     return not any(one.line == gap.line and one.gtid.number >= gap.until for one in catalogue.backups)

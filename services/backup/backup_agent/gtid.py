@@ -1,8 +1,8 @@
 """MariaDB's global transaction IDs.
 
-A member logs three kinds of domains. The cluster's has no holes and orders the logs of all members. The local
-one holds what a member writes for itself alone. All others are foreign: their transactions came by
-asynchronous replication and keep the source's GTIDs, which may have holes and change their server ID.
+A member logs three kinds of domains. The cluster's domain has no gaps and orders the logs of all members. The
+local domain holds a member's unreplicated writes. All others are foreign: their transactions came by
+asynchronous replication and keep the source's GTIDs, which may have gaps and change their server ID.
 """
 
 import re
@@ -28,28 +28,28 @@ Position = Mapping[int, Gtid]
 
 
 def parse_gtid(text: str) -> Gtid | None:
-    """None if the text is not exactly one GTID."""
+    """Parses exactly one GTID; None for any other text."""
     match = _GTID.fullmatch(text)
     return Gtid(*map(int, match.groups())) if match else None
 
 
 def parse_gtids(text: str) -> tuple[Gtid, ...]:
-    """A list such as `1-1-4711,2-1-3`, whatever separates them."""
+    """Parses a list such as `1-1-4711,2-1-3`, with any separator."""
     return tuple(Gtid(*map(int, one)) for one in _GTID.findall(text))
 
 
 def position_of(gtids: Iterable[Gtid]) -> dict[int, Gtid]:
-    """The newest of a domain has to come last."""
+    """The last GTID of each domain. A domain's newest must come last in the input."""
     return {one.domain: one for one in gtids}
 
 
 def parse_position(text: str) -> dict[int, Gtid]:
-    """From such a list."""
+    """Parses a list of GTIDs into a position."""
     return position_of(parse_gtids(text))
 
 
 def without(gtids: Iterable[Gtid], *domains: int) -> tuple[Gtid, ...]:
-    """Those of all other domains."""
+    """The GTIDs outside the given domains."""
     return tuple(one for one in gtids if one.domain not in domains)
 
 

@@ -1,4 +1,4 @@
-"""How the backups are, for `galera-swarm status` and for Prometheus."""
+"""The health of the backups, for `galera-swarm status` and for Prometheus."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -7,7 +7,7 @@ from .schedule import Notes, latest_due
 
 #: Seconds after their due time at which a backup, a restore test and the archived log are late.
 GRACE_BACKUP, GRACE_TEST, GRACE_LOG = 21600, 86400, 120
-#: Seconds for which the notebook's row `room` holds.
+#: Seconds for which the notebook's row `room` is valid.
 _ROOM_HOLDS = 900
 #: Seconds after which the second copy counts as old.
 _GRACE_COPY = 2 * 86400
@@ -29,13 +29,13 @@ class Health(NamedTuple):
 
 
 def room_left(notes: Notes, now: int) -> tuple[int, str]:
-    """Percent that is free on the repository's disk, and what to do; 100 while there is enough."""
-    percent, _, words = notes["room"].text.partition(" ")
-    return (int(percent), words) if notes["room"].at > now - _ROOM_HOLDS else (100, "")
+    """The free percentage of the repository's disk, with advice; 100 while there is enough."""
+    percent, _, advice = notes["room"].text.partition(" ")
+    return (int(percent), advice) if notes["room"].at > now - _ROOM_HOLDS else (100, "")
 
 
 def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[Health]:
-    """What all agents know alike. Nothing is late that was due before backups were switched on."""
+    """The lines that all agents share. Nothing that was due before backups were enabled is late."""
 
     def state(at: int, due: int) -> str:
         return "late" if max(at, notes["born"].at) < due else "good" if at else "none"
@@ -56,16 +56,15 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
 
 
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
-    """at: until when this agent has archived everything. trouble: why nothing later."""
+    """The archive's health. at: until when this agent has archived everything. trouble: why no further."""
     if notes["gap"].at > notes["full"].at:
         return Health("log", at, "late", trouble or notes["gap"].text)
     return Health("log", at, "good" if now - at < GRACE_LOG else "late", trouble or notes["apart"].text)
 
 
 def metrics(lines: Sequence[Health]) -> str:
-    """Prometheus's text format. For an agent that does not archive, the log is late: the alert takes the
-    best.
-    """
+    """The lines in Prometheus's text format. An agent that does not archive reports the log as late, since
+    the alert takes the best value."""
     known = [*lines, *([] if any(one.what == "log" for one in lines) else [Health("log", 0, "late")])]
     families = {
         "time_seconds": [one.at for one in known],

@@ -1,4 +1,4 @@
-"""Jobs that the operator starts. They go on whatever becomes of the operator's connection."""
+"""Jobs that the operator starts. They continue if the operator's connection is lost."""
 
 import fcntl
 import os
@@ -34,9 +34,7 @@ def place_of(config: Config, name: str) -> Path:
 
 
 def start(job: Path, words: Sequence[str]) -> None:
-    """Unless it runs with the same words already. With others it is ended: another backup or moment is
-    wanted.
-    """
+    """Starts a job, unless it already runs with these arguments. A run with other arguments is killed."""
     job.parent.mkdir(exist_ok=True)
     with locked(job.with_suffix(".lock")):
         if _is_running(job):
@@ -47,7 +45,7 @@ def start(job: Path, words: Sequence[str]) -> None:
         remove(job)
         job.mkdir()
         note(job / "words", " ".join(words))
-        # The lock belongs to the open file, which the job inherits as its input: it ends with the job.
+        # The job inherits the locked file as its stdin, so the lock lasts exactly as long as the job.
         with (job / "out").open("w") as out, (job / "alive").open("w+") as alive:
             fcntl.flock(alive, fcntl.LOCK_EX)
             process = subprocess.Popen(
@@ -67,9 +65,7 @@ def _is_running(job: Path) -> bool:
 
 
 def look(job: Path, start: int) -> bytes:
-    """A line with `running`, `lost` or the exit status, and the job's output from that byte on, counted from
-    1.
-    """
+    """A line with `running`, `lost` or the exit status, then the output from byte `start` (1-based)."""
     state = "running" if _is_running(job) else text_of(job / "status") or "lost"
-    said = (job / "out").read_bytes()[start - 1 :] if (job / "out").exists() else b""
-    return f"{state}\n".encode() + said
+    output = (job / "out").read_bytes()[start - 1 :] if (job / "out").exists() else b""
+    return f"{state}\n".encode() + output

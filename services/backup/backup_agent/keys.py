@@ -16,7 +16,7 @@ from .system import new_id, remove, write_private
 
 
 def add(agent: Agent) -> None:
-    """The given password opens the repository too, if there is a repository."""
+    """Adds the password on stdin to the repository, if the repository exists."""
     repository = agent.repository
     with _given(agent) as password:
         if _key_of(agent, password) == "":
@@ -29,7 +29,7 @@ def add(agent: Agent) -> None:
 
 
 def retire(agent: Agent) -> None:
-    """The given password no longer opens the repository. restic refuses to remove the agent's own."""
+    """Removes the password on stdin from the repository. restic refuses to remove the agent's own."""
     with _given(agent) as password:
         while key := _key_of(agent, password):
             agent.repository.exclusively("key", "remove", key, seconds=120, harms_readers=False)

@@ -21,12 +21,12 @@ from .system import new_id
 #: Limits of one transaction, and of what is sent before waiting for the other members.
 _ROWS, _BYTES = 500, 128 << 10
 _ROUND_STATEMENTS, _ROUND_BYTES = 16, 2 << 20
-#: A member that is paused by a backup is not waited for any longer.
+#: The limit for waiting on a member, which a backup may have paused.
 _CATCH_UP_SECONDS = 10
 _LONG_SECONDS = 86400
 _INTEGERS = ("tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year")
 _AS_TEXT = ("date", "time", "datetime", "timestamp", "inet4", "inet6", "uuid")
-#: The rows were accepted once, whatever their session had set for that.
+#: The rows were valid once, under whatever settings their session had.
 _LOADING = (
     "SET SESSION sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', foreign_key_checks = 0,"
     " check_constraint_checks = 0;\n"
@@ -34,18 +34,18 @@ _LOADING = (
 
 
 class DifferenceError(BackupError):
-    """The copy is not what the backup has."""
+    """The copy differs from the backup."""
 
 
 def script(statement: str, settings: Mapping[str, str]) -> str:
-    """For the command-line client: a statement that may contain semicolons, with these session settings."""
+    """A client script that runs a statement, which may contain semicolons, with these session settings."""
     end = f"$${new_id()}$$"
     session = "".join(f"SET SESSION {name} = {literal(value)};\n" for name, value in settings.items())
     return f"{session}DELIMITER {end}\n{statement}\n{end}\nDELIMITER ;\n"
 
 
 def _lines(definition: str) -> dict[tuple[str, ...], str]:
-    """Each line by its tokens. The order of keys, commas, comments and the next ID do not count."""
+    """A definition's lines by their tokens, ignoring key order, commas, comments and AUTO_INCREMENT."""
     lines = re.sub(r" AUTO_INCREMENT=\d+", "", definition).split("\n")
     return {tuple(one.value for one in tokens(line) if one.value != ","): line.strip() for line in lines}
 
@@ -59,7 +59,7 @@ class Column:
 
     @property
     def exact(self) -> str:
-        """Its value. As text, a FLOAT has only six digits."""
+        """An expression for the exact value. As text, a FLOAT has only six digits."""
         name = identifier(self.name)
         return f"CAST({name} AS DOUBLE)" if self.kind in ("float", "double") else name
 
@@ -94,7 +94,7 @@ def inserts(head: str, rows: Iterable[Sequence[str]], packet: int) -> Iterator[t
 
 
 def _large_insert(head: str, row: Sequence[str], packet: int) -> str:
-    """The values travel in pieces, since only a single value has to fit into a packet."""
+    """Sends a large row's values in pieces, so that only each value has to fit into a packet."""
     statements, values, piece = [], [], packet // 4 * 2
     for index, value in enumerate(row):
         if not value.startswith("X'"):
@@ -135,20 +135,20 @@ class Loader:
         return is_allowed and "system_versioning_insert_history" in self.variables
 
     def run(self, statements: str) -> None:
-        """In the database; returns once the other members have applied them, too."""
+        """Runs statements in the database, and waits until the other members have applied them."""
         self.writer.query(f"USE {identifier(self._database)};\n{_LOADING}{statements}", None)
         for member in self._others:
             with suppress(SqlError):
                 member.query("SET SESSION wsrep_sync_wait = 1; SELECT 1", _CATCH_UP_SECONDS)
 
     def create(self, program: Definition) -> None:
-        """Raises SqlError with the server's reason."""
+        """Creates a view, routine, trigger or event. Raises SqlError with the server's reason."""
         self.run(script(program.text, program.settings))
 
     def create_table(self, table: Table) -> None:
-        """Raises BackupError unless every member that answers then has the same definition.
+        """Creates a table. Raises BackupError unless every Synced member then has the same definition.
 
-        Galera does not pass this session's time zone on, so the statement itself has to set it.
+        Galera does not replicate this session's time zone, so the statement itself has to set it.
         """
         copy = Name(self._database, table.name.name)
         self.run(f"SET STATEMENT time_zone = '+00:00', explicit_defaults_for_timestamp = 1 FOR {table.text}")
@@ -163,12 +163,12 @@ class Loader:
                     raise DifferenceError(message)
 
     def copy_sequence(self, source: Client, sequence: Name) -> None:
-        """It goes on after the last value that can have been handed out."""
+        """Makes the copy continue after the last value that the sequence can have handed out."""
         ((value, cycles),) = source.query(f"SELECT next_not_cached_value, cycle_count FROM {sequence}")
         self.run(f"DO SETVAL({identifier(sequence.name)}, {int(value)}, 0, {int(cycles)})")
 
     def copy_rows(self, source: Client, table: Table, progress: Callable[[int], None]) -> str:
-        """Returns the outcome for people. Raises BackupError unless the rows arrive whole."""
+        """Copies and verifies a table's rows. Returns the outcome as text, or raises BackupError."""
         columns, period, generated = _columns(source, table)
         has_history = bool(period) and self.takes_history
         columns += period if has_history else []
@@ -201,7 +201,8 @@ class Loader:
         return outcome
 
     def _compare(self, source: Client, table: Name, groups: Sequence[Sequence[Column]], every: str) -> bool:
-        """Raises DifferenceError if the first group of columns differs. Whether the second is the same."""
+        """Raises DifferenceError if the first group of columns differs; returns whether the second
+        matches."""
         values = ("".join(f", IFNULL(CRC32({one.exact}), '')" for one in group) or ", ''" for group in groups)
         select = "SELECT COUNT(*)" + "".join(f", SUM(CRC32(CONCAT_WS(','{one})))" for one in values) + " FROM"
         copy = Name(self._database, table.name)
@@ -225,7 +226,7 @@ def _name_of(member: Client) -> str:
 
 
 def _columns(source: Client, table: Table) -> tuple[list[Column], list[Column], list[Column]]:
-    """Plain, history and stored generated columns. Transaction IDs mean nothing elsewhere."""
+    """Plain, history and stored generated columns. Transaction IDs are left out: they are per server."""
     found = source.query(
         "SELECT table_schema, table_name, column_name, data_type, is_generated, generation_expression, extra"
         f" FROM information_schema.columns WHERE table_schema = {literal(table.name.database)}"

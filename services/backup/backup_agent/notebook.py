@@ -1,11 +1,11 @@
-"""What the agents tell each other: a small table that Galera replicates. Of two writers, Galera lets one win.
+"""The notebook: the agents' shared state, in a replicated table. Of two conflicting writes, one commits.
 
 what      at                     note
 born      backups began          (nothing was due before)
 line      the timeline began     its ID (timeline.py)
 count     written to compare the members' GTIDs, or to follow those of other domains
-apart     members number transactions differently: REASON
-tried     timelines begun because of that: COUNT, and the MariaDB version with which it was of no use, or -
+apart     members give transactions different GTIDs: REASON
+tried     timelines begun because of that: COUNT, and the MariaDB version with which that did not help, or -
 place     the repository was found: SERVER PLACE
 full      the last backup succeeded: GTID VERSION TIMELINE
 failure   backups have failed since: COUNT REASON
@@ -37,7 +37,7 @@ from .sql import Cluster, SqlError, literal
 from .system import new_id, now
 
 TABLE = "mysql.galera_swarm_backup"
-#: Seconds without a renewal after which a claim is void.
+#: Seconds without a renewal after which a claim expires.
 LIFETIMES = {"job": 180, "store": 180, "reading": 180, "tidy": 60}
 _RENEWAL = 10
 _READERS = "what LIKE 'reading-%'"
@@ -69,9 +69,7 @@ def _creating(member: str) -> str:
 
 
 def after_restore(member: str, present: Mapping[str, Note]) -> str:
-    """The statements for restored data, which begins a timeline. present: the running cluster's
-    rows, if any.
-    """
+    """The statements that start a new timeline in restored data. present: the running cluster's rows."""
     void = [
         *LIFETIMES,
         "failure",
@@ -92,19 +90,19 @@ def after_restore(member: str, present: Mapping[str, Note]) -> str:
 
 
 def is_claimed(notes: Notes, what: str) -> bool:
-    """Whether somebody is at it."""
+    """Whether any agent holds an unexpired claim of this kind."""
     since = now() - LIFETIMES[what]
     return any(key.partition("-")[0] == what and note.at >= since for key, note in notes.items())
 
 
 class Notebook:
-    """All methods raise SqlError while no member takes SQL."""
+    """Access to the table. All methods raise SqlError while no member accepts SQL."""
 
     def __init__(self, cluster: Cluster, member: str) -> None:
         self._cluster, self._member = cluster, member
 
     def read(self) -> Notes:
-        """All rows. The table is made when it is first needed."""
+        """Reads all rows, creating the table on first use."""
         select = f"SELECT what, member, at, note FROM {TABLE}"
         try:
             rows = self._cluster.anywhere(select)
@@ -117,22 +115,22 @@ class Notebook:
         return Notes({what: Note(member, int(at), text) for what, member, at, text in rows})
 
     def write(self, what: str, text: str = "", *, instead_of: str = "") -> None:
-        """A row of this member and this moment."""
+        """Writes a row with this member's name and the current time."""
         removal = deleting(instead_of) if instead_of else ""
         self._cluster.anywhere(replacing(what, Note(self._member, now(), text)) + removal)
 
     def delete(self, *keys: str) -> None:
-        """Rows, if they are there."""
+        """Deletes the rows, if they exist."""
         self._cluster.anywhere(deleting(*keys))
 
     def release_all(self) -> None:
-        """The claims of this member's agent, whose container starts or ends."""
+        """Releases this agent's claims, when its container starts or stops."""
         keys, ours = ", ".join(map(repr, LIFETIMES)), literal(f"{self._member}/%")
         claims = f"(what IN ({keys}) OR {_READERS})"
         self._cluster.anywhere(f"DELETE FROM {TABLE} WHERE {claims} AND member LIKE {ours}", 3)
 
     def _renew(self, what: str, holder: str) -> str:
-        """Who holds the claim now."""
+        """Takes or renews a claim if possible, and returns its holder."""
         lifetime = LIFETIMES[what.partition("-")[0]]
         return self._cluster.anywhere(
             f"""INSERT INTO {TABLE} VALUES ('{what}', {literal(holder)}, UNIX_TIMESTAMP(), '')
@@ -144,9 +142,9 @@ class Notebook:
 
     @contextmanager
     def claim(self, what: str, *, needed: bool = True) -> Iterator[Callable[[], bool]]:
-        """Holds a claim for the block; yields what tells whether it is still ours for certain.
+        """Holds a claim for the block; yields a function that returns whether it is certainly still ours.
 
-        Raises TakenError, unless it is not `needed`: then it is shared, and taken as soon as it can be.
+        Raises TakenError, unless it is not `needed`: then it is shared, and taken as soon as possible.
         """
         holder, over, renewed = f"{self._member}/{new_id()}", threading.Event(), time.monotonic()
 

@@ -1,6 +1,6 @@
 """The option file of a server on restored data.
 
-It keeps what the members' files say about the data and the meaning of statements: page size, keys, plugins,
+It keeps the members' options that affect the data and the meaning of statements: page size, keys, plugins,
 character sets. It drops what could filter, stop or redirect a replay, and what sizes a member's memory.
 """
 
@@ -25,7 +25,7 @@ _PREFIXES = re.compile(r"^(?:loose_|maximum_|autoset_|skip_|enable_|disable_)*(?
 
 
 def option_file(members: Iterable[str], own: Mapping[str, object]) -> str:
-    """members: their options, as `my_print_defaults --mysqld` prints them. own: what comes on top."""
+    """Builds the file. members: the output of `my_print_defaults --mysqld`. own: options that override it."""
     lines = ["[mysqld]"]
     for option in members:
         name, has_value, value = option.removeprefix("--").partition("=")
@@ -36,7 +36,7 @@ def option_file(members: Iterable[str], own: Mapping[str, object]) -> str:
 
 
 def cluster_domain(members: Iterable[str]) -> int:
-    """Their `wsrep_gtid_domain_id`."""
+    """The `wsrep_gtid_domain_id` in the members' options."""
     found = [re.fullmatch(r"--(?:loose.)?wsrep.gtid.domain.id=(\d+)", one.lower()) for one in members]
     return next((int(one[1]) for one in reversed(found) if one), 0)
 
@@ -46,5 +46,5 @@ def _quoted(value: str) -> str:
 
 
 def buffer_pool_mb(memory_mb: int) -> int:
-    """What is left of a container's memory beside the rest of the server, the agent and restic."""
+    """The buffer pool that fits into a container beside the rest of the server, the agent and restic."""
     return max(32, (memory_mb - 320) * 2 // 3)

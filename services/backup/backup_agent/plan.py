@@ -7,21 +7,19 @@ from .catalogue import Backup, Catalogue, Log
 from .errors import BackupError
 from .gtid import Gtid, Position, number_in, parse_gtid, position_of
 
-#: A member logs another one's transaction when it applies it, so it may be in a log of this many seconds
-#: later.
+#: A member logs a peer's transaction when it applies it, which may be up to this many seconds later.
 APPLY_LAG = 60
 
 
 class PlanError(BackupError):
-    """The repository has no way to that target."""
+    """The target cannot be reached with what the repository holds."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Target:
-    """A moment, a transaction or the end of the backup; with none of them, the newest archived
-    transaction.
+    """A moment, a transaction or the end of the backup; by default, the newest archived transaction.
 
-    foreign: with a transaction of the cluster, also those of foreign domains that follow it, up to these.
+    foreign: with a transaction of the cluster, also the foreign transactions after it, up to these.
     """
 
     moment: int | None = None
@@ -30,7 +28,7 @@ class Target:
     foreign: tuple[Gtid, ...] = ()
 
     def is_within(self, position: Position) -> bool:
-        """Whether it is a transaction, and a position has come that far."""
+        """Whether the target is a transaction that the position has reached."""
         if self.gtid is None:
             return False
         ahead = number_in(position, self.gtid.domain) - self.gtid.number
@@ -56,9 +54,8 @@ def parse_target(text: str) -> Target:
 
 @dataclass(frozen=True, kw_only=True)
 class Route:
-    """logs: to replay, in order. until, position: how far they go. witness: the log that `until`
-    is known by.
-    """
+    """A backup and the logs to replay. until, position: how far they go. witness: the log that dates
+    `until`."""
 
     backup: Backup
     logs: tuple[Log, ...]
@@ -68,12 +65,12 @@ class Route:
 
     @property
     def reached(self) -> Gtid:
-        """In the cluster's domain."""
+        """The last GTID in the cluster's domain."""
         return self.position[self.backup.gtid.domain]
 
 
 def when(seconds: int) -> str:
-    """A time for people."""
+    """Formats a Unix time for messages."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(seconds))
 
 
@@ -83,13 +80,13 @@ def is_per_member(line: str) -> bool:
 
 
 def shared(line: str) -> str:
-    """A timeline without the member whose numbers it has."""
+    """A timeline's name without its member part."""
     parts = line.split(".")
     return ".".join([*parts[:2], parts[-1]]) if is_per_member(line) else line
 
 
 def walk(catalogue: Catalogue, backup: Backup, target: Target = NEWEST) -> Route:
-    """As far towards the target as logs continue the backup without a gap."""
+    """Follows the logs from the backup towards the target, as far as they have no gap."""
     own = [log for log in catalogue.logs if log.line == backup.line]
     number, until, logs, witness = backup.gtid.number, backup.at, [], None
     position = position_of([*backup.foreign, backup.gtid])
@@ -114,13 +111,11 @@ def _is_there(target: Target, position: Position, until: int) -> bool:
 
 
 def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
-    """wanted: the start of a backup's ID, or `-` for the newest one that leads to the target."""
+    """The route to a target. wanted: a prefix of a backup's ID, or `-` for the newest that leads there."""
     backups = _candidates(catalogue, wanted, target)
     if wanted == "-" and target.gtid:
         _refuse_ambiguous(catalogue, backups, target, target.gtid)
-    if (
-        wanted == "-" and target == NEWEST
-    ):  # while members number differently, an older backup may lead further
+    if wanted == "-" and target == NEWEST:  # while members' GTIDs differ, an older backup may lead further
         others = [one for one in backups[1:] if is_per_member(one.line)]
         return max((walk(catalogue, one) for one in [backups[0], *others]), key=lambda route: route.until)
     faults = []
@@ -133,7 +128,7 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
 
 
 def _refuse_ambiguous(catalogue: Catalogue, backups: list[Backup], target: Target, gtid: Gtid) -> None:
-    """A restored cluster uses numbers again. So may one that has lost its last transactions in a crash."""
+    """Refuses a GTID that several timelines have: numbers are reused after a restore, or a lossy crash."""
     logs = [
         log for log in catalogue.logs if log.domain == gtid.domain and log.first < gtid.number <= log.last
     ]
@@ -158,7 +153,7 @@ def _refuse_ambiguous(catalogue: Catalogue, backups: list[Backup], target: Targe
 
 
 def _candidates(catalogue: Catalogue, wanted: str, target: Target) -> list[Backup]:
-    """Newest first."""
+    """The backups that could lead to the target, newest first."""
     named = [one for one in catalogue.backups if wanted == "-" or one.id.startswith(wanted)]
     in_domain = named if target.gtid is None else _with_domain(catalogue, named, target.gtid.domain)
     early = [one for one in in_domain if _is_early(one, target)]
@@ -183,14 +178,14 @@ def _candidates(catalogue: Catalogue, wanted: str, target: Target) -> list[Backu
 
 
 def _with_domain(catalogue: Catalogue, backups: list[Backup], domain: int) -> list[Backup]:
-    """Those in whose timeline there is that domain."""
+    """The backups whose timeline has that GTID domain."""
     entries = [*catalogue.backups, *catalogue.logs]
     lines = {one.line for one in entries if domain in position_of(one.foreign)}
     return [one for one in backups if one.gtid.domain == domain or one.line in lines]
 
 
 def _is_early(backup: Backup, target: Target) -> bool:
-    """Whether it has nothing from after the target. Of several domains, it is unknown which came last."""
+    """Whether the backup has nothing after the target. With several domains, their order is unknown."""
     if target.gtid is None:
         return target.moment is None or backup.at <= target.moment
     number = number_in(position_of([*backup.foreign, backup.gtid]), target.gtid.domain)
@@ -216,7 +211,7 @@ def shortfall(route: Route, target: Target) -> str:
 
 
 def space_needed(route: Route) -> int:
-    """Bytes: the data, its redo log, and a snapshot of logs with the relay log that it becomes."""
+    """Bytes for the data, its redo log, and one snapshot of logs with the relay log made from it."""
     return route.backup.size * 11 // 10 + (96 << 20) + 2 * max((log.size for log in route.logs), default=0)
 
 
@@ -229,9 +224,9 @@ def described(catalogue: Catalogue, route: Route) -> list[str]:
     if is_per_member(backup.line):
         lines.append(f"counted {backup.member}")
     lines += [
-        f"failed {proof.failed}"
+        f"failed {result.failed}"
         for one in catalogue.backups
         if one.line == backup.line and backup.at <= one.at < route.until and route.logs
-        if (proof := catalogue.proof_of(one)) and proof.failed and (proof.until or one == backup)
+        if (result := catalogue.test_result_of(one)) and result.failed and (result.until or one == backup)
     ]
     return [*lines, f"space {backup.size} {space_needed(route)}", f"until {route.until} {route.reached}"]

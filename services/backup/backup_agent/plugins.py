@@ -20,9 +20,10 @@ UNLOGGED = (
 
 @contextmanager
 def authentication(server: Client) -> Iterator[None]:
-    """All such plugins of the image for the block, and afterwards those that accounts use.
+    """Installs all authentication plugins of the image for the block, and then removes the unused ones.
 
-    A statement about several accounts can fail for one of them, and cannot be repeated then.
+    They cannot be installed on demand: a statement about several accounts that fails for one is not
+    repeatable.
     """
     added = server.query(_AVAILABLE + "plugin_type = 'AUTHENTICATION'", None)
     server.query("".join(f"INSTALL SONAME '{library}';\n" for _, library in added), None, force=True)

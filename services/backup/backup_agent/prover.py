@@ -1,9 +1,10 @@
-"""A restore test runs in a container of its own, the prover, which ends after it; the swarm starts a new one.
+"""Runs each restore test in a container of its own, the prover, which then exits and is replaced by Swarm.
 
-A partial restore runs there too. So a job that takes all of its memory ends neither a backup nor the
-archive. Agent and prover share a directory for each job in the member's volume:
-  wish    the job as JSON; the prover takes it away  out, status  what it prints, and how it ended
-  asking  locked while the agent waits for the end   working      locked as long as the prover lives
+Partial restores run there too, so a job that exhausts its memory kills neither a backup nor the archiver.
+Agent and prover share a directory for each job in the member's volume:
+
+- wish: the job as JSON, removed when it starts. out, status: its output and result.
+- asking: locked while the agent waits for the result. working: locked while the prover lives.
 """
 
 import json
@@ -24,7 +25,7 @@ from .sql import SqlError
 from .system import is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of, wait_for
 from .throttle import Throttle
 
-#: Of the volume. Nobody has asked for a test, and a member whose disk is full ends.
+#: Space that a test leaves free in the volume. Tests are unattended, and a full disk stops the member.
 TEST_SPARE_BYTES = 1 << 30
 _START_SECONDS = 90
 _SLICE_SECONDS = 0.1
@@ -43,7 +44,7 @@ def is_busy(config: Config) -> bool:
 
 @contextmanager
 def volume_for_restore(config: Config) -> Iterator[None]:
-    """Ends a test that is under way, and keeps the next one waiting."""
+    """Reserves the volume for a restore: cancels a running test, and keeps the next one waiting."""
     if is_locked(config.spool / _RESTORING):
         say(f"waits for the restore that is running beside {config.member}")
     with locked(config.spool / _RESTORING), locked(config.spool / _VOLUME):
@@ -71,7 +72,7 @@ def scratch_directory(config: Config) -> Iterator[Path]:
 
 
 def request(agent: Agent, wanted: str) -> bool:
-    """Has the prover test a backup, and prints what it prints. Whether the test has passed."""
+    """Has the prover test a backup, and relays its output. Returns whether the test passed."""
     config = agent.config
     if is_locked(config.spool / _VOLUME):
         say(f"waits for the restore or restore test that is running beside {config.member}")
@@ -99,7 +100,7 @@ def failure(config: Config, status: str) -> str:
 
 
 def delegate(config: Config, words: Sequence[str], is_displaced: Callable[[], bool] = lambda: False) -> str:
-    """Has the prover run a job, and prints its output. Returns its exit status, or a word for `failure`."""
+    """Has the prover run a job, and relays its output. Returns its exit status, or a key for `failure`."""
     tests = _tests(config)
     draft, test = tests / ".new", tests / new_id()
     remove(draft)
@@ -108,7 +109,7 @@ def delegate(config: Config, words: Sequence[str], is_displaced: Callable[[], bo
         directory.chmod(0o711)
     for name in ("out", "working"):
         (draft / name).touch()
-    with locked(draft / "asking"):  # the prover removes what nobody waits for
+    with locked(draft / "asking"):  # the prover removes jobs that nobody waits for
         note(draft / "wish", json.dumps(words))
         draft.rename(test)
         try:
@@ -130,12 +131,12 @@ def _follow(test: Path, is_displaced: Callable[[], bool]) -> str:
 
 
 def serve_one(agent: Agent, run: Callable[[Sequence[str], Path], int]) -> None:
-    """In the prover: waits for a wish, and runs that job for as long as the agent waits for it."""
-    while not (test := _next_wish(agent.config)):
+    """The prover's main: waits for a request, and runs the job for as long as the agent waits for it."""
+    while not (test := _next_job(agent.config)):
         time.sleep(0.5)
     with locked(test / "working"):
-        wish = text_of(test / "wish")
-        words = json.loads(wish) if wish.startswith("[") else ["prove", wish]  # an earlier release's agent
+        text = text_of(test / "wish")
+        words = json.loads(text) if text.startswith("[") else ["prove", text]  # an earlier release's agent
         (test / "wish").unlink()
         if not (worker := os.fork()):
             try:
@@ -152,7 +153,7 @@ def serve_one(agent: Agent, run: Callable[[Sequence[str], Path], int]) -> None:
 
 
 def _supervise(agent: Agent, test: Path, worker: int, *, is_test: bool) -> str:
-    """Until the job ends or has to. Returns the status for a job that has written none."""
+    """Waits until the job ends or must be ended. Returns the status for a job that has written none."""
     throttle, spare = Throttle(agent.cluster.own), TEST_SPARE_BYTES if is_test else SPARE_BYTES
     while not os.waitpid(worker, os.WNOHANG)[0] and is_locked(test / "asking"):
         if (test / "data").exists() and shutil.disk_usage(test).free < spare:
@@ -166,7 +167,7 @@ def _supervise(agent: Agent, test: Path, worker: int, *, is_test: bool) -> str:
 
 
 def _end(test: Path, worker: int, status: str) -> None:
-    """An update of the stack, with the status `stopped`, is no failure of the job."""
+    """Kills the job, records a status if it has none, and exits. `stopped` (an update) is no failure."""
     with suppress(ProcessLookupError):
         os.killpg(worker, signal.SIGKILL)
     with suppress(OSError):  # the agent has removed the directory
@@ -176,8 +177,8 @@ def _end(test: Path, worker: int, status: str) -> None:
     os._exit(0)
 
 
-def _next_wish(config: Config) -> Path | None:
-    """What an earlier container has left is as large as the database."""
+def _next_job(config: Config) -> Path | None:
+    """The next requested job. Removes abandoned ones, which may be as large as the database."""
     for test in _tests(config).glob("[!.]*"):
         if not is_locked(test / "asking"):
             remove(test)

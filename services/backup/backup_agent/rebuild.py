@@ -1,4 +1,4 @@
-"""From a backup to a data directory beside the member's own, for a restore or for its test."""
+"""Turns a backup into a data directory beside the member's own, for a restore or a restore test."""
 
 import shutil
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from .replay import Replay
 from .server import Server
 from .system import output_of, remove, say, server_version
 
-#: mariadb-backup's own notes, and the binary log that it copies for an SST.
+#: mariadb-backup's metadata, and the binary log that it copies for an SST.
 _LEFTOVERS = ("xtrabackup_*", "mariadb_backup_*", "backup-my.cnf", "*.[0-9][0-9][0-9][0-9][0-9][0-9]*")
 
 
@@ -38,7 +38,7 @@ def check_version(backup: Backup) -> None:
 
 
 def rebuild(agent: Agent, catalogue: Catalogue, route: Route, data: Path, *, spare: int = 0) -> Rebuilt:
-    """spare: bytes of the volume that have to be left to the member."""
+    """Unpacks and prepares a backup. spare: bytes of the volume that must stay free for the member."""
     config, backup = agent.config, route.backup
     check_version(backup)
     remove(data)
@@ -65,7 +65,7 @@ def rebuild(agent: Agent, catalogue: Catalogue, route: Route, data: Path, *, spa
 
 
 def alternative(catalogue: Catalogue, damaged: Backup) -> str:
-    """The backup before it, or else the one after it."""
+    """Suggests another backup: the one before the damaged one, or else the one after it."""
     index = catalogue.backups.index(damaged)
     others = catalogue.backups[:index][-1:] or catalogue.backups[index + 1 :][:1]
     if not others:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from .sql import identifier
 
-#: Every account sees these, and nobody can write to them.
+#: Schemas that every account can read and none can write.
 _READ_ONLY = ("information_schema", "performance_schema")
 _SEQUENCE_FUNCTIONS = ("NEXTVAL", "LASTVAL", "SETVAL")
 
@@ -49,7 +49,7 @@ class Token(NamedTuple):
 
 
 def tokens(text: str, sql_mode: str = "") -> list[Token]:
-    """Without comments. The content of an executable comment is code."""
+    """Splits SQL into tokens, without comments. The content of an executable comment is code."""
     modes = sql_mode.split(",")
     inside = r"[^{0}]++|{0}{0}" if "NO_BACKSLASH_ESCAPES" in modes else r"[^{0}\\]++|\\.|{0}{0}"
     quoted, strings = [r"`(?:[^`]++|``)*+`"], [f"'(?:{inside.format(chr(39))})*+'"]
@@ -112,14 +112,15 @@ def _sequences(found: Sequence[Token]) -> list[list[Token]]:
 
 
 def sequences_of(table: Name, definition: str) -> list[Name]:
-    """Those that its columns take their defaults from. definition: from SHOW CREATE TABLE."""
+    """The sequences that a table's column defaults use. definition: from SHOW CREATE TABLE."""
     return [_name(parts, table.database) for parts in _sequences(tokens(definition))]
 
 
 def relocate_table(
     table: Name, definition: str, target: str, restored: Collection[Name]
 ) -> tuple[str, list[tuple[Name, str]]]:
-    """Its definition in the copy, and the parent and the clause of each foreign key that the copy lacks.
+    """A table's definition in the copy, and the parent and the clause of each foreign key that the copy
+    lacks.
 
     A foreign key to a table outside the copy would block that table's deletes, or cascade into the copy.
     """
@@ -149,9 +150,9 @@ def relocate_table(
 
 @dataclass(frozen=True, kw_only=True)
 class Scope:
-    """objects: for every database, then or now, the names in it. columns: of the restored databases.
+    """What names can refer to. objects: each database's names, then or now. columns: the restored ones.
 
-    Both are in lower case, but for the databases' own names. ignores_case: lower_case_table_names.
+    Both are in lower case, except for database names. ignores_case: lower_case_table_names.
     """
 
     target: str
@@ -167,7 +168,7 @@ class Scope:
 
 
 def relocate(definition: str, sql_mode: str, scope: Scope) -> str:
-    """A view, routine, trigger or event, for the copy. Raises OutsideError."""
+    """Rewrites a view, routine, trigger or event for the copy. Raises OutsideError."""
     found = tokens(definition, sql_mode)
     for one, following in pairwise(found):
         if one.is_one_of("PREPARE", "EXECUTE"):
@@ -194,7 +195,7 @@ def relocate(definition: str, sql_mode: str, scope: Scope) -> str:
 
 
 def _is_column(name: Name, scope: Scope) -> bool:
-    """A table or an alias is called like a database, so `shop.x` can be a column or a table."""
+    """Whether `shop.x` is a column, where a table or alias has the name of a database."""
     is_column = name.name == "*" or name.name.lower() in scope.columns
     if is_column == (name.name.lower() in scope.objects[name.database]):
         message = f"{name} in it can be a column or an object outside the copy"
@@ -203,7 +204,7 @@ def _is_column(name: Name, scope: Scope) -> bool:
 
 
 def disabled_event(definition: str, sql_mode: str) -> str:
-    """From SHOW CREATE EVENT. Without PRESERVE the server would drop one whose time has passed."""
+    """Disables an event in its definition. Without PRESERVE the server would drop an expired one."""
     found = tokens(definition, sql_mode)
     start = next(at for at, one in enumerate(found) if one.is_one_of("COMPLETION"))
     end = next(one for one in found[start:] if one.is_one_of("COMMENT", "DO"))

@@ -1,8 +1,8 @@
-"""Rolls restored data forward: the archived transactions become relay logs for the server's replication
-thread.
+"""Rolls restored data forward by feeding archived transactions to the replication thread as relay logs.
 
-That thread applies events as they were logged, one at a time. `mariadb-binlog | mariadb` turns them into
-text, which the client alters, and holds all rows of a statement in memory three times.
+That thread applies events as they were logged, one at a time. `mariadb-binlog
+mariadb` turns them into text, which the client alters, and holds all rows of a statement in memory three
+times.
 """
 
 import shutil
@@ -21,14 +21,14 @@ from .server import Server
 from .sql import Client
 from .system import remove, say
 
-#: The volume is a serving member's, which ends when its disk is full.
+#: Space to leave free: the volume belongs to a live member, which a full disk would stop.
 _FREE_BYTES = 256 << 20
 #: Columns of SHOW SLAVE STATUS, which the client prints without their names.
 _RELAY_FILE, _SQL_RUNNING, _ERROR = 7, 11, 19
 _OPTIONS = {
     # The thread writes this table itself, so rows of it in the log would collide.
     "replicate_ignore_table": "mysql.gtid_slave_pos",
-    # The cluster has accepted these statements, whatever its sessions had set for that.
+    # The cluster accepted these statements, under whatever settings their sessions had.
     "log_bin_trust_function_creators": "ON",
     "system_versioning_alter_history": "KEEP",
     "innodb_strict_mode": "OFF",
@@ -42,7 +42,7 @@ _OPTIONS = {
 
 
 class Replay:
-    """Of one backup's data, in one or more steps."""
+    """Replays archived logs onto one backup's data, in one or more steps."""
 
     def __init__(self, agent: Agent, server: Server, backup: Backup, work: Path) -> None:
         """work: a directory for the logs, beside the data."""
@@ -54,7 +54,7 @@ class Replay:
 
     @property
     def ending(self) -> str:
-        """The last transaction in the data and its time, for people."""
+        """The last transaction in the data and its time, for messages."""
         if at := self._selection.time:
             return f"{self.reached} of {when(at)}"
         return f"{self.reached}, the end of the backup of {when(self._backup.at)}"
@@ -66,11 +66,11 @@ class Replay:
 
     @property
     def position(self) -> Position:
-        """The data's, in the cluster's domain and in foreign ones."""
+        """The data's position, in the cluster's domain and in foreign ones."""
         return self._selection.position
 
     def roll(self, logs: Sequence[Log], target: Target) -> None:
-        """Raises BackupError unless it gets to the target, or without one to the end of these logs."""
+        """Replays to the target, or else to the end of the logs. Raises BackupError if it falls short."""
         selection, pending = self._selection, list(logs)
         selection.aim(target)
         try:
@@ -98,7 +98,7 @@ class Replay:
             raise BackupError(message)
 
     def _fetched(self, log: Log) -> bool:
-        """False if a later snapshot has replaced it, as happens to the newest one every few minutes."""
+        """Downloads a log. False if a later snapshot has superseded it, as happens every few minutes."""
         remove(self._work)
         try:
             self._agent.repository.read("restore", log.id, f"--target={self._work}/logs")
@@ -137,9 +137,9 @@ class Replay:
     def _replicate(
         self, client: Client, relays: Sequence[str], start: Gtid, times: Mapping[int, int]
     ) -> None:
-        """The thread is through once it has gone on to the empty relay log that the server adds.
+        """Runs the thread until it reaches the empty relay log that the server appends.
 
-        times: of each file's last transaction, by its number.
+        times: the time of each file's last transaction, by its sequence number.
         """
         own = parse_position(client.value("SELECT @@gtid_slave_pos")).get(self._domain)
         client.query(
@@ -148,7 +148,7 @@ class Replay:
             " relay_log_pos = 4; START SLAVE SQL_THREAD",
             60,
         )
-        pause, told = 0.05, time.monotonic()
+        pause, reported_at = 0.05, time.monotonic()
         while True:
             status, (gtids,) = client.query("SHOW SLAVE STATUS; SELECT @@gtid_slave_pos", None)
             position = parse_position(gtids)
@@ -172,12 +172,12 @@ class Replay:
                     f"the volume of {self._agent.config.member} is nearly full, at {applied} of the replay"
                 )
                 raise NoSpaceError(message)
-            if time.monotonic() - told > 15:
+            if time.monotonic() - reported_at > 15:
                 say(f"has replayed up to {applied}")
-                told = time.monotonic()
+                reported_at = time.monotonic()
             time.sleep(pause)
             pause = min(pause * 1.3, 1)
-        # The cluster is no replica of itself.
+        # The cluster does not replicate from itself.
         kept = [
             one for one in (*(one for one in position.values() if one.domain != self._domain), own) if one
         ]

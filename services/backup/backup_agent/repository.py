@@ -1,10 +1,9 @@
-"""The backup repository, used so that a restic that was killed blocks neither backups nor restores.
+"""The backup repository, used so that a killed restic blocks neither backups nor restores.
 
-Reads take no lock, so they also work on a full disk or with read-only keys; the claim `reading` asks the
-agents not to prune meanwhile. Backups and the archive take only shared locks, which do not exclude each
-other. An agent takes the exclusive lock only while it holds the claim `tidy`. So whoever holds that claim
-knows that an agent's exclusive lock is a dead one, and need not wait the half hour after which restic thinks
-so, too.
+Reads take no lock, so they also work on a full disk or with read-only keys; the claim `reading` keeps the
+agents from pruning meanwhile. Backups and the archive take only shared locks. An agent takes the exclusive
+lock only while it holds the claim `tidy`. So the holder of that claim knows that any agent's exclusive lock
+is stale, and need not wait the half hour after which restic assumes so.
 """
 
 import json
@@ -33,13 +32,13 @@ _LOCK_SECONDS = 600
 
 
 class Repository:
-    """All methods raise BackupError."""
+    """The stack's own repository. All methods raise BackupError."""
 
     def __init__(self, config: Config, notebook: Notebook, restic: Restic) -> None:
         self._config, self._notebook, self.restic = config, notebook, restic
 
     def read(self, *words: str, seconds: float = float("inf")) -> str:
-        """A command that changes nothing. What it reads may just be replaced, so it gets a second try."""
+        """Runs a read-only command, with one retry, since a snapshot may be replaced during the read."""
         try:
             output, warnings = self.restic.run(*words, "--no-lock", "--quiet", seconds=seconds)
             if "Ignoring" not in warnings:
@@ -54,7 +53,7 @@ class Repository:
         return read_catalogue(self.read("snapshots", f"--host={self._config.cluster}", "--json", seconds=60))
 
     def open(self) -> Catalogue:
-        """The same, after creating the repository if there never was one in this place."""
+        """Returns the catalogue, after creating the repository if this location never had one."""
         place, deadline = text_of(self._config.secret("place")), time.monotonic() + 90
         is_new = False
         while True:
@@ -75,8 +74,9 @@ class Repository:
         return catalogue
 
     def _create(self, place: str) -> bool:
-        """A new repository would hide that a disk is not mounted. Two that are created at once are
-        unreadable.
+        """Initialises the repository under a claim, since two concurrent inits would leave it unreadable.
+
+        Refuses if this location had one before: a new repository would hide that a disk is not mounted.
         """
         if place and self._notebook.read()["place"].text == place:
             message = (
@@ -96,16 +96,17 @@ class Repository:
         return True
 
     def backup_words(self, tags: Sequence[str]) -> list[str]:
-        """The start of a `restic backup`."""
+        """The first arguments of a `restic backup`."""
         return ["backup", "--json", f"--host={self._config.cluster}", f"--tag={','.join(tags)}"]
 
     def save_text(self, name: str, text: str, tags: Sequence[str], seconds: float = float("inf")) -> None:
-        """A snapshot of one small file."""
+        """Saves one small file as a snapshot."""
         words = [*self.backup_words(tags), "--stdin", f"--stdin-filename={name}"]
         self.unblocked(lambda: self.restic.run(*words, stdin=text.encode(), seconds=seconds))
 
     def save_files(self, files: Sequence[Path], tags: Sequence[str], parent: str, errors: Path) -> str:
-        """The ID of a snapshot with all of them. restic would also keep one that lacks a file."""
+        """Saves the files and returns the snapshot's ID. Forgets one that lacks a file, which restic
+        keeps."""
         words = [*self.backup_words(tags), *([f"--parent={parent}"] if parent else []), *map(str, files)]
         try:
             output = self.unblocked(lambda: self.restic.run(*words, errors=errors))[0]
@@ -121,7 +122,7 @@ class Repository:
         raise BackupError(message)
 
     def unblocked(self, attempt: Callable[[], T]) -> T:
-        """Repeats what needs a shared lock until no exclusive one is in its way."""
+        """Retries an operation that needs a shared lock until no exclusive lock blocks it."""
         deadline = time.monotonic() + _LOCK_SECONDS
         while True:
             try:
@@ -135,12 +136,14 @@ class Repository:
             time.sleep(3)
 
     def exclusively(self, *words: str, seconds: float = _LOCK_SECONDS, harms_readers: bool = True) -> str:
-        """The output of a command that needs the repository for itself, which it waits that long for."""
+        """Runs a command that needs the exclusive lock, waiting up to `seconds` for it. Returns its
+        output."""
         deadline = time.monotonic() + seconds
         while True:
             try:
                 with self._notebook.claim("tidy") as is_ours:
-                    # Only now: a reader claims first and then waits for `tidy`, so one sees the other.
+                    # Checked after claiming: a reader claims and then waits for `tidy`, so one sees the
+                    # other.
                     if harms_readers and is_claimed(self._notebook.read(), "reading"):
                         message = "a restore, a restore test or a search is reading the repository"
                         raise ResticError(message, LOCKED)
@@ -157,8 +160,9 @@ class Repository:
             time.sleep(5)
 
     def _remove_dead_locks(self) -> bool:
-        """Needs the claim `tidy`. Whether it found a dead exclusive lock, beside which no live
-        one can exist.
+        """Removes a stale exclusive lock; needs the claim `tidy`. Returns whether it found one.
+
+        No live lock can exist beside an exclusive one, so all locks are then removed.
         """
         self.restic.run("unlock", seconds=60)
         exclusive = []
@@ -174,7 +178,7 @@ class Repository:
 
 
 class SourceRepository(Repository):
-    """Another stack's, whose cluster may have another name."""
+    """Another stack's repository, whose cluster may have another name."""
 
     def catalogue(self) -> Catalogue:
         """The snapshots of `backup.restoreFrom.clusterName`, or of the only cluster there."""
@@ -197,7 +201,7 @@ class SourceRepository(Repository):
 
 
 def _is_dead(lock: dict[str, Any]) -> bool:
-    """An operator's own restic is left alone."""
+    """Whether the lock is an agent's and stale. An operator's own restic is left alone."""
     host, age = lock.get("hostname", ""), time.time() - datetime.fromisoformat(lock["time"]).timestamp()
     return host == socket.gethostname() or (bool(_AGENT_HOST.fullmatch(host)) and age > _UNCLAIMED_SECONDS)
 

@@ -1,4 +1,4 @@
-"""Runs restic on the stack's repository. Its address and password are files: no argument, no variable."""
+"""Runs restic. The repository's address and password are passed in files, never arguments or variables."""
 
 import os
 import re
@@ -20,7 +20,7 @@ _PROGRESS_BYTES = 32 << 10
 
 
 class ResticError(BackupError):
-    """output: what it printed until then."""
+    """A failed restic command. output: what it printed until then."""
 
     def __init__(self, message: str, status: int, output: str = "") -> None:
         super().__init__(message)
@@ -28,7 +28,7 @@ class ResticError(BackupError):
 
 
 def last_retry(errors: str) -> str:
-    """Why restic tries a request again, which it does for a quarter of an hour."""
+    """The reason for restic's last retry of a request. It retries for a quarter of an hour."""
     return without_secrets(["", *re.findall(r"retrying after [^:]*: (.*)", errors)][-1])
 
 
@@ -44,7 +44,7 @@ class Restic:
         return self._config.secret(name)
 
     def start(self, words: Sequence[str], **streams: Any) -> "subprocess.Popen[bytes]":
-        """Go would size its heap and its workers by the server, and not by the container."""
+        """Starts restic with limits, since Go would size its heap and workers by the whole server."""
         config = self._config
         command = [
             *(str(config.restic), f"--repository-file={self._secret('repository')}"),
@@ -72,9 +72,9 @@ class Restic:
         while_: Callable[[], bool] = lambda: True,
         errors: Path | None = None,
     ) -> tuple[str, str]:
-        """Its output and its warnings. Raises ResticError.
+        """Returns restic's output and warnings, or raises ResticError.
 
-        seconds: for which it may make no progress. errors: a file in which others can follow the warnings.
+        seconds: how long it may make no progress. errors: a file in which others can follow the warnings.
         """
         with (
             tempfile.TemporaryFile() as given,
@@ -124,7 +124,7 @@ class SourceRestic(Restic):
 
 
 def end(process: "subprocess.Popen[bytes]") -> None:
-    """Gives a program the time to remove its lock."""
+    """Terminates a program, giving it time to remove its lock."""
     process.terminate()
     try:
         process.wait(10)

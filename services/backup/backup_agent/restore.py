@@ -1,5 +1,4 @@
-"""A restore, on one member's volume. The data is made ready while the member runs, and swapped in while it
-stands.
+"""A full restore on one member's volume: prepared while the member runs, swapped in while it is stopped.
 
 In the volume's .galera-swarm:
   restore/data     complete restored data       restore/from     which backup and target, for which cluster
@@ -27,10 +26,10 @@ from .schedule import Notes
 from .sql import SqlError
 from .system import as_member, locked, note, now, output_of, remove, remove_if_empty, say, text_of
 
-#: Restored data belongs to the cluster from its very beginning. So the data of a member that was away has
-#: gone another way, and that member parks (services/galera/lineage.sh).
+#: Restored data restarts the cluster's history at seqno 0. So the data of a member that was away has
+#: diverged, and that member parks (services/galera/lineage.sh).
 _SEQNO = 0
-#: For an operator who sees only later that it was the wrong moment.
+#: How long the old data is kept, in case the operator notices later that the target was wrong.
 _ASIDE_SECONDS = 86400
 _NOTES = ("view", "lineage", "quiet", "ahead", "vote", "logs", "operator/discard", "operator/consent")
 #: The members' register of events (services/galera/register.sh) would enable them again.
@@ -40,9 +39,9 @@ DROP TABLE IF EXISTS mysql.galera_swarm_events;
 
 
 def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> None:
-    """Makes `restore/data`. uuid: the cluster's. wanted, to: as for `plan`.
+    """Builds `restore/data`. uuid: the cluster's. wanted, to: as for `plan`.
 
-    events: `no-events` disables them all.
+    events: `no-events` disables all events.
     """
     config, target, place = agent.config, parse_target(to), agent.config.keep_dir / "restore"
     with prover.volume_for_restore(config), agent.reading():
@@ -56,7 +55,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
             return
         remove(
             place / "from", place / "data", place / "reached"
-        )  # with its note, half of the data would count
+        )  # `from` goes first, or half-deleted data would look complete
         place.mkdir(exist_ok=True)
         place.chmod(0o711)
         draft = place / "data.tmp"
@@ -83,7 +82,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
             draft.rename(place / "data")
         finally:
             remove(draft)
-            remove_if_empty(place)  # else what an earlier restore has put aside would never go
+            remove_if_empty(place)  # or an earlier restore's old data would never be removed
 
 
 def _with_role(origin: str, read_only: bool) -> str:
@@ -91,9 +90,9 @@ def _with_role(origin: str, read_only: bool) -> str:
 
 
 def _adoption(agent: Agent, rebuilt: Rebuilt, domain: int) -> str:
-    """The statements that make data this stack's. domain: of the cluster that was backed up.
+    """The statements that adopt restored data into this stack. domain: of the cluster that was backed up.
 
-    If that is another stack's, it is foreign from now on, and this one can follow that stack.
+    If that was another stack, its domain becomes a foreign one, and this stack can replicate from it.
     """
     present = Notes()
     with suppress(SqlError):
@@ -117,7 +116,7 @@ def swap(config: Config, role: str, uuid: str) -> None:
             return
         place.mkdir(exist_ok=True)
         if not (place / "aside").exists():
-            remove(keep / "newborn")  # of an earlier restore, on which the member never started
+            remove(keep / "newborn")  # left by an earlier restore whose data the member never started on
             note(place / "aside", str(now()), durably=True)
         aside = keep / "before-restore" / text_of(place / "aside")
         (aside / "notes").mkdir(parents=True, exist_ok=True)
@@ -127,7 +126,7 @@ def swap(config: Config, role: str, uuid: str) -> None:
                     path.rename(aside / path.name)
         for path in (keep / name for name in _NOTES if (keep / name).exists()):
             path.rename(aside / "notes" / path.name)
-        if role == "first":  # the member moves `newborn` into place, and bootstraps by this consent
+        if role == "first":  # the member moves `newborn` into place, and this override bootstraps it
             if not (keep / "newborn").is_dir():
                 (place / "data").rename(keep / "newborn")
             (keep / "operator").mkdir(exist_ok=True)
@@ -137,7 +136,7 @@ def swap(config: Config, role: str, uuid: str) -> None:
 
 
 def state(config: Config) -> dict[str, object]:
-    """What a restore has left so far. swapped is `begun` once the restored data has left its place."""
+    """A restore's progress. swapped is `begun` once the restored data has been moved."""
     place = config.keep_dir / "restore"
     found = {name: text_of(place / name) for name in ("from", "swapped", "reached", "bytes", "asked")}
     if not found["swapped"] and (place / "aside").exists() and (config.keep_dir / "newborn").is_dir():
@@ -157,12 +156,15 @@ def health(config: Config) -> list[Health]:
 
 
 def settle(config: Config) -> None:
-    """All members run on the restored data, or nobody wants it any more."""
+    """Removes a restore's files, once all members run on its data or it has been abandoned."""
     remove(config.keep_dir / "restore" / "from", config.keep_dir / "restore")
 
 
 def remove_leftovers(config: Config, last_backup: int) -> None:
-    """Each is as large as the database. Old data goes once a backup from a day after it has succeeded."""
+    """Removes abandoned and replaced data, each as large as the database.
+
+    The replaced data is kept until a backup from a day after the restore has succeeded.
+    """
     place, aside = config.keep_dir / "restore", config.keep_dir / "before-restore"
     if (place / "data").is_dir() and not (place / "aside").exists():
         made = (place / "from").stat().st_mtime if (place / "from").exists() else 0

@@ -1,4 +1,4 @@
-"""The restore test: backups are restored where nobody sees them, and rolled forward.
+"""The restore test: backups are restored on a private server, and rolled forward.
 
 First come the windows that no test has replayed yet (windows.py): each older backup is unpacked, rolled
 forward to the next backup, and compared with that one's checksums. Then the newest backup is compared with
@@ -26,15 +26,15 @@ from .schedule import Notes
 from .sql import SqlError
 from .system import now, remove, say, server_version, wait_for
 
-#: For the transaction at which rows were counted to be archived, and for gaps to be filled.
+#: How long to wait until the checksums' transaction is archived and gaps are filled.
 _ARCHIVE_SECONDS = 180
-#: A test that fails this soon after another one causes no backup: they could alternate for ever.
+#: A test that fails this soon after another triggers no backup, or the two could alternate forever.
 _REPEATED_SECONDS = 43200
 _PARTS = 8
 
 
 def run_test(agent: Agent, data: Path, wanted: str) -> None:
-    """Notes the result for `status`, unless it is about an older backup that the operator has named."""
+    """Runs a test and records its result for `status`, unless the operator named an older backup."""
     with agent.reading():
         counts, test = wanted == "-", None
         try:
@@ -63,7 +63,7 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
 
 
 class _Test:
-    """Stores a proof for each window, also for the one in which it fails."""
+    """One restore test. Stores a result for each window that it enters, including one that fails."""
 
     def __init__(self, agent: Agent, catalogue: Catalogue, data: Path) -> None:
         self._agent, self._catalogue, self._data = agent, catalogue, data
@@ -90,21 +90,21 @@ class _Test:
         return passed
 
     def _is_due(self, backup: Backup) -> bool:
-        """Only this stack's backups, and only those that this release of MariaDB can open."""
+        """Whether an older backup needs a test: it is this stack's, of this release series, and untested."""
         is_ours = backup.at >= self._notes["born"].at and series(backup.version) == series(server_version())
         return is_ours and windows.is_open(self._catalogue, backup)
 
     def _window(self, backup: Backup, *, checks: bool) -> str:
-        """Unpacks the backup even if the last window has led to the same data: restores start from it."""
+        """Tests one window. Unpacks its backup even if the data is at hand, since restores start from it."""
         check_version(backup)
         catalogue, about = self._catalogue, f"{backup.short} of {when(backup.at)}"
         following = windows.successor(catalogue, backup)
         end = windows.checksummed(catalogue, following) if following else NEWEST
         route, compared = walk(catalogue, backup, end), ""
-        good, proof, omitted = (backup.gtid, 0), catalogue.proof_of(backup), len(self.omissions)
+        good, previous, omitted = (backup.gtid, 0), catalogue.test_result_of(backup), len(self.omissions)
         try:
             rebuilt = rebuild(self._agent, catalogue, route, self._data, spare=TEST_SPARE_BYTES)
-            if checks or not proof or proof.failed:
+            if checks or not previous or previous.failed:
                 rebuilt.replay.roll(route.logs, windows.checksummed(catalogue, backup))
                 compared = self._compare(rebuilt, backup)
             good = (backup.gtid, backup.at)
@@ -154,12 +154,12 @@ class _Test:
 
 
 def _note(agent: Agent, what: str, text: str, instead_of: str = "") -> None:
-    """A test may take hours, and the cluster may be changing its writer just now."""
+    """Writes a notebook row with retries, so that a failover does not lose hours of testing."""
 
     def is_written() -> bool:
         with suppress(SqlError):
             if what == "unproven" and agent.notebook.read()["proof"].at >= now():
-                return False  # which came later is told by whole seconds
+                return False  # the rows are ordered by whole seconds
             agent.notebook.write(what, text, instead_of=instead_of)
             return True
         return False

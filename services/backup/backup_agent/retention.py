@@ -1,4 +1,4 @@
-"""Which snapshots may be removed."""
+"""The retention policy: which snapshots may be removed."""
 
 import time
 from collections.abc import Sequence
@@ -8,15 +8,15 @@ from .catalogue import Backup, Catalogue, Keep, Log, series
 from .plan import Route, walk
 
 _DAY = 86400
-#: A backup's time is noted a little after the moment that its data is of.
+#: A backup's recorded time is a little after the moment of its data.
 _SLACK = 3600
 
 
 def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_from: int) -> set[str]:
-    """IDs of what no policy wants. Every moment of the last `keep.daily` days stays restorable if it was.
+    """The IDs of expired snapshots. Every restorable moment of the last `keep.daily` days stays restorable.
 
-    since: when this stack began to take backups. What is older is another stack's, such as the one that this
-        one was made to restore. It is kept as long as that stack would have, or for good if that is unknown.
+    since: when this stack began to take backups. Older snapshots are another stack's, such as the one that
+    this stack was created to restore. They follow that stack's policy, or are kept forever if it is unknown.
     running_from: a backup that was started since then may still be running.
     """
     inherited = [one for one in catalogue.backups if one.at < since]
@@ -25,7 +25,7 @@ def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_f
     older = {one.id for one in [*inherited, *catalogue.logs] if one.at < since}
     gone -= older - (_expired_by(catalogue, theirs, now) if theirs else set())
     names = {one.name for one in catalogue.backups if one.id not in gone}
-    latest = {proof.id for one in catalogue.backups if (proof := catalogue.proof_of(one))}
+    latest = {result.id for one in catalogue.backups if (result := catalogue.test_result_of(one))}
     gone |= {part.id for part in catalogue.parts if part.kind == "proof"} - latest
     return gone | {
         part.id
@@ -37,9 +37,9 @@ def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_f
 def _expired_by(catalogue: Catalogue, keep: Keep, now: int) -> set[str]:
     cutoff = now - max(keep.daily, 1) * _DAY
     kept = _by_calendar(catalogue.backups, keep)
-    # The mark of a failed window stays with its backup, and only the next backup leads beyond the fault.
+    # A failed window's result stays with its backup, and only the next backup leads past the fault.
     for one, following in pairwise(catalogue.backups):
-        if following.at >= cutoff and (proof := catalogue.proof_of(one)) and proof.failed:
+        if following.at >= cutoff and (result := catalogue.test_result_of(one)) and result.failed:
             kept |= {one.id, following.id}
     for route in _routes_into_window(catalogue, cutoff, frozenset(kept)):
         kept |= {route.backup.id, *(log.id for log in (*route.logs, route.witness) if log)}
@@ -49,7 +49,7 @@ def _expired_by(catalogue: Catalogue, keep: Keep, now: int) -> set[str]:
 
 
 def _by_calendar(backups: Sequence[Backup], keep: Keep) -> set[str]:
-    """The newest ones, and the newest of each of the last days, weeks and months that have any."""
+    """The newest backups, and the newest of each of the last days, weeks and months that have any."""
     kept = {one.id for one in backups[::-1][: keep.last]}
     for count, period in ((keep.daily, "%Y-%j"), (keep.weekly, "%G-%V"), (keep.monthly, "%Y-%m")):
         newest = {time.strftime(period, time.gmtime(one.at)): one.id for one in backups}
@@ -58,10 +58,9 @@ def _by_calendar(backups: Sequence[Backup], keep: Keep) -> set[str]:
 
 
 def _routes_into_window(catalogue: Catalogue, cutoff: int, wanted: frozenset[str]) -> list[Route]:
-    """From the last backup before the cutoff, and from each later one that stays or that no
-    earlier leads to.
-    """
-    # Where archiving has stood still since before the cutoff, the log into the window may yet come.
+    """The routes from the last backup before the cutoff, and from each later one that is kept anyway or that
+    no earlier route covers."""
+    # If archiving has been stuck since before the cutoff, the log into the window may still arrive.
     late = {one.line for one in catalogue.backups[-1:] if one.at > cutoff}
     late -= {log.line for log in catalogue.logs if log.at >= cutoff}
     walked = (walk(catalogue, one) for one in catalogue.backups)

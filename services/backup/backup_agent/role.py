@@ -1,4 +1,4 @@
-"""What restored data has to say about replication from another server (services/replication).
+"""Adapts restored data to the cluster's role in replication (services/replication).
 
 A restore changes the data and not the cluster's role: a cluster that takes writes must not begin to follow a
 former source again, and a standby must not begin to take writes.
@@ -20,7 +20,7 @@ def _has_table(data: Path, name: str) -> bool:
 
 
 def is_read_only(agent: Agent) -> bool:
-    """While the cluster is down, this member's data tells; an interrupted restore may have put it aside."""
+    """Whether the cluster is read-only. If it is down, checks this member's data, or the data put aside."""
     with suppress(SqlError):
         query = f"SHOW TABLES FROM mysql LIKE '{_READ_ONLY}'"
         return bool(agent.cluster.anywhere(query, only=lambda member: member.is_synced()))
@@ -30,7 +30,7 @@ def is_read_only(agent: Agent) -> bool:
 
 
 def role_statements(data: Path, *, read_only: bool) -> str:
-    """The members adjust `read_only` and the accounts' privileges by themselves."""
+    """The statements that give data that role. Members adjust `read_only` and privileges themselves."""
     if read_only:
         return (
             f"CREATE TABLE IF NOT EXISTS mysql.{_READ_ONLY}"
@@ -41,9 +41,9 @@ def role_statements(data: Path, *, read_only: bool) -> str:
 
 
 def position_statements(position: Iterable[Gtid]) -> str:
-    """Replication resumes after the data's last transaction in each domain.
+    """The statements that make replication resume after the data's last transaction in each domain.
 
-    The backup's own rows will not do: parallel appliers write them out of order.
+    The backup's own rows are unusable, since parallel appliers write them out of order.
     """
     return "".join(
         f"DELETE FROM mysql.gtid_slave_pos WHERE domain_id = {domain};\n"

@@ -15,7 +15,7 @@ _SPACE_RETRY = 3600
 
 
 class Note(NamedTuple):
-    """A row of the notebook (notebook.py); the default is one that is not there."""
+    """A row of the notebook (notebook.py). The defaults represent a missing row."""
 
     member: str = ""
     at: int = 0
@@ -30,7 +30,7 @@ class Notes(dict[str, Note]):
 
 
 class Standing(NamedTuple):
-    """A member. id: its Galera UUID, which holds the time at which it joined."""
+    """A member's state. id: its Galera UUID, which contains the time at which it joined."""
 
     name: str
     id: str
@@ -54,7 +54,7 @@ def latest_due(now: int, schedule: str) -> int:
         ]
         if date.tm_mon in (months or range(13)) and (
             not fits or any(fits)
-        ):  # one of the two is enough, as in cron
+        ):  # either match is enough, as in cron
             times = (midnight + h * 3600 + m * 60 for h in hours or range(24) for m in minutes or range(60))
             if latest := max((one for one in times if one <= now), default=0):
                 return latest
@@ -68,10 +68,10 @@ def failures(notes: Mapping[str, Note]) -> int:
 
 
 def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
-    """There is none since the due time, or nothing leads from the last one to the present.
+    """Whether there is no backup since the due time, or no way from the last one to the present.
 
-    version: of the agent's server; mariadb-backup opens only backups of its own series.
-    line: the present timeline as `timeline.noted_as` writes it.
+    version: the agent's server version; mariadb-backup opens only backups of its own release series.
+    line: the current timeline as `timeline.noted_as` writes it.
     """
     full = notes["full"]
     _, its_version, its_line = [*full.text.split(), "", "", ""][:3]
@@ -90,7 +90,7 @@ def may_retry(notes: Notes, now: int) -> bool:
 
 
 def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
-    """The first one follows the first backup, and one that failed is repeated after the next backup."""
+    """Whether a restore test is due. One also follows the first backup, and the next after a failed test."""
     passed, failed, full = notes["proof"].at, notes["unproven"].at, notes["full"].at
     if notes["untested"].at > now - _SPACE_RETRY:
         return False
@@ -98,9 +98,7 @@ def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
 
 
 def candidates(members: Iterable[Standing]) -> list[str]:
-    """Who may be backed up, best first: the youngest Synced member. The oldest is the writer, and a last
-    resort.
-    """
+    """The members to back up, youngest Synced first. The oldest is the writer, so only a last resort."""
     synced = [one for one in members if one.state == _SYNCED]
     synced.sort(key=lambda one: (one.id[15:18], one.id[9:13], one.id[:8], one.id[19:]), reverse=True)
     return [one.name for one in synced[:-1] or synced]

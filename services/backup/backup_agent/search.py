@@ -21,8 +21,8 @@ _LONGEST = 2000
 
 def search(agent: Agent, words: str, since: str) -> None:
     """Prints `found JSON` for each match. since: seconds since the epoch."""
-    read, seen, told = list[Log](), set[tuple[str, Gtid]](), time.monotonic()
-    # What begins a snapshot waits for an older one, which may tell the transaction before it.
+    read, seen, reported_at = list[Log](), set[tuple[str, Gtid]](), time.monotonic()
+    # A snapshot's first statement is held back, since an older snapshot may have the transaction before it.
     waiting: dict[tuple[str, Gtid], tuple[Log, Statement]] = {}
     with agent.reading(), prover.scratch_directory(agent.config) as scratch:
         catalogue = agent.repository.catalogue()
@@ -37,15 +37,15 @@ def search(agent: Agent, words: str, since: str) -> None:
                     waiting[key] = (log, one)
                     if one.previous:
                         seen.add(key)
-                        _tell(catalogue, *waiting.pop(key))
-            if time.monotonic() - told > 5:
+                        _print_match(catalogue, *waiting.pop(key))
+            if time.monotonic() - reported_at > 5:
                 say(f"has searched back to the log of {when(log.at)}; {len(seen)} found")
-                told = time.monotonic()
+                reported_at = time.monotonic()
     for log, one in waiting.values():
-        _tell(catalogue, log, one)
+        _print_match(catalogue, log, one)
 
 
-def _tell(catalogue: Catalogue, log: Log, one: Statement) -> None:
+def _print_match(catalogue: Catalogue, log: Log, one: Statement) -> None:
     found = {"time": one.time, "gtid": str(one.gtid), "database": one.database}
     found |= {"statement": one.text[:_LONGEST], "before": before(catalogue, log, one)}
     say(f"found {json.dumps(found)}")
@@ -71,7 +71,7 @@ def before(catalogue: Catalogue, log: Log, statement: Statement) -> str | None:
 
 
 def _next(catalogue: Catalogue, read: list[Log], since: int) -> Log | None:
-    """The newest log with transactions that none of those that were read has."""
+    """The newest log with transactions that have not been searched yet."""
 
     def is_covered(log: Log) -> bool:
         return any(one.line == log.line and one.first <= log.first and one.last >= log.last for one in read)
@@ -82,7 +82,7 @@ def _next(catalogue: Catalogue, read: list[Log], since: int) -> Log | None:
 
 
 def _fetched(agent: Agent, log: Log, directory: Path) -> bool:
-    """False if a later snapshot has replaced it."""
+    """Downloads a log. False if a later snapshot has superseded it."""
     remove(directory)
     if shutil.disk_usage(directory.parent).free < log.size + _SPARE_BYTES:
         message = f"the volume of {agent.config.member} has no space for a log of {log.size >> 20} MiB"

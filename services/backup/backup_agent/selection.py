@@ -19,10 +19,10 @@ _SKEW = 5
 
 
 class Selection:
-    """Follows the data from a backup, file by file, to one target after another."""
+    """Selects transactions file by file, from a backup up to one target after another."""
 
     def __init__(self, gtid: Gtid, foreign: Sequence[Gtid] = ()) -> None:
-        """gtid, foreign: the backup's."""
+        """gtid, foreign: the backup's position."""
         self.position = position_of([*foreign, gtid])
         self.last = gtid
         """The last selected transaction of any domain."""
@@ -32,7 +32,7 @@ class Selection:
         """The latest credible time of a selected transaction, and the end of the files that were read."""
         self._domain, self._target, self._is_stopped = gtid.domain, NEWEST, False
         self._recent = {(one.domain, one.server): one.number for one in foreign}
-        """Covers the foreign transactions in the data that follow `reached`."""
+        """The highest numbers among the data's foreign transactions that follow `reached`."""
 
     @property
     def reached(self) -> Gtid:
@@ -50,13 +50,13 @@ class Selection:
         return self.position.get(gtid.domain) == gtid
 
     def aim(self, target: Target) -> None:
-        """It must not lie before what is selected already."""
+        """Sets the next target, which must not precede what is already selected."""
         self._target, self._is_stopped = target, False
 
     def select(self, data: binlog.Bytes, local: int | None, closed: int = 1 << 32) -> list[binlog.Span]:
         """The parts of the next file to replay. Raises BackupError if transactions before it are missing.
 
-        local: the domain of what the logging member wrote for itself alone. Where that is unknown, only the
+        local: the domain of the logging member's unreplicated writes. Where that is unknown, only the
         cluster's domain is replayed. closed: when the file was last written.
         """
         if self.is_done:
@@ -100,13 +100,13 @@ class Selection:
                 yield one
 
     def _is_credible(self, one: binlog.Transaction, closed: int) -> bool:
-        """A replicated transaction is as old as its source says, however late it has arrived."""
+        """Whether its time is plausible. A replicated transaction keeps its source's time, however old."""
         return one.time <= closed + _SKEW and (
             one.time >= self._latest - APPLY_LAG or one.gtid.domain != self._domain
         )
 
     def _stop_before(self, unplaced: Sequence[binlog.Transaction], moment: int) -> None:
-        """Raises BackupError unless their file was begun after the moment."""
+        """Stops before transactions of unknown time. Raises BackupError unless their file began later."""
         if self._closed <= moment:
             message = (
                 f"{when(moment)} is ambiguous: {unplaced[0].gtid} was committed about then, but its session's"

@@ -1,4 +1,4 @@
-"""A database server on restored data, which nobody else can reach and which writes no binary log."""
+"""A private database server on restored data, without networking or a binary log."""
 
 import secrets
 import shutil
@@ -15,12 +15,12 @@ from .system import as_member, killed_for_memory, output_of, remove, text_of, wa
 
 #: The replayed log may change root's password. `account_statements` removes this account again.
 _ACCOUNT = "galera_swarm_restore"
-#: Events with the server's own ID would be taken for those of its relay log.
+#: An unused ID, since the server would treat events with its own ID as its relay log's.
 _SERVER_ID = 4294967291
 
 
 class Server:
-    """Can be started any number of times, one at a time in a container."""
+    """A server that can be started repeatedly, one at a time in a container."""
 
     def __init__(self, config: Config, data: Path) -> None:
         self._config, self._data = config, data
@@ -29,7 +29,7 @@ class Server:
         printed = output_of("my_print_defaults", f"--defaults-file={config.run_dir}/my.cnf", "--mysqld")
         self._members = printed.split("\n")
         self.cluster_domain = cluster_domain(self._members)
-        """Of the stack that this agent belongs to; the data may be another stack's."""
+        """The GTID domain of this agent's stack; the data may be another stack's."""
 
     def _start(
         self, own: Mapping[str, object], *words: str, stdin: int | None = None
@@ -62,7 +62,7 @@ class Server:
         return BackupError(f"the server on the restored data ended with status {status}: {last_errors(log)}")
 
     def bootstrap(self, statements: str) -> None:
-        """Runs statements without heeding accounts, up to the first that fails."""
+        """Runs statements without privilege checks, up to the first that fails."""
         own = {"default_time_zone": "SYSTEM", "enforce_storage_engine": ""}
         process = self._start(own, "--bootstrap", stdin=subprocess.PIPE)
         process.communicate(f"SET sql_mode = '';\n{statements}".encode(errors="surrogateescape"))
@@ -71,7 +71,7 @@ class Server:
 
     @contextmanager
     def running(self, own: Mapping[str, object] | None = None) -> Iterator[Client]:
-        """Shut down cleanly after the block, and killed after an error: the data is thrown away then."""
+        """Runs the server for the block. After an error it is killed, since the data is then discarded."""
         password = f"{secrets.token_hex(24)}-aaAA-{secrets.token_urlsafe(12)}"  # passes validation plugins
         login, accounts = self._config.run_dir / "restored.cnf", self._config.run_dir / "restored.sql"
         write_private(

@@ -1,4 +1,4 @@
-"""The free space in the members' volumes, which each agent tells the others through the notebook."""
+"""The free space in the members' volumes, which the agents share through the notebook."""
 
 import shutil
 import zlib
@@ -10,21 +10,21 @@ from .errors import NoSpaceError
 from .health import Health
 from .schedule import Notes
 
-#: What a partial restore leaves free: a member whose disk is full ends.
+#: Space that a partial restore leaves free, since a full disk stops a member.
 SPARE_BYTES = 256 << 20
 
 
 def publish(agent: Agent) -> None:
-    """Only after a change by a tenth, since each write is a transaction of the cluster."""
+    """Publishes the free space if it has changed by a tenth, since each write is replicated."""
     key, free = f"free-{zlib.crc32(agent.config.member.encode()):08x}", free_for_restore(agent.config)
     if abs(int(agent.notebook.read()[key].text or 0) - free) > free // 10:
         agent.notebook.write(key, str(free))
 
 
 def free_for_restore(config: Config) -> int:
-    """Bytes, with those of a restore test, which ends when a restore needs them."""
+    """Free bytes, including those of a restore test, which a restore would cancel."""
     scratch = 0
-    with suppress(OSError):  # it has just ended
+    with suppress(OSError):  # the test has just ended
         scratch = sum(path.stat().st_size for path in config.backup_dir.glob("proof/*/data/**/*"))
     return shutil.disk_usage(config.data_dir).free + scratch
 
@@ -46,7 +46,7 @@ def check_all(agent: Agent, size: int, what: str) -> None:
 
 def health(agent: Agent, notes: Notes) -> list[Health]:
     """A warning if this member could not hold a restore."""
-    needed = int([*notes["full"].text.split()[3:], "0"][0]) * 11 // 10  # earlier releases noted no size
+    needed = int([*notes["full"].text.split()[3:], "0"][0]) * 11 // 10  # earlier releases recorded no size
     free = free_for_restore(agent.config)
     text = f"a restore needs {needed >> 20} MiB, and {agent.config.member} has {free >> 20} MiB free"
     return [Health("space", 0, "warning", text)] if free < needed else []

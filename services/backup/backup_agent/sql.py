@@ -16,10 +16,10 @@ from .system import as_member, text_of
 
 Rows = list[list[str]]
 
-#: It answers when clients have used up their connections (services/galera/flavor.sh).
+#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
 EXTRA_PORT = 3316
 
-#: Whatever the server's defaults are.
+#: Session settings that make our statements independent of the server's defaults.
 _SESSION = (
     "SET SESSION sql_mode = '', autocommit = 1, max_statement_time = 0, sql_safe_updates = 0,"
     " sql_big_selects = 1,"
@@ -43,7 +43,7 @@ class SqlError(BackupError):
 
 
 def literal(text: str) -> str:
-    """A string in SQL that no text can break out of."""
+    """An SQL string literal in hex, which is safe against injection."""
     return f"_utf8mb4 X'{text.encode(errors='replace').hex()}'"
 
 
@@ -53,7 +53,7 @@ def identifier(name: str) -> str:
 
 
 def read_rows(output: bytes) -> Rows:
-    """The client's batch output. A last line that was cut short is left out."""
+    """Parses the client's batch output, dropping a truncated last line."""
     return [_values(line) for line in output.decode(errors="replace").split("\n")[:-1]]
 
 
@@ -65,7 +65,7 @@ def _values(line: str) -> list[str]:
 
 @dataclass(frozen=True)
 class Client:
-    """The way to one server. Each call is a session of its own."""
+    """A client for one server. Each call opens its own session."""
 
     name: str
     options: Sequence[str]
@@ -95,7 +95,7 @@ class Client:
         return read_rows(done.stdout)
 
     def stream(self, statements: str) -> Iterator[list[str]]:
-        """The rows one at a time, with every byte as it is. Raises SqlError after the last that arrived."""
+        """Yields rows one at a time, byte for byte. A failure raises SqlError after the last row."""
         command = [*self._command, "--quick", "--max-allowed-packet=1G"]
         with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as errors:
             given.write((_SESSION + statements).encode())
@@ -119,19 +119,19 @@ class Client:
         return self.value(f"SHOW GLOBAL STATUS LIKE '{name}'")
 
     def is_synced(self) -> bool:
-        """Whether it is a Synced member, and so in a Primary component."""
+        """Whether the server is a Synced member, and so in a Primary component."""
         with suppress(SqlError):
             return self.status("wsrep_local_state_comment") == "Synced"
         return False
 
     def last_gtid(self, domain: int, after: str = "") -> Gtid | None:
-        """Of its binary log, once it has applied all that the cluster has committed, and run `after`."""
+        """The server's last logged GTID, once it has caught up with the cluster and run `after`."""
         statements = f"SET SESSION wsrep_sync_wait = 5; {after} SELECT @@gtid_binlog_pos"
         return parse_position(self.value(statements, 3)).get(domain)
 
 
 class Cluster:
-    """The members, as the agent beside one of them reaches them."""
+    """Clients for the members, from the agent beside one of them."""
 
     def __init__(self, config: Config) -> None:
         self._config = config
@@ -142,9 +142,7 @@ class Cluster:
         return Client(name or host, (f"--defaults-file={self._config.login}", *where))
 
     def write_login(self) -> None:
-        """Clients of 11.4 and newer verify a certificate unless told not to; older ones use TLS only if told
-        to.
-        """
+        """Writes the option file. Clients verify certificates by default from 11.4 on; older skip TLS."""
         config, authority = self._config, self._config.secret("authority")
         as_member("client_config", config.login, "root", config.secrets_dir / "galera_root_password")
         lines = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else []
@@ -158,13 +156,13 @@ class Cluster:
         return [self._client(_service_at(address) if is_verified else address) for address in addresses]
 
     def everybody(self) -> list[Client]:
-        """Ours last: a backup may hold it up."""
+        """All members, ours last, since a backup may block it."""
         return [*self.others(), self.own]
 
     def anywhere(
         self, statements: str, seconds: float = 10, only: Callable[[Client], bool] | None = None
     ) -> Rows:
-        """On the first member that takes them."""
+        """Runs the statements on the first member that accepts them."""
         reasons = []
         for member in filter(only, self.everybody()):
             try:
@@ -175,7 +173,7 @@ class Cluster:
         raise SqlError(message)
 
     def standings(self) -> list[Standing]:
-        """One for each address; a member that does not answer has no name and no state."""
+        """The state of the member at each address; empty for one that does not answer."""
         found = []
         for member in self.everybody():
             try:
@@ -194,7 +192,7 @@ def _resolved(name: str) -> set[str]:
 
 
 def _service_at(address: str) -> str:
-    """Docker's DNS knows an address as SERVICE.SLOT.TASK.NETWORK."""
+    """The service at an address, which Docker's DNS resolves to SERVICE.SLOT.TASK.NETWORK."""
     try:
         return socket.gethostbyaddr(address)[0].partition(".")[0]
     except OSError:

@@ -35,7 +35,7 @@ class Statement:
     previous: Gtid | None = None
 
     def matches(self, words: str) -> bool:
-        """Whether it has these words in this order, whatever their case and quotes."""
+        """Whether the statement has these words in this order, ignoring case and quotes."""
         text, at = self.text.lower().replace("`", ""), 0
         for word in words.lower().replace("`", "").split():
             within = word.removeprefix(f"{self.database.lower()}.")
@@ -47,7 +47,7 @@ class Statement:
 
 
 def statements(files: Iterable[binlog.Bytes], is_replayed: Callable[[int], bool]) -> Iterator[Statement]:
-    """In the order of consecutive files. is_replayed: asked about a domain."""
+    """The DDL statements in consecutive files. is_replayed: whether a restore replays a GTID domain."""
     gtid, previous, last, time, checksum = None, None, None, 0, 0
     for data, (kind, start, end) in ((file, event) for file in files for event in binlog.events(file)):
         if kind == binlog.GTID:
@@ -60,7 +60,7 @@ def statements(files: Iterable[binlog.Bytes], is_replayed: Callable[[int], bool]
             name_length, variables = _QUERY_HEAD.unpack_from(data, start + binlog.HEADER.size)
             name = start + binlog.HEADER.size + _QUERY_HEAD.size + variables
             raw = data[name + name_length + 1 : end - checksum]
-            if kind == binlog.QUERY_COMPRESSED:  # its first byte tells in how many the length follows
+            if kind == binlog.QUERY_COMPRESSED:  # the first byte has the size of the length field
                 raw = zlib.decompress(raw[1 + (raw[0] & 7) :])
             text = without_secrets(_decoded(raw))
             if not _HIDDEN.match(text):

@@ -23,10 +23,10 @@ _REDO_OVERRUN = re.compile(r"overwritten|wrapped around|Was only able to copy lo
 
 @dataclass(frozen=True, kw_only=True)
 class Taken:
-    """at: the moment that the data is of, which is the end of a backup. size: uncompressed.
+    """A finished backup. at: the moment of its data, which is the backup's end. size: uncompressed.
 
-    file, offset: its place in the member's binary log. The GTIDs that mariadb-backup notes are of no use:
-    they are `gtid_current_pos`, which lacks what was logged with another server ID than the member's own.
+    file, offset: its position in the member's binary log. The GTIDs that mariadb-backup records are unusable:
+    they are `gtid_current_pos`, which lacks what was logged with another server's ID.
     """
 
     at: int
@@ -37,7 +37,7 @@ class Taken:
 
 
 def _read_info(directory: Path, size: int) -> Taken:
-    """From the notes that mariadb-backup writes last."""
+    """Reads the metadata that mariadb-backup writes last."""
     for path in (directory / "mariadb_backup_info", directory / "xtrabackup_info"):
         info = text_of(path)
         if place := re.search(r"^binlog_pos = filename '(.+?)', position '(\d+)'", info, re.MULTILINE):
@@ -64,9 +64,9 @@ def _pipe() -> Iterator[tuple[IO[bytes], IO[bytes]]]:
 def save(
     agent: Agent, tags: Sequence[str], is_ready: Callable[[], bool], attend: Callable[[int], None]
 ) -> Taken:
-    """A snapshot of the member's data. restic sees the end of its input only if all before it has succeeded.
+    """Streams the member's data into a snapshot. restic gets EOF only if every earlier stage succeeded.
 
-    is_ready: awaited while restic opens the repository. attend: is told the bytes so far; raises to give up.
+    is_ready: awaited while restic opens the repository. attend: gets the bytes so far; raises to abort.
     """
     config, spool = agent.config, agent.config.spool
     remove(spool / "lsn", spool / "target")
@@ -128,7 +128,7 @@ def _copy_fault(status: int, log: str, memory_mb: int) -> BackupError:
 
 
 def unpack(agent: Agent, backup: Backup, directory: Path, progress: Callable[[int], None]) -> None:
-    """The files of a backup, as mariadb-backup has copied them. progress: is told the bytes now and then."""
+    """Extracts a backup's files, unprepared. progress: called with the bytes so far."""
     spool = agent.config.spool
     with ExitStack() as stack:
         errors, log = (stack.enter_context((spool / name).open("wb")) for name in ("dump.err", "extract.err"))
@@ -148,21 +148,19 @@ def unpack(agent: Agent, backup: Backup, directory: Path, progress: Callable[[in
         while not wait_for(lambda: extract.poll() is not None, 15, 0.05):
             progress(bytes_read(extract.pid))
         wait_for(lambda: restic.poll() is not None and zstd.poll() is not None, 10, 0.02)
-    said, restic_said = text_of(spool / "extract.err"), text_of(spool / "dump.err")
-    if extract.returncode and re.search(r"space|errno: 28", said, re.IGNORECASE):
+    extract_errors, restic_errors = text_of(spool / "extract.err"), text_of(spool / "dump.err")
+    if extract.returncode and re.search(r"space|errno: 28", extract_errors, re.IGNORECASE):
         message = f"the volume of {agent.config.member} is full"
         raise NoSpaceError(message)
-    if restic.returncode == -9 or (restic.returncode and (restic_said or not extract.returncode)):
-        message = str(agent.repository.restic.fault(restic.returncode, restic_said))
+    if restic.returncode == -9 or (restic.returncode and (restic_errors or not extract.returncode)):
+        message = str(agent.repository.restic.fault(restic.returncode, restic_errors))
         raise (BackupError if restic.returncode == -9 else UnreadableError)(message)
     if extract.returncode or zstd.returncode:
-        raise UnreadableError(last_errors(said))
+        raise UnreadableError(last_errors(extract_errors))
 
 
 def prepare(directory: Path, memory_mb: int) -> None:
-    """Applies the redo log that was copied with the data. It reads the backup's own option file, and no
-    other.
-    """
+    """Applies the redo log that was copied with the data, using only the backup's own option file."""
     command = ["mariadb-backup", "--prepare", f"--target-dir={directory}"]
     done = subprocess.run(
         [*command, f"--use-memory={buffer_pool_mb(memory_mb)}M"],

@@ -19,7 +19,7 @@ _AS_MEMBER = Path(__file__).parents[1] / "as-member"
 
 
 def say(text: str) -> None:
-    """One line of the container's log, or of a job's output."""
+    """Prints one line to the container's log, or to a job's output."""
     print(f"galera-swarm: {text}", flush=True)
 
 
@@ -29,12 +29,12 @@ def now() -> int:
 
 
 def new_id() -> str:
-    """Eight random digits."""
+    """Eight random hex digits."""
     return secrets.token_hex(4)
 
 
 def wait_for(condition: Callable[[], object], seconds: float, every: float = 0.2) -> bool:
-    """Whether it came true in time."""
+    """Polls the condition, and returns whether it became true in time."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() >= deadline:
@@ -52,7 +52,7 @@ def text_of(path: Path) -> str:
 
 
 def note(path: Path, text: str, *, durably: bool = False) -> None:
-    """Replace a small file at once, since others read it meanwhile."""
+    """Replaces a small file atomically, since other processes read it concurrently."""
     draft = path.with_name(f"{path.name}.{new_id()}")
     try:
         with draft.open("w") as file:
@@ -70,14 +70,14 @@ def note(path: Path, text: str, *, durably: bool = False) -> None:
 
 
 def write_private(path: Path, text: str) -> None:
-    """A file with a password, for the server's user alone."""
+    """Writes a file with a password, readable only by the server's user."""
     with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
         file.write(text)
     shutil.chown(path, "mysql")
 
 
 def remove(*paths: Path) -> None:
-    """Files or trees, in this order, if they are there."""
+    """Removes files or trees in this order, if they exist."""
     for path in paths:
         if path.is_dir() and not path.is_symlink():
             shutil.rmtree(path, ignore_errors=True)
@@ -86,14 +86,14 @@ def remove(*paths: Path) -> None:
 
 
 def remove_if_empty(directory: Path) -> None:
-    """Leaves one that has anything in it."""
+    """Removes the directory unless it has content."""
     with suppress(OSError):
         directory.rmdir()
 
 
 @contextmanager
 def locked(path: Path, *, wait: bool = True) -> Iterator[bool]:
-    """Whether the lock is ours. It ends with the block, or with the process."""
+    """Takes a file lock for the block, and yields whether it succeeded."""
     with path.open("a") as file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
@@ -116,21 +116,21 @@ def is_locked(path: Path) -> bool:
 
 
 def widen(pipe: int) -> None:
-    """With the usual 64 KiB, the programs at a pipe's ends mostly wake each other."""
+    """Enlarges a pipe. With the default 64 KiB, the programs at its ends mostly wake each other."""
     if sys.platform == "linux":  # `backup-copy` imports this module on the workstation
         with suppress(OSError):
             fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, 1 << 20)
 
 
 def cores() -> int:
-    """That this process may use."""
+    """The number of cores that this process may use."""
     if sys.platform == "linux":
         return len(os.sched_getaffinity(0))
     return os.cpu_count() or 1
 
 
 def bytes_read(pid: int) -> int:
-    """By a process so far, from files, pipes and sockets."""
+    """The bytes that a process has read so far, from files, pipes and sockets."""
     with suppress(OSError):
         if match := re.search(r"rchar: (\d+)", text_of(Path(f"/proc/{pid}/io"))):
             return int(match[1])

@@ -1,4 +1,4 @@
-"""Row counts and checksums of all tables at one transaction, which a restore test has to arrive at."""
+"""Row counts and checksums of all tables at one transaction, which a restore test has to reproduce."""
 
 import json
 import secrets
@@ -26,10 +26,10 @@ _ATTEMPTS = 3
 
 @dataclass(frozen=True, kw_only=True)
 class Table:
-    """columns: those that are checksummed. has_history: system-versioned, by time.
+    """A table to compare. columns: the checksummed ones. has_history: system-versioned, by time.
 
-    has_rows: they are replicated and can be read at one transaction, as InnoDB's are. Of the others, views
-    and sequences among them, only the existence is compared. found: its count and checksum; empty if unknown.
+    has_rows: its rows are replicated and can be read in a snapshot, as InnoDB's are. For others, including
+    views and sequences, only existence is compared. found: its count and checksum; empty if unknown.
     """
 
     schema: str
@@ -45,10 +45,8 @@ class Table:
 
 @dataclass(frozen=True, kw_only=True)
 class Comparison:
-    """compared: how many tables have the same rows. skipped: those whose rows the cluster did not tell.
-
-    counted: those of the compared ones that were too large for a checksum.
-    """
+    """A passed comparison. compared: how many tables match. skipped: tables that the cluster could not read.
+    counted: compared tables that were too large for a checksum."""
 
     compared: int
     skipped: Sequence[str]
@@ -71,7 +69,7 @@ def _listed(server: Client) -> Rows:
 
 
 def _described(listed: Rows, columns: Rows) -> list[Table]:
-    """Joined here, since information_schema takes names that differ in case for the same."""
+    """Joins tables and columns in Python, since information_schema ignores the case of names."""
     stored: dict[tuple[str, str], list[str]] = {}
     by_transaction = set()
     for schema, table, column, generated, kind, expression in columns:
@@ -95,7 +93,7 @@ def _summing(index: int, table: Table) -> str:
     values = ", ".join(f"IFNULL(CRC32({identifier(column)}), '')" for column in table.columns)
     checksum = f"IFNULL(SUM(CRC32(CONCAT_WS(',', {values}))), 0)" if values else "0"
     history = " FOR SYSTEM_TIME ALL" if table.has_history else ""
-    # A DDL statement of the cluster ends the transaction that is in its way. The savepoint frees the table.
+    # A replicated DDL statement aborts a transaction that blocks it. The rollback releases the table's lock.
     return (
         f"SELECT {index}, @@in_transaction, COUNT(*), {checksum} FROM {table}{history}"
         " WHERE @@in_transaction; ROLLBACK TO SAVEPOINT unlocked;\n"
@@ -105,7 +103,7 @@ def _summing(index: int, table: Table) -> str:
 def _summed(
     server: Client, tables: Sequence[Table], seconds: float | None = None
 ) -> tuple[list[Table], dict[str, str]]:
-    """The tables with what was found in one snapshot, and that snapshot's place in the binary log."""
+    """The tables with their checksums from one snapshot, and that snapshot's binary log position."""
     statements = [
         f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0;",
         "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH"
@@ -123,9 +121,9 @@ def _summed(
 
 
 def record(member: Client, domain: int) -> tuple[str, Position]:
-    """The tables of a member as JSON, and the position at which they were so.
+    """A member's checksums as JSON, and the position at which they were taken.
 
-    Each time another table comes first, so that the time limit does not always leave the same ones out.
+    The first table is random, so that the time limit does not always leave out the same ones.
     """
     deadline, attempts = time.monotonic() + _ALL_SECONDS, []
     for _ in range(_ATTEMPTS):
@@ -156,7 +154,7 @@ def record(member: Client, domain: int) -> tuple[str, Position]:
 
 
 def _document(text: str) -> dict[str, Any]:
-    """Empty for the format of 0.2.0."""
+    """Parses the JSON of `record`; empty for the format of 0.2.0."""
     return dict(json.loads(text)) if text.startswith('{"format"') else {}
 
 
@@ -166,7 +164,7 @@ def sizes(text: str) -> dict[tuple[str, str], int]:
 
 
 def _recorded(text: str, there: Sequence[Table]) -> list[Table]:
-    """Earlier releases wrote a line with SCHEMA.TABLE and the number of rows for each table."""
+    """The recorded tables. Earlier releases wrote a line with SCHEMA.TABLE and the row count for each."""
     if document := _document(text):
         return [Table(**one) for one in document["tables"]]
     by_name = {f"{table.schema}.{table.name}": table for table in there}
@@ -216,7 +214,7 @@ def check_all(server: Client) -> int:
 
 
 def damage(checked: Rows) -> list[str]:
-    """From the rows of CHECK TABLE. An engine that cannot check says so in a note."""
+    """The errors among the rows of CHECK TABLE. An engine that cannot check only returns a note."""
     return [
         f"{table}: {text}"
         for table, _, kind, text in checked
@@ -225,9 +223,7 @@ def damage(checked: Rows) -> list[str]:
 
 
 def unreplicated(member: Client) -> Rows:
-    """Schema, name and engine of the tables whose rows stay on the member that wrote them, and are in no
-    backup.
-    """
+    """Schema, name and engine of the tables whose rows are neither replicated nor backed up."""
     mode = member.value("SELECT @@wsrep_mode").upper()
     # Any further column would make the server open every table.
     others = member.query(

@@ -25,7 +25,7 @@ _CATCH_UP_SECONDS = 900
 
 
 def take_when_free(agent: Agent) -> None:
-    """For the operator: one that is running already was begun before the operator asked."""
+    """Takes a backup for the operator, after any running one, which began before the request."""
     waits_for = ""
     while True:
         try:
@@ -40,7 +40,7 @@ def take_when_free(agent: Agent) -> None:
 
 
 def take(agent: Agent) -> None:
-    """Raises TakenError while another one runs. A failure is noted for `status`, and for the next member."""
+    """Takes a backup, or raises TakenError. A failure is recorded for `status` and the next member."""
     line = agent.notebook.read()["line"]
     with agent.notebook.claim("job"):
         try:
@@ -90,7 +90,7 @@ def _back_up(agent: Agent) -> None:
 
 
 def _known_foreign(agent: Agent, line: timeline.Timeline) -> tuple[Gtid, ...]:
-    """How far this member is in foreign domains, at least."""
+    """A lower bound of this member's position in foreign domains."""
     found: list[Gtid] = []
     for member in agent.cluster.others():
         with suppress(SqlError):
@@ -104,7 +104,7 @@ def _known_foreign(agent: Agent, line: timeline.Timeline) -> tuple[Gtid, ...]:
 
 
 def _state(file: Path, offset: int, known: Sequence[Gtid]) -> list[Gtid]:
-    """The GTIDs of a backup. `known` counts in the domains of which the member has logged nothing.
+    """A backup's GTIDs. `known` applies in the domains in which the member has logged nothing.
 
     After an SST its log does not list them. After a restore it may list another stack's, as of the backup.
     """
@@ -126,7 +126,8 @@ def _state(file: Path, offset: int, known: Sequence[Gtid]) -> list[Gtid]:
 def _complete(
     agent: Agent, name: str, line: timeline.Timeline, taken: stream.Taken, state: Sequence[Gtid]
 ) -> None:
-    """A snapshot of its own: to add tags would need the exclusive lock, which any dead lock keeps from us."""
+    """Saves the `end` snapshot. Adding tags instead would need the exclusive lock, which stale locks
+    block."""
     gtid = position_of(state).get(line.domain, "")
     tags = [
         "end",
@@ -137,7 +138,7 @@ def _complete(
         f"size={taken.size}",
         *foreign_tags(without(state, line.domain, line.local)),
     ]
-    with suppress(SqlError):  # the member has ended since
+    with suppress(SqlError):  # the member may have stopped since
         tags += timeline.place_tags(agent)
     agent.repository.save_text("end", "\n".join(tags), tags)
     say(f"the backup of {agent.config.member} at {gtid or 'an unknown position'} is in the repository")
@@ -148,11 +149,11 @@ def _complete(
 
 
 def _make_room(agent: Agent) -> None:
-    """What a failed backup has uploaded belongs to no snapshot, and may be what fills the disk."""
+    """Prunes after a failure or on a full disk: a failed backup's uploads belong to no snapshot."""
 
     def shortage() -> str:
-        percent, words = room_left(agent.notebook.read(), now())
-        return words if percent < agent.config.free_percent else ""
+        percent, advice = room_left(agent.notebook.read(), now())
+        return advice if percent < agent.config.free_percent else ""
 
     notes = agent.notebook.read()
     is_short = room_left(notes, now())[0] < agent.config.free_percent
@@ -167,17 +168,17 @@ def _make_room(agent: Agent) -> None:
 
 @contextmanager
 def _clients_away(agent: Agent) -> Iterator[None]:
-    """The member hands its clients over while the wish is repeated, and takes them back (member/beside)."""
-    wish, over = agent.config.backup_dir / "wish", threading.Event()
+    """Keeps the member's clients drained during the block, by refreshing a request (member/beside)."""
+    request, over = agent.config.backup_dir / "wish", threading.Event()
 
     def repeat() -> None:
         while not over.wait(10):
             with suppress(OSError):
-                note(wish, str(now()))
+                note(request, str(now()))
 
-    wish.parent.mkdir(exist_ok=True)
-    (wish.parent / "aside").unlink(missing_ok=True)
-    note(wish, str(now()))
+    request.parent.mkdir(exist_ok=True)
+    (request.parent / "aside").unlink(missing_ok=True)
+    note(request, str(now()))
     repeater = threading.Thread(target=repeat, daemon=True)
     repeater.start()
     try:
@@ -185,17 +186,16 @@ def _clients_away(agent: Agent) -> Iterator[None]:
     finally:
         over.set()
         repeater.join()
-        wish.unlink(missing_ok=True)
+        request.unlink(missing_ok=True)
 
 
 class _Progress:
-    """restic retries each refused upload for a quarter of an hour, and meanwhile the member has
-    no clients.
-    """
+    """Reports progress, and aborts a stuck backup: restic would retry each upload for a quarter of an hour
+    while the member serves no clients."""
 
     def __init__(self, agent: Agent) -> None:
         self._agent, self._size = agent, -1
-        self._moved = self._told = time.monotonic()
+        self._moved = self._reported_at = time.monotonic()
 
     def __call__(self, size: int) -> None:
         config, moment = self._agent.config, time.monotonic()
@@ -206,25 +206,25 @@ class _Progress:
                 f"the backup repository has taken nothing for {config.stream_seconds} s; is its disk full?"
             )
             raise BackupError(message)
-        if moment - self._told >= 10:
-            self._told = moment
+        if moment - self._reported_at >= 10:
+            self._reported_at = moment
             say(f"{size >> 20} MiB so far")
             with suppress(SqlError):
-                percent, words = room_left(self._agent.notebook.read(), now())
+                percent, advice = room_left(self._agent.notebook.read(), now())
                 if percent < config.free_percent:
-                    raise BackupError(words)
+                    raise BackupError(advice)
 
 
 def _await_synced(agent: Agent) -> None:
-    """What it could not apply meanwhile comes before its clients. A dead member is not waited for."""
-    silent = 0
+    """Waits until the member has caught up, before its clients return. Gives up on a dead member."""
+    unanswered = 0
 
     def is_over() -> bool:
-        nonlocal silent
+        nonlocal unanswered
         try:
-            state, silent = agent.cluster.own.status("wsrep_local_state_comment"), 0
+            state, unanswered = agent.cluster.own.status("wsrep_local_state_comment"), 0
         except SqlError:
-            state, silent = "", silent + 1
-        return state == "Synced" or silent >= 5
+            state, unanswered = "", unanswered + 1
+        return state == "Synced" or unanswered >= 5
 
     wait_for(is_over, _CATCH_UP_SECONDS, 1)

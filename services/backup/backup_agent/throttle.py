@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from .sql import Client, SqlError
 
-#: Per second: from these on the member counts as fully loaded, and below a quarter of them as idle.
+#: Rates per second at which the member counts as fully loaded. Below a quarter of them it is idle.
 _COMMITS, _STATEMENTS = 100, 400
 _LOAD = """SELECT SUM(IF(variable_name = 'WSREP_LAST_COMMITTED', variable_value, 0)),
     SUM(IF(variable_name = 'QUESTIONS', variable_value, 0)),
@@ -21,7 +21,7 @@ _SAMPLE_SECONDS = 3
 
 
 def share_of_time(load: float, cores: int) -> float:
-    """For which a test may run. load: 1 for a busy member. A test keeps about two cores busy."""
+    """The share of time that a test may run. load: 1 for a busy member. A test uses about two cores."""
     least = min(cores / 20, 0.5)
     return min(1, max(least, 1 - (load - 0.25) / 0.75))
 
@@ -34,7 +34,7 @@ class Throttle:
         self._next, self._last = 0.0, list[float]()
 
     def share(self) -> float:
-        """Of the time, for which the test may run now."""
+        """The share of time that the test may run now."""
         if (now := time.monotonic()) >= self._next:
             self._next = now + (_SAMPLE_SECONDS if self._last else 0.5)
             with suppress(SqlError):

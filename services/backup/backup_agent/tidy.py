@@ -1,4 +1,4 @@
-"""Removes what the retention policy no longer wants, and frees its space."""
+"""Removes the snapshots that the retention policy has expired, and prunes their data."""
 
 import re
 import time
@@ -9,9 +9,9 @@ from .catalogue import parse_keep
 from .retention import expired
 from .system import now
 
-#: In the spool: a backup has succeeded since the repository was tidied.
+#: A file in the spool: a backup has succeeded since the last cleanup.
 UNTIDY = "untidy"
-#: Seconds for which the archive may have to wait for the lock, unless a run without repacking is slow, too.
+#: How long one prune may keep the archive waiting for the lock, unless even an empty prune is slow.
 _PORTION_SECONDS = 30
 _IDS_AT_ONCE = 500
 
@@ -19,30 +19,29 @@ _IDS_AT_ONCE = 500
 def tidy(
     agent: Agent, *, before_backup: bool = False, must_yield: Callable[[], bool] = lambda: False
 ) -> bool:
-    """Whether it is finished. before_backup: brief, and without repacking, which takes space before it frees
-    any.
+    """Cleans up, and returns whether it finished. before_backup: skip repacking, which needs space first.
 
-    Repacking takes hours in a large repository, and nobody else writes meanwhile. So it goes in portions.
+    Repacking a large repository takes hours and blocks all writers, so it is done in portions.
     """
     repository, patience = agent.repository, 10 if before_backup else 30
     catalogue, since = repository.catalogue(), agent.notebook.read()["born"].at
     running_from = now() if before_backup else max((one.at for one in catalogue.backups), default=0)
     keep = parse_keep(agent.config.keep)
     gone = expired(catalogue, keep, now=now(), since=since, running_from=running_from)
-    # A backup goes before its parts: without its end it would count as one that was never finished.
+    # A backup is forgotten before its parts, since without its `end` it would count as unfinished.
     ids = sorted(gone, key={part.id for part in catalogue.parts}.__contains__)
     for start in range(0, len(ids), _IDS_AT_ONCE):
         repository.exclusively("forget", *ids[start : start + _IDS_AT_ONCE], seconds=patience)
 
     def prune(mib: int) -> tuple[str, float]:
         began = time.monotonic()
-        said = repository.exclusively("prune", f"--max-repack-size={mib}M", seconds=patience)
-        return said, time.monotonic() - began
+        output = repository.exclusively("prune", f"--max-repack-size={mib}M", seconds=patience)
+        return output, time.monotonic() - began
 
     portion, fixed = 0 if before_backup else 256, None
     while True:
-        said, took = prune(portion)
-        if before_backup or not has_more_to_prune(said):
+        output, took = prune(portion)
+        if before_backup or not has_more_to_prune(output):
             return True
         time.sleep(max(_PORTION_SECONDS, took))  # the archive has the repository for half of the time
         if must_yield():
@@ -60,8 +59,8 @@ def next_portion(mib: int, took: float, fixed: float = 0) -> int:
     return mib * 2 if repacking < wanted / 2 else mib
 
 
-def has_more_to_prune(said: str) -> bool:
-    """More is unused than the 5 % that restic leaves by itself. `restic prune` has no JSON output."""
-    repacked = re.search(r"^to repack: +(\d+)", said, re.MULTILINE)
-    unused = re.search(r"^unused size after prune:.*\(([\d.]+)%", said, re.MULTILINE)
+def has_more_to_prune(output: str) -> bool:
+    """Whether more than restic's default of 5 % is unused. `restic prune` has no JSON output."""
+    repacked = re.search(r"^to repack: +(\d+)", output, re.MULTILINE)
+    unused = re.search(r"^unused size after prune:.*\(([\d.]+)%", output, re.MULTILINE)
     return bool(repacked and unused and int(repacked[1]) > 0 and float(unused[1]) > 5)

@@ -1,12 +1,14 @@
-"""The GTID timeline: within one, a GTID is one transaction. Its name is ID.DOMAIN[.MEMBER@START].SWITCH.
+"""The GTID timeline, within which a GTID is unique. Its name is ID.DOMAIN[.MEMBER@START].SWITCH.
 
-A restored cluster begins a new timeline. So does one that went on from before something in the repository:
-after all members crashed and the newest data was lost, the archive would bring it back among what came later.
-So each snapshot is tagged with Galera's seqno and the last point of the lineage (services/galera/lineage.sh).
+A restored cluster starts a new timeline. So does a cluster that was bootstrapped from before something in the
+repository, as when all members crash and lose the newest data: a replay would otherwise mix the lost
+transactions with later ones. To detect that, each snapshot is tagged with Galera's seqno and the last point
+of the lineage (services/galera/lineage.sh).
 
-After such a crash members may also give one transaction different numbers. They are then brought together in
-a new timeline, which costs a backup. Until then each member's snapshots are in a timeline of its own.
-SWITCH changes whenever backups are switched on: nothing was logged while they were off.
+After such a crash, members may also give one transaction different GTIDs. They are then aligned in a new
+timeline, which costs a backup. Until then, each member's snapshots have their own timeline.
+
+SWITCH changes whenever backups are enabled, since nothing was logged while they were off.
 """
 
 import hashlib
@@ -23,9 +25,9 @@ from .schedule import Note, Notes
 from .sql import Client, SqlError, literal
 from .system import new_id, note, now, say, server_version, text_of
 
-#: Seconds that a timeline lasts at least if members only number differently; twice as long each time.
+#: The minimum age of a timeline before members are aligned again, in seconds; doubles each time.
 _PACE = 3600
-#: Seconds after which such timelines no longer count.
+#: Seconds after which earlier alignments are forgotten.
 _MEMORY = 30 * 86400
 _BY_OWN_LOG = (
     "a backup is rolled forward only by its own member's binary log, and only until that member restarts"
@@ -34,7 +36,7 @@ _BY_OWN_LOG = (
 
 @dataclass(frozen=True, kw_only=True)
 class Timeline:
-    """domain: of the cluster's transactions. local: of what a member writes for itself alone."""
+    """A timeline. domain: of the cluster's transactions. local: of a member's unreplicated writes."""
 
     name: str
     domain: int
@@ -46,7 +48,7 @@ def _switch(config: Config) -> str:
 
 
 def noted_as(config: Config, identity: str) -> str:
-    """A timeline as all agents can compare it: without the domain and the member."""
+    """A timeline's name in the form that all agents share: without the domain and the member."""
     return f"{identity}.{_switch(config)}"
 
 
@@ -63,7 +65,7 @@ def has_left(catalogue: Catalogue, line: str, lineage: str) -> bool:
 
 
 def place_tags(agent: Agent) -> list[str]:
-    """How far the cluster is by now, at least."""
+    """Tags for the cluster's current seqno and lineage point."""
     seqno, lineage = agent.cluster.own.status("wsrep_last_committed"), _lineage(agent.config)
     return [f"seqno={int(seqno)}", f"point={lineage.rpartition('/')[2]}"]
 
@@ -83,7 +85,7 @@ def present(agent: Agent, notes: Notes) -> Timeline:
 
 
 def checked(agent: Agent, notes: Notes) -> Timeline:
-    """The same, after beginning a new one if it has to be."""
+    """The current timeline, after starting a new one if necessary."""
     timeline = present(agent, notes)
     seen, lineage = agent.config.spool / "history", _lineage(agent.config)
     numbering = Numbering(agent, notes, timeline.domain)
@@ -96,7 +98,7 @@ def checked(agent: Agent, notes: Notes) -> Timeline:
 
 
 def _own_numbers(agent: Agent) -> str:
-    """A member that restarts may have received another one's data, and with it that one's numbers."""
+    """MEMBER@START. A member that restarts may have received another's data, and with it its GTIDs."""
     path, started = agent.config.backup_dir / "since", now() - int(agent.cluster.own.status("Uptime"))
     if abs(started - int(text_of(path) or 0)) > 3:
         path.parent.mkdir(exist_ok=True)
@@ -105,7 +107,7 @@ def _own_numbers(agent: Agent) -> str:
 
 
 class Numbering:
-    """Compares the members' numbers, and begins timelines."""
+    """Compares the members' GTID numbers, and starts new timelines."""
 
     def __init__(self, agent: Agent, notes: Notes, domain: int) -> None:
         self._agent, self._notes, self._domain = agent, notes, domain
@@ -115,7 +117,7 @@ class Numbering:
         """The MariaDB version that does not pass a session's number on to the others (MDEV-32633)."""
 
     def reconcile(self) -> bool:
-        """Brings members together that number differently. Whether the notebook has changed."""
+        """Aligns members whose GTIDs differ. Returns whether the notebook has changed."""
         apart, began = self._notes["apart"], self._notes["line"].at
         if max(began, apart.at) >= now() - _PACE:
             return False
@@ -144,7 +146,7 @@ class Numbering:
         return True
 
     def begin_timeline(self, reason: str, *, are_alike: bool = False) -> None:
-        """Of several agents, one does it. Before that, all members go on from a number that none has used."""
+        """Moves all members to an unused number and starts a timeline. Of concurrent agents, one succeeds."""
         if not are_alike and self._useless != server_version():
             highest = max((self._number(one) or 0 for one in self._agent.cluster.everybody()), default=0)
             self._write(
@@ -183,11 +185,10 @@ class Numbering:
         self._agent.cluster.anywhere(statements, only=lambda member: member.is_synced())
 
     def _differs(self, writes: int) -> bool | None:
-        """None if not all members can tell. writes: comparisons with a write each; 0 for those only on
-        suspicion.
+        """Whether members' GTIDs differ; None if not all can be compared.
 
-        A transaction counts as committed before it is in the binary log, so on a slow disk a log's end is
-        late. Right after a write through the same member it is not.
+        writes: the number of comparisons that write first; with 0, these run only if a plain read differs. A
+        commit precedes its binary log entry, so on a slow disk a log lags, except right after a local write.
         """
         found: bool | None = False
         for other in self._agent.cluster.others():
@@ -196,14 +197,14 @@ class Numbering:
                     continue
                 if any(
                     self._is_apart(other, step=1) for _ in range(writes or 10)
-                ):  # others' writes can hide it
+                ):  # concurrent writes can hide a difference
                     return True
             except BackupError:
                 found = None
         return found
 
     def _is_apart(self, other: Client, *, step: int) -> bool:
-        """Whether its number is not between two of ours, from before and after."""
+        """Whether the other member's number falls outside two of ours, read before and after it."""
         own = self._agent.cluster.own
         before, theirs, after = (self._number(one, write=bool(step)) for one in (own, other, own))
         if before is None or theirs is None or after is None:

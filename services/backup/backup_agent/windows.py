@@ -1,7 +1,7 @@
-"""How far restore tests have proven the archived binary log.
+"""How far restore tests have verified the archived binary log.
 
 A backup's window is the log from it to the checksums of the next backup of its timeline, or else as far as
-the log goes. A restore test stores a `proof` for each window that it enters (catalogue.py).
+the log goes. A restore test stores a `proof` snapshot for each window that it enters (catalogue.py).
 """
 
 from typing import NamedTuple
@@ -11,10 +11,8 @@ from .plan import Target, shortfall, walk
 
 
 class Reach(NamedTuple):
-    """Times. restorable: `archived`, unless a test has failed before it. proven: 0 if never tested.
-
-    failed: why the backup's own window failed its test. is_partial: that test left tables out.
-    """
+    """How far a backup leads, as times. restorable: `archived`, unless a test failed earlier. proven: how far
+    tests got, or 0. failed: why its own window failed. is_partial: that test left tables out."""
 
     archived: int
     restorable: int
@@ -41,35 +39,37 @@ def successor(catalogue: Catalogue, backup: Backup) -> Backup | None:
 
 
 def is_proven(catalogue: Catalogue, backup: Backup) -> bool:
-    """Whether its whole window has been replayed. An empty one needs no test."""
-    proof, following = catalogue.proof_of(backup), successor(catalogue, backup)
-    if proof and proof.failed:
+    """Whether a test has replayed the backup's whole window. An empty window needs no test."""
+    result, following = catalogue.test_result_of(backup), successor(catalogue, backup)
+    if result and result.failed:
         return False
     if following:  # only a test that came after the next backup can have compared with it
         end = checksummed(catalogue, following).gtid or following.gtid
-        return bool(proof and proof.gtid and proof.gtid.number >= end.number and proof.until >= following.at)
-    return ((proof and proof.gtid) or backup.gtid).number >= walk(catalogue, backup).reached.number
+        return bool(
+            result and result.gtid and result.gtid.number >= end.number and result.until >= following.at
+        )
+    return ((result and result.gtid) or backup.gtid).number >= walk(catalogue, backup).reached.number
 
 
 def is_open(catalogue: Catalogue, backup: Backup) -> bool:
-    """Whether its window still awaits a test. After a final failure it is tested only on request."""
-    proof = catalogue.proof_of(backup)
-    return not (proof and proof.failed and not proof.is_retried) and not is_proven(catalogue, backup)
+    """Whether the backup's window still needs a test. After a final failure it is tested only on request."""
+    result = catalogue.test_result_of(backup)
+    return not (result and result.failed and not result.is_retried) and not is_proven(catalogue, backup)
 
 
 def reaches(catalogue: Catalogue) -> dict[str, Reach]:
-    """By the ID of each backup. Its log goes on through the windows of later ones."""
+    """Each backup's Reach, by its ID. A backup's log continues through the windows of later ones."""
     found: dict[str, Reach] = {}
     for backup in reversed(catalogue.backups):
-        proof, following = catalogue.proof_of(backup), successor(catalogue, backup)
+        result, following = catalogue.test_result_of(backup), successor(catalogue, backup)
         archived = restorable = walk(catalogue, backup).until
-        proven, failed = (proof.until, proof.failed) if proof else (0, "")
+        proven, failed = (result.until, result.failed) if result else (0, "")
         if failed:
             restorable = proven
         elif following and (later := found[following.id]).restorable:
             restorable = later.restorable if later.restorable < later.archived else archived
             proven = max(proven, later.proven) if is_proven(catalogue, backup) else proven
-        # A proof outlives the logs that it is about.
+        # A test's result outlives the logs that it covers.
         restorable, proven = min(restorable, archived), min(proven, archived)
-        found[backup.id] = Reach(archived, restorable, proven, failed, bool(proof and proof.is_partial))
+        found[backup.id] = Reach(archived, restorable, proven, failed, bool(result and result.is_partial))
     return found

@@ -17,7 +17,7 @@ from .sql import Connection, rows
 
 #: The longest that a member waits for its snapshot while it holds up commits.
 HOLD_SECONDS = 0.3
-#: For a member that lags to reach the position. Nothing is held up meanwhile.
+#: How long a lagging member may take to reach the position. Nothing is blocked meanwhile.
 REACH_SECONDS = 20
 
 
@@ -84,7 +84,7 @@ def _wait_until(condition: str, seconds: float = REACH_SECONDS) -> str:
 
 
 def _lock(member: Sessions, gate: str) -> bool:
-    """Whether somebody in the server will release it. Otherwise the marker must not be sent."""
+    """Takes the lock. Returns whether its release is arranged; otherwise the marker must not be sent."""
     are_ready = f"{_is_busy(member.reader)} AND {_is_busy(member.control)}"
     rows(member.holder, f"BACKUP LOCK {gate}")
     return bool(
@@ -93,7 +93,7 @@ def _lock(member: Sessions, gate: str) -> bool:
 
 
 def _snapshot(reader: Connection, is_held: str) -> int | None:
-    """None unless the marker was waiting both before and after the snapshot was opened."""
+    """Opens a snapshot and returns its position; None unless the marker waited both before and after."""
     statement = f"""BEGIN NOT ATOMIC
         DECLARE seqno BIGINT;
         {_wait_until(is_held)};
@@ -117,5 +117,5 @@ def _release(member: Sessions, is_held: str) -> None:
     try:
         rows(member.control, statement)
     except MySQLError:
-        member.holder.close()  # somebody has killed the statement before it could
+        member.holder.close()  # the releasing statement was killed before it could
         raise

@@ -13,7 +13,7 @@ from .sql import Connection, identifier, rows
 #: A checksum for each schema object and account. It leaves out what differs between healthy members:
 #: AUTO_INCREMENT counters, statistics, creation times, the status of events, grantors and salted hashes.
 _CATALOG = Path(__file__).with_name("catalog.sql")
-#: Whatever the user's option file says, the same rows give the same text, and no limit ends a long read.
+#: Settings under which equal rows give equal text and no limit ends a read, whatever the user's options.
 SESSION = """SET SESSION autocommit = 1, wsrep_sync_wait = 0, sql_mode = '', time_zone = '+00:00',
     sql_select_limit = 18446744073709551615, sql_big_selects = 1, max_statement_time = 0,
     lock_wait_timeout = 10, wait_timeout = 86400, idle_transaction_timeout = 0,
@@ -27,7 +27,7 @@ _ABORTED, _TRIES = (1213, 1317), 20
 _USER_DATABASES = "BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
 #: Hashed one by one, since together they may exceed max_allowed_packet.
 _LARGE = ("blob", "text", "geometry", "point", "linestring", "polygon", "geometrycollection")
-#: Each member of a cluster counts by itself.
+#: Columns of a sequence that each member advances independently.
 _SEQUENCE_COUNTERS = ("next_not_cached_value", "cycle_count")
 
 

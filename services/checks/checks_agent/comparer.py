@@ -25,12 +25,12 @@ _QUIET_FAILURES = 3
 _LEAST_REST_SECONDS = 5.0
 #: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
 _MOST_SCHEMA_WORK_SECONDS = 30.0
-#: For one answer: a table without a primary key is read in one statement.
+#: The timeout for one query. A table without a primary key is read in one statement.
 _ANSWER_SECONDS = 6 * 3600
 
 
 class Comparer:
-    """failure: why the last turns did not complete."""
+    """Runs the comparisons in turns. failure: why the last turns did not complete."""
 
     def __init__(self, login: Login) -> None:
         self._login = login
@@ -64,7 +64,7 @@ class Comparer:
         return _LEAST_REST_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
-        """Not beside an SST or a backup, and not between releases, which describe an object differently."""
+        """False during an SST or a backup, and with mixed releases, which describe objects differently."""
         members = samples.values()
         if len({one.version for one in members}) > 1:
             self.failure = "the members run different releases"
@@ -72,7 +72,7 @@ class Comparer:
         return len(members) > 1 and all(one.is_synced and one.cluster_size == len(members) for one in members)
 
     def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> int:
-        """Returns the number of DDL statements that it has sent itself."""
+        """Runs one comparison, and returns the number of DDL statements that it sent itself."""
 
         def connect(name: str) -> Connection:
             connection = self._login.connect(samples[name].address, _ANSWER_SECONDS)

@@ -31,7 +31,7 @@ class Agent:
         self.report = Report(started=time.time())
 
     def keep_sampling(self) -> None:
-        """Writes the report after each sample."""
+        """Samples the members forever, and writes the report after each sample."""
         sampler, writes, reached = Sampler(self._login), WriteCheck(self._probe), time.monotonic()
         while True:
             self.samples = sampler.sample()
@@ -54,7 +54,7 @@ class Agent:
             time.sleep(_SAMPLE_SECONDS if self.samples else 0.5)
 
     def keep_comparing(self) -> None:
-        """Stands back while writes are blocked. An unexpected error is reported, and ends nothing else."""
+        """Compares forever, except while writes are blocked. Unexpected errors are only reported."""
         while True:
             try:
                 rest = self._comparer.turn({} if self.report.blockage else self.samples)

@@ -62,7 +62,7 @@ class Progress:
 
 
 class RowCheck:
-    """stored: what `as_json` returned earlier."""
+    """The row comparison. stored: what `as_json` returned earlier."""
 
     def __init__(self, stored: str | None) -> None:
         found = json.loads(stored or "{}")
@@ -72,12 +72,12 @@ class RowCheck:
         self._members: set[str] = set()
 
     def as_json(self) -> str:
-        """The progress."""
+        """The progress, as JSON."""
         return json.dumps(asdict(self._progress))
 
     @property
     def _differences(self) -> dict[str, tuple[list[str], str]]:
-        """Those of the present members. An absent member's are kept for its return."""
+        """The differences of present members. An absent member's are kept for its return."""
         return {name: one for name, one in self._progress.differences.items() if self._members & {*one[0]}}
 
     @property
@@ -106,7 +106,7 @@ class RowCheck:
         return bool(self._pass or self._extra)
 
     def recheck_differences(self) -> None:
-        """So that a repair is noticed."""
+        """Queues the differing tables again, so that a repair is noticed."""
         queued = {one.name for one in self._extra}
         differences = self._differences
         self._extra.extend(Job(name, after) for name, (_, after) in differences.items() if name not in queued)

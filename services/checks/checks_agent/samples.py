@@ -74,10 +74,10 @@ class Sampler:
         self._positions: dict[str, int] = {}
         self._peers: set[str] = set()
         self.failure = ""
-        """Why the last member that could not be sampled could not."""
+        """Why the last failed sample failed."""
 
     def sample(self) -> dict[str, Sample]:
-        """By member. Docker's DNS can lose names, so the addresses that the members list count too."""
+        """Samples every member. Docker's DNS can lose names, so the addresses that members list count too."""
         addresses, self._peers = {*self._sessions, *self._peers}, set()
         self.failure = "no member is in a Primary component"
         try:

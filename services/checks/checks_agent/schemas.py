@@ -10,7 +10,7 @@ from .report import Compared
 from .sql import Connection, identifier, on_each, rows
 from .verdict import Observation
 
-#: DDL between the members' readings looks like a difference. Only what stays the same this often is one.
+#: DDL between two readings looks like a difference, so a difference must be seen this many times.
 _CONFIRMATIONS = 6
 #: InnoDB gives a table a new id when it is emptied or rebuilt, and moves the id when it is renamed.
 #: The name of a partition goes on after a hash sign, CHAR(35).
@@ -21,10 +21,8 @@ _IDS = f"""SELECT {_DECODED.format("SUBSTRING_INDEX(name, '/', 1)")},
 
 
 class SchemaCheck:
-    """tables: those whose rows Galera replicates, and whose definition is the same on all members.
-
-    waited: seconds that it has paused between readings.
-    """
+    """The schema comparison. tables: those with replicated rows and the same definition on all members.
+    waited: seconds spent pausing between readings."""
 
     def __init__(self) -> None:
         self.result = Compared()

@@ -16,7 +16,7 @@ else:
     Connection = pymysql.Connection
 
 TABLE = "mysql.galera_swarm_checks"
-#: It answers when clients have used up their connections (services/galera/flavor.sh).
+#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
 _EXTRA_PORT = 3316
 _SESSION = "SET SESSION wsrep_sync_wait = 0, sql_mode = '', sql_select_limit = DEFAULT, sql_big_selects = 1"
 S = TypeVar("S")

@@ -27,7 +27,7 @@ class Observation:
 
     @property
     def failure(self) -> str:
-        """Why it tells nothing; empty if it does. Row counts that differ are enough."""
+        """Why the observation is inconclusive; empty if it is not. Differing row counts are conclusive."""
         counts = {one.rows for one in self.readings.values()}
         if None not in counts and len(counts) > 1:
             return ""

@@ -25,7 +25,7 @@ _VALUES = re.compile(r"""(?i)['"]|/\*|--\s|#|\b(VALUES?|0x\w+|\d{6,})\b""")
 
 @dataclass
 class Probe:
-    """A write of the agent's. since: the first of the attempts that have not committed."""
+    """A test write by the agent. since: the first of the attempts that have not committed."""
 
     since: float
     thread: Thread | None = None
@@ -43,7 +43,7 @@ class WriteCheck:
         self._last: Blockage | None = None
 
     def judge(self, samples: Mapping[str, Sample]) -> Blockage | None:
-        """Takes the next samples."""
+        """Takes the next samples, and returns the blockage if there is one."""
         self._history = {name: self._history.get(name, deque()) for name in samples}
         self._probes = {name: one for name, one in self._probes.items() if name in samples}
         newest = max((one.position for one in samples.values()), default=0)

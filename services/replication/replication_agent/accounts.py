@@ -18,13 +18,13 @@ _PLUGINS = {
     "ed25519": "auth_ed25519",
     "parsec": "auth_parsec",
 }
-#: A lost connection, a member that is not Primary, and an aborted statement say nothing about an account.
+#: Errors that are not about the account: a lost connection, a non-Primary member, an aborted statement.
 _TRANSIENT = (0, 1047, 1053, 1205, 1213, 1290, 1317, 1927, 2006, 2013)
 
 
 @dataclass(frozen=True)
 class Accounts:
-    """copied: the next run's `ours`. skipped: the reason for each account that is missing or incomplete."""
+    """A sync's result. copied: the next run's `ours`. skipped: why each account is missing or incomplete."""
 
     copied: list[str]
     skipped: dict[str, str]
@@ -148,14 +148,14 @@ def by_writer_role(
 
 
 def _with_roles(account: Account, managed: Collection[str]) -> Account:
-    """Without the roles that are not copied."""
+    """The account without the roles that are not copied."""
     roles = frozenset(one for one in account.roles if one[0] in managed)
     is_held = any(role == account.default_role for role, _ in roles)
     return replace(account, roles=roles, default_role=account.default_role if is_held else "")
 
 
 def _grantable(account: Account, present: Account | None, is_there: Callable[[Grant], bool]) -> Account:
-    """Without privileges on objects that the cluster lacks so far, which GRANT would refuse."""
+    """The account without privileges on objects that the cluster still lacks, which GRANT would refuse."""
     held = present.privileges if present else frozenset()
     privileges = frozenset(one for one in account.privileges if one in held or is_there(one))
     return replace(account, privileges=privileges)
@@ -201,15 +201,15 @@ def _install_plugins(member: Server, accounts: Iterable[Account]) -> None:
 
 
 def _run(member: Server, statements: Iterable[str]) -> str:
-    """Runs all that the member accepts; returns why it refused the first of the others."""
+    """Runs every statement that the member accepts; returns the error of the first that it refuses."""
     failures = []
     for statement in statements:
         try:
             member.rows(statement)
         except SqlError as exc:
             # The server's message may quote a part of the statement.
-            said = f"error {exc.code}" if " IDENTIFIED " in statement else str(exc)
-            text = f"{' '.join(statement.split()[:2]).rstrip(',')} failed on the cluster: {said}"
+            reason = f"error {exc.code}" if " IDENTIFIED " in statement else str(exc)
+            text = f"{' '.join(statement.split()[:2]).rstrip(',')} failed on the cluster: {reason}"
             if exc.code in _TRANSIENT:
                 raise SqlError(text, exc.code) from None
             failures.append(text)

@@ -76,12 +76,12 @@ class Account:
 
     @property
     def quoted(self) -> str:
-        """For SQL."""
+        """The name, quoted for SQL."""
         return "@".join(identifier(part) for part in (self.user, self.host) if part)
 
 
 def shown(name: Name) -> str:
-    """As in messages and in the agent's state."""
+    """The name as it appears in messages and in the agent's state."""
     return "@".join(name) if name[1] else name[0]
 
 
@@ -94,7 +94,7 @@ def mariadb_host(host: str) -> str:
 
 
 def is_host_name(host: str) -> bool:
-    """Whether only name resolution could match it, which is off on members."""
+    """Whether only name resolution, which is off on members, could match the host."""
     return host != "localhost" and ":" not in host and re.search("[a-z]", host, re.IGNORECASE) is not None
 
 
@@ -114,20 +114,20 @@ def translated(grants: Collection[Grant], known: Collection[str], *, split_super
 
 
 def creation(account: Account, literal: Callable[[object], str]) -> str:
-    """The statement that creates it without privileges."""
+    """The statement that creates the account without privileges."""
     if not account.host:
         return f"CREATE ROLE {account.quoted}"
     return f"CREATE USER {account.quoted} {_clauses(account.credentials, literal)}"
 
 
 def created(account: Account) -> Account:
-    """What `creation` leaves."""
+    """The account as `creation` leaves it."""
     credentials = replace(account.credentials, is_expired=False)
     return Account(user=account.user, host=account.host, credentials=credentials)
 
 
 def changes(old: Account, new: Account, literal: Callable[[object], str]) -> Iterator[str]:
-    """The statements that turn one into the other; none if they are equal."""
+    """The statements that turn the old account into the new; none if they are equal."""
     who = new.quoted
     if old.credentials != new.credentials:
         yield f"ALTER USER {who} {_clauses(new.credentials, literal)}"

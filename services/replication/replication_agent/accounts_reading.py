@@ -67,7 +67,7 @@ def read_mariadb(server: Server, known: Collection[str], *, split_super: bool = 
 
 
 def read_mysql(server: Server, known: Collection[str]) -> Listing:
-    """All accounts but the system's. One that is granted to others becomes a role too."""
+    """All accounts but the system's. An account that is granted to others also becomes a role."""
     users = list(_users(server, lambda name: "@".join(map(identifier, name))))
     mandatory = _mandatory_roles(server.variables.get("mandatory_roles", ""))
     granted = {role for _, _, grants in users for role in grants.roles} | mandatory

@@ -33,7 +33,7 @@ def after_cutover(member: Server, state: State) -> Report:
 
 
 def _token(member: Server) -> str:
-    """Left by the standby that has made this cluster read-only."""
+    """The token that the standby left when it made this cluster read-only."""
     return (read_pairs(member, READ_ONLY) or {}).get("token", "")
 
 
@@ -66,7 +66,7 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
             state="refused", source=source.name, problems=[*dangers, *problems], checked=time.time()
         )
     state.set(
-        # An earlier source's accounts stay. Those that the successor had copied from here are now its.
+        # An earlier source's accounts stay. Those that the successor copied from here now count as its own.
         accounts=json.loads(theirs.get("accounts", "[]"))
         if has_handed_over or _is_another_source(config, state)
         else state.get("accounts", []),
@@ -85,7 +85,7 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
 
 
 def databases_to_copy(config: Config, source: Server, member: Server, state: State) -> list[str]:
-    """The copy replaces them, so any that the source has gained since the check must be empty here too."""
+    """The databases to copy. The copy replaces them, so any added since the check must be empty here too."""
     databases = user_databases(source, config.databases)
     new = [name for name in databases if name not in state.get("databases")]
     if clashes := collisions(source, member, new) if new else []:

@@ -15,7 +15,7 @@ _ROLES = (
 
 
 def briefing(config: Config, source: Server, member: Server, *, is_managed: bool) -> list[str]:
-    """For the operator, before the confirmation. is_managed: the cutover cannot set variables there."""
+    """The text before the confirmation. is_managed: the cutover cannot set the source's variables."""
     lines = [f"{source.name} becomes read-only, its sessions are closed, and this cluster takes the writes."]
     if left := sorted({*user_databases(source, ())} - {*user_databases(source, config.databases)}):
         lines.append(
@@ -28,7 +28,7 @@ def briefing(config: Config, source: Server, member: Server, *, is_managed: bool
 
 
 def privileged_accounts(source: Server, *, is_managed: bool = False) -> list[str]:
-    """Those that can write to the fenced source, as far as it shows them."""
+    """The accounts that can write to the fenced source, as far as it shows them."""
     if is_stack(source):
         return []
     if not source.is_mysql:

@@ -30,7 +30,7 @@ class Name(NamedTuple):
 
 
 class Item(NamedTuple):
-    """kind: as in SHOW CREATE."""
+    """An object with its kind, as in SHOW CREATE."""
 
     kind: str
     name: Name
@@ -41,7 +41,7 @@ class Item(NamedTuple):
 
 @dataclass(frozen=True)
 class Column:
-    """kind: its data type. role: empty, VIRTUAL, STORED, ROW START or ROW END. declared: its whole type."""
+    """A column. kind: data type. role: empty, VIRTUAL, STORED, ROW START or ROW END. declared: full type."""
 
     name: str
     kind: str
@@ -89,7 +89,7 @@ def quoted_bytes(value: str) -> str:
 
 @dataclass(frozen=True, kw_only=True)
 class Table:
-    """size: an estimate in bytes."""
+    """A table. size: an estimate in bytes."""
 
     name: Name
     engine: str
@@ -109,7 +109,7 @@ class Table:
 
 @dataclass(frozen=True)
 class Catalog:
-    """databases: those that exist. items: their objects, with triggers in the order in which they fire."""
+    """The databases that exist, and their objects (`items`), with triggers in firing order."""
 
     databases: list[str]
     items: list[Item]
@@ -117,7 +117,7 @@ class Catalog:
 
 
 def read_catalog(server: Server, databases: Sequence[str]) -> Catalog:
-    """Names only; a database that does not exist is left out."""
+    """Reads the objects' names; a database that does not exist is left out."""
     if "show_gipk_in_create_table_and_information_schema" in server.variables:
         server.rows("SET SESSION show_gipk_in_create_table_and_information_schema = 1")
     present = {name for (name,) in server.rows("SHOW DATABASES")}

@@ -64,7 +64,7 @@ class Schema:
 
 
 def read_schema(source: Server, member: Server, wanted: Sequence[str], cluster: Cluster) -> Schema:
-    """As far as the account may see it."""
+    """Reads the replicated databases, as far as the account may see them."""
     schema, databases = Schema(), user_databases(source, wanted)
     if databases:
         reader = _Reader(source, databases, cluster, schema)

@@ -19,7 +19,7 @@ TYPES = (
 
 @dataclass(frozen=True, kw_only=True)
 class Cluster:
-    """types, collations, functions: all that it has. can_encrypt: it has a key management plugin."""
+    """What the cluster supports. can_encrypt: it has a key management plugin."""
 
     version: tuple[int, ...]
     variables: Mapping[str, str]
@@ -56,7 +56,7 @@ class Source:
 
 
 def read_cluster(member: Server) -> Cluster:
-    """Reads little from a cluster that cannot replicate at all."""
+    """Reads the cluster's capabilities; only a few if it cannot replicate at all."""
     if member.is_mysql or member.version < (10, 11):
         return Cluster(version=member.version, variables=member.variables, is_mysql=member.is_mysql)
     plugins = [(str(row[0]).lower(), row[2]) for row in member.rows("SHOW PLUGINS") if row[1] == "ACTIVE"]
@@ -76,7 +76,7 @@ def read_cluster(member: Server) -> Cluster:
 
 
 def read_source(source: Server, wanted: Sequence[str]) -> Source:
-    """Works with any privileges."""
+    """Reads the source's settings, whatever privileges the account has."""
     is_renamed = source.is_mysql and source.version >= (8, 2)
     status = readable(source, "SHOW BINARY LOG STATUS" if is_renamed else "SHOW MASTER STATUS") or [{}]
     hours = readable(

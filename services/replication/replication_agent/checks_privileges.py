@@ -16,36 +16,36 @@ _INSTEAD = {
 
 
 def to_replicate(*, is_mysql: bool) -> tuple[str, ...]:
-    """For the check, the copy, the accounts and replication."""
+    """The privileges for the check, the copy, the accounts and replication."""
     monitor = ("REPLICATION CLIENT",) if is_mysql else ("BINLOG MONITOR", "SLAVE MONITOR")
     return (*_READ, "RELOAD", "PROCESS", "REPLICATION SLAVE", *monitor)
 
 
 def to_cut_over(*, is_mysql: bool) -> tuple[str, ...]:
-    """To set read_only and event_scheduler, and to close every account's sessions."""
+    """The privileges to set read_only and event_scheduler, and to close every account's sessions."""
     if is_mysql:
         return ("SYSTEM_VARIABLES_ADMIN", "CONNECTION_ADMIN", "SYSTEM_USER")
     return ("READ_ONLY ADMIN", "CONNECTION ADMIN", "SUPER")
 
 
 def to_release_tables(*, is_mysql: bool) -> tuple[str, ...]:
-    """To unlock each table once a copy or comparison has read it (snapshot.allow_releasing)."""
+    """The privileges to unlock each table once it has been read (snapshot.allow_releasing)."""
     return () if is_mysql else ("BINLOG ADMIN",)
 
 
 def grant_statement(privileges: Sequence[str], account: str) -> str:
-    """account: quoted."""
+    """A global GRANT. account: already quoted."""
     return f"GRANT {', '.join(privileges)} ON *.* TO {account}"
 
 
 def grant_statements(account: str, *, is_mysql: bool) -> list[str]:
-    """As in the manual."""
+    """The GRANT statements that the manual shows."""
     groups = [needed(is_mysql=is_mysql) for needed in (to_replicate, to_cut_over, to_release_tables)]
     return [grant_statement(group, account) for group in groups if group]
 
 
 def missing(needed: Sequence[str], held: Grants, wanted: Collection[str]) -> list[str]:
-    """Those of `needed` that the account lacks. wanted: the databases; empty for all."""
+    """The privileges in `needed` that the account lacks. wanted: the databases; empty for all."""
     everywhere = {grant.privilege for grant in held.privileges if grant.target == GLOBAL}
 
     def is_held_on(database: str, privilege: str) -> bool:

@@ -41,7 +41,7 @@ def unfit_cluster(cluster: Cluster) -> Finding | None:
 
 
 def server_findings(source: Source, cluster: Cluster, wanted: Iterable[str]) -> Iterator[Finding]:
-    """All that does not depend on tables."""
+    """The findings that do not depend on tables."""
     yield from _versions(source, cluster)
     yield from _binary_log(source)
     yield from _retention(source)

@@ -17,12 +17,12 @@ from .daemon import serve
 from .errors import ReplicationError, recopy_command
 from .fence import plan_fence
 from .outcome import report_writable
-from .proof import Proof, way_out
 from .replica import Replica
 from .server import Server, user_databases
 from .state import READ_ONLY, State, make_writable, read_pairs
 from .system import say
 from .upkeep import checkpoint, resume_point
+from .verification import Verification, way_out
 
 DIFFERENT, NOT_THE_HOLDER = 2, 4
 
@@ -73,7 +73,7 @@ def _force(call: _Call) -> int:
 
 
 def _recopy(call: _Call) -> int:
-    """A refusal changes nothing, so that no deletion can begin unattended later."""
+    """Requests a new copy. A refusal changes nothing, so that no deletion can begin unattended later."""
     if call.options.table or call.options.differing:
         return _recopy_tables(call)
     state = call.control.take() if call.state.is_copying else call.state
@@ -121,11 +121,11 @@ def _named(text: str, known: set[Name], databases: Sequence[str], reason: str) -
 
 
 def _compare(call: _Call) -> int:
-    """The daemon starts the replica again once it has the control back."""
+    """Compares members and source. The daemon restarts the replica once it has control again."""
     _require_running(call)
-    proof = Proof(call.config, call.member, call.control)
-    found = proof.compare()
-    say("\n".join([*found.differences, *way_out(found), proof.verdict(found)]))
+    verification = Verification(call.config, call.member, call.control)
+    found = verification.compare()
+    say("\n".join([*found.differences, *way_out(found), verification.verdict(found)]))
     return DIFFERENT if found.differing else int(bool(found.undecided))
 
 

@@ -17,13 +17,13 @@ from .snapshot import allow_releasing, begin_reading, locate_snapshot, log_end, 
 from .wire import interrupt
 
 _AGAIN = "run the comparison again"
-#: Stands in a difference for the members that have it.
+#: A placeholder in a difference's text, for the members that have the difference.
 _WHERE = "\0"
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """tables, rows: of what was compared. differences: sentences, also about what was not compared.
+    """The result. tables, rows: how many were compared. differences: sentences, also about omissions.
 
     differing, undecided: the objects that these are about.
     """
@@ -138,7 +138,7 @@ def checksum_query(table: Table, names: Sequence[str]) -> str:
 
 
 def _hashed(column: Column) -> str:
-    """The same on every version and flavor."""
+    """An expression for a column's value that is the same on every version and flavor."""
     name = identifier(column.name)
     if column.is_long:
         return f"IFNULL(MD5({name}), 'NULL')"
@@ -200,7 +200,7 @@ def _unequal_parts(
 def _compare_rows(
     pool: ThreadPoolExecutor, name: Name, theirs: _Side, ours: Sequence[_Side], finding: _Finding
 ) -> None:
-    """On all servers at once, over the columns that all have."""
+    """Compares checksums on all servers at once, over the columns that all have."""
     table, sides = theirs.catalog.tables[name], [one for one in ours if name in one.catalog.tables]
     if not sides:
         return

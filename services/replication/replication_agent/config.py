@@ -1,4 +1,4 @@
-"""What an agent is told (components/replication.py), and where its files are."""
+"""An agent's settings from its environment (components/replication.py), and its paths."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from .server import Login
 
-#: It answers when clients have used up their connections (services/galera/flavor.sh).
+#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
 _EXTRA_PORT = 3316
 
 
@@ -30,7 +30,7 @@ class Config:
 
 
 def read_config(environ: Mapping[str, str]) -> Config:
-    """From the container's environment and its one secret."""
+    """Builds the Config from the container's environment and its one secret."""
     given = json.loads(Path("/run/secrets/replication").read_text())
     name = environ["GALERA_MEMBER"]
     host = environ.get("REPLICATION_MEMBER_HOST", name)

@@ -15,7 +15,7 @@ from .server import Server
 from .snapshot import Coordinates, current_position
 from .wire import log_events, reconnect
 
-#: Of a file's first event, after its zero byte: when it was written, and the mark.
+#: A file's first event, after its zero byte: when it was written, and the restart mark.
 _FORMAT = struct.Struct("<xI15x52xI")
 _FIRST_OFFSET = 4
 
@@ -24,7 +24,8 @@ LogFile = list[str | int]
 
 
 def newest_log(source: Server) -> LogFile | None:
-    """None for a Galera node: a restart costs it no transaction, and the next session may reach another."""
+    """The source's newest log file. None for a Galera node, which loses nothing in a restart, and where the
+    next session may reach another node."""
     if source.variables.get("wsrep_on") == "ON":
         return None
     name = _files(source)[-1]

@@ -1,4 +1,4 @@
-"""A command's turn with the replica threads, which the daemon controls otherwise."""
+"""Gives a command control of the replica threads, which the daemon otherwise has."""
 
 import os
 import sys
@@ -13,12 +13,12 @@ from .server import Server
 from .state import State
 from .system import in_control
 
-#: For the daemon to start the replica again after a comparison has stopped it.
+#: How long the daemon may take to restart the replica after a comparison has stopped it.
 _RESTART_SECONDS = 60
 
 
 class Control(ExitStack):
-    """`close` gives the turn back."""
+    """Holds control until `close`."""
 
     def __init__(self, config: Config, member: Server) -> None:
         super().__init__()
@@ -26,7 +26,7 @@ class Control(ExitStack):
         self._is_attended = threading.Event()
 
     def take(self) -> State:
-        """The state, once the daemon has finished its step."""
+        """Takes control once the daemon has finished its step, and returns the state."""
         self.close()
         self.enter_context(in_control(self._config))
         return State(self._member)

@@ -136,7 +136,7 @@ class _Crew:
 
 
 class _Copy:
-    """position: set once the copy is complete."""
+    """One run of a copy. position: set once it is complete."""
 
     def __init__(self, crew: _Crew, open_source: Connect, open_member: Connect) -> None:
         self._crew, self._open_source, self._open_member = crew, open_source, open_member
@@ -211,7 +211,7 @@ class _Copy:
         return read_at
 
     def _read(self, source: Server, select: str, table: Table, own: Loader) -> int:
-        """Returns how many batches it has queued."""
+        """Reads a table into the queue, and returns the number of batches."""
         queued, done, before = 0, 0, self.progress
         label = ".".join(table.name)
         self.progress = Progress(before.done_bytes, before.total_bytes, label)
@@ -259,7 +259,7 @@ class _Copy:
 
 
 def _empty_tables(source: Server, catalog: Catalog) -> list[Name]:
-    """Read at once, since jobs drop and create their scratch tables all the time."""
+    """The empty tables. They are read first, since jobs drop and create scratch tables all the time."""
     found = []
     for table in catalog.tables.values():
         if table.size <= _ONE_PAGE and not source.rows(f"SELECT 1 FROM {table.every_row} LIMIT 1"):

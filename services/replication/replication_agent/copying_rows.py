@@ -15,7 +15,7 @@ from .exact import row_order
 from .server import Server, identifier
 from .wire import fields, warning_count
 
-#: Of one transaction. Flow control counts transactions, so this also limits how far a member falls behind.
+#: Limits of one transaction. Flow control counts transactions, so they also bound a member's lag.
 _BATCH_BYTES, _BATCH_ROWS = 1 << 20, 5000
 #: A larger row is sent in pieces, while no further row is read.
 _LARGE_BYTES = 4 << 20
@@ -46,7 +46,7 @@ class Batch:
 
 
 def copied_columns(table: Table) -> tuple[list[Column], list[Column]]:
-    """The short ones, which the source formats, and the long ones, which it sends as they are."""
+    """The short columns, which the source formats, and the long ones, which it sends as they are."""
     columns = [one for one in table.columns if one.role not in ("VIRTUAL", "STORED")]
     return [one for one in columns if not one.is_long], [one for one in columns if one.is_long]
 
@@ -162,7 +162,7 @@ class Loader:
             raise SqlError(message, exc.code) from exc
 
     def _insert(self, statement: bytes) -> None:
-        """Loaders can deadlock on the gaps of a unique index."""
+        """Inserts with retries, since loaders can deadlock on the gaps of a unique index."""
         for left in reversed(range(_ATTEMPTS)):
             try:
                 self._member.rows(statement)
@@ -173,7 +173,7 @@ class Loader:
                 return
 
     def _send_in_pieces(self, batch: Batch) -> bytes:
-        """Into variables, since only a single value has to fit into max_allowed_packet, and not as text."""
+        """Sends a row through variables, so that only each raw value has to fit into max_allowed_packet."""
         piece, variables = min(_LARGE_BYTES, self.packet // 4), []
         for number, value in enumerate(batch.large[1:]):
             variables.append(variable := b"@v%d" % number)

@@ -49,7 +49,7 @@ class Definition:
 
 
 def read_definitions(source: Server, catalog: Catalog, zones: Zones | None = None) -> list[Definition]:
-    """In the catalog's order, after those of the databases. The session's results stay unconverted."""
+    """Reads the databases' and then the objects' definitions. The session's results stay unconverted."""
     source.rows("SET SESSION sql_quote_show_create = 1")
     databases = [Item("DATABASE", Name(one, "")) for one in catalog.databases]
     definitions = [_read(source, item) for item in (*databases, *catalog.items)]
@@ -141,7 +141,7 @@ class Builder:
         member.rows(f"SET SESSION {', '.join(known)}")
 
     def before_rows(self) -> None:
-        """All but the triggers. Those are only tried, so that no definition fails after hours of copying."""
+        """Creates all but the triggers. Those are tested, so that none fails after hours of copying."""
         for one in self._of("DATABASE"):
             self._member.rows(f"DROP DATABASE IF EXISTS {identifier(one.item.name.database)}")
         for one in self._of("DATABASE", "SEQUENCE", "TABLE", "PROCEDURE", "PACKAGE", "PACKAGE BODY"):
@@ -154,7 +154,7 @@ class Builder:
             self._member.rows(f"DROP TRIGGER {one.item.name}")
 
     def after_rows(self, catalog: Catalog) -> None:
-        """The triggers. Raises ReplicationError unless the member then has all objects of the catalog."""
+        """Creates the triggers. Raises ReplicationError unless the member then has the whole catalog."""
         for one in self._of("TRIGGER"):
             self._create(one)
         if missing := set(catalog.items) - set(read_catalog(self._member, catalog.databases).items):
@@ -193,7 +193,7 @@ class Builder:
             self._create(replace(event, text=disabled(event.text, preserve=True)))
 
     def _create(self, one: Definition) -> list[int]:
-        """Returns the codes of the warnings."""
+        """Creates one object, and returns the codes of the warnings."""
         member, database = self._member, identifier(one.item.name.database)
         try:
             usual = ""

@@ -19,27 +19,27 @@ from .events import restore_events
 from .fence import Fence, accepts_writes, lower_fence, plan_fence, raise_fence, require_fenced
 from .outcome import report_handover, report_source, report_writable
 from .position import Position
-from .proof import Proof, way_out
 from .replica import Replica
 from .server import Login, Server, is_stack
 from .snapshot import current_position
 from .state import State, is_writable, make_writable
 from .system import say, wait_for
 from .upkeep import history_of, mirror_source
+from .verification import Verification, way_out
 
-#: For the replica to come within a second of the source, before anything is changed.
+#: How long the replica may take to come within a second of the source, before anything is changed.
 CATCH_UP_SECONDS = 120
 #: The cutover is undone once the source has been read-only this long, so writes pause for less than 10 s.
 PAUSE_SECONDS = 7.0
-#: For which the source's position must stand still.
+#: How long the source's position must stay unchanged.
 _STILL_SECONDS = 0.4
 _SECONDS, _OPEN_SECONDS = 5, 30
 
 
 def cut_over(config: Config, member: Server, control: Control, *, compares: bool) -> None:
-    """Raises ReplicationError, after making the source writable again."""
+    """Runs the cutover. On failure, makes the source writable again and raises ReplicationError."""
     try:
-        proof = _prove(config, member, control, compares=compares)
+        verification = _verify(config, member, control, compares=compares)
         state, replica = control.take_running(), Replica(member)
         with config.source.connect(60) as source:
             fence = plan_fence(source, config.source)
@@ -56,8 +56,8 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
     try:
         raise_fence(fence, config.source, PAUSE_SECONDS - 1)
         last = _drain(config, replica, fence, began + PAUSE_SECONDS)
-        if proof:
-            _confirm(proof, None if fence["token"] else last, began + PAUSE_SECONDS)
+        if verification:
+            _confirm(verification, None if fence["token"] else last, began + PAUSE_SECONDS)
         _decide(member, state, last, fence["token"])
     except ReplicationError as exc:
         message = f"the cutover failed: {exc}. {_recovered(config)}"
@@ -68,8 +68,8 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
     report_source(config, fence, last)
 
 
-def _prove(config: Config, member: Server, control: Control, *, compares: bool) -> Proof | None:
-    """All that takes long, while the source serves."""
+def _verify(config: Config, member: Server, control: Control, *, compares: bool) -> Verification | None:
+    """The slow part, catching up and comparing, while the source still takes writes."""
     state = control.take_running()
     with config.source.connect(60) as source:
         if unfit := [one.text for one in examine(source, member, config.databases) if not one.is_warning]:
@@ -80,13 +80,13 @@ def _prove(config: Config, member: Server, control: Control, *, compares: bool) 
         say("Skipping the comparison (--skip-check): nothing proves that the members equal the source.")
         return None
     say("Comparing every member with the source, which keeps serving")
-    proof = Proof(config, member, control)
-    found = proof.compare()
+    verification = Verification(config, member, control)
+    found = verification.compare()
     if found.differing:
-        raise ReplicationError("\n".join([*found.differences, *way_out(found), proof.verdict(found)]))
+        raise ReplicationError("\n".join([*found.differences, *way_out(found), verification.verdict(found)]))
     later = "No difference so far. What DDL keeps changing is compared once the source is read-only."
-    say(later if found.undecided else proof.verdict(found))
-    return proof
+    say(later if found.undecided else verification.verdict(found))
+    return verification
 
 
 def _align(config: Config, source: Server, member: Server, state: State) -> None:
@@ -96,13 +96,13 @@ def _align(config: Config, source: Server, member: Server, state: State) -> None
     restore_events(member, state.get("events"), state.get("databases"))
 
 
-def _confirm(proof: Proof, last: Position | None, deadline: float) -> None:
-    """In a thread, since a large table that was altered a moment ago must not keep the source read-only."""
+def _confirm(verification: Verification, last: Position | None, deadline: float) -> None:
+    """Confirms in a thread, since a large table that was just altered must not keep the source read-only."""
     result = Future[None]()
 
     def run() -> None:
         try:
-            proof.confirm(last)
+            verification.confirm(last)
             result.set_result(None)
         except ReplicationError as exc:
             result.set_exception(exc)
@@ -172,7 +172,7 @@ def _apply_backlog(replica: Replica) -> None:
 
 
 def _approach(source: Server, replica: Replica) -> None:
-    """Until the replica takes less than a second to reach the position that the source had."""
+    """Waits until the replica needs less than a second to reach the source's position."""
     deadline = time.monotonic() + CATCH_UP_SECONDS
     while True:
         began = time.monotonic()
@@ -231,7 +231,7 @@ def _decide(member: Server, state: State, last: Position, token: str, *, left_op
 
 
 def finish(member: Server, state: State) -> None:
-    """From the phase `opening` on; safe to repeat."""
+    """Completes a cutover from the phase `opening`; safe to repeat."""
     make_writable(member)
     if not wait_for(partial(is_writable, member), _OPEN_SECONDS):
         message = "the cutover is decided, but this member is still read-only; its log says why"
@@ -243,13 +243,13 @@ def finish(member: Server, state: State) -> None:
 
 
 def undo(config: Config, state: State) -> None:
-    """From the phase `cutover`: the source accepts writes again, and the cluster goes on following."""
+    """Undoes the phase `cutover`: the source accepts writes again, and the cluster keeps following."""
     lower_fence(state.get("fence"), config.source)
     state.set(phase="following")
 
 
 def _recovered(config: Config) -> str:
-    """By the state that the cluster has now: a commit whose answer was lost may have succeeded."""
+    """Finishes or undoes by the stored state, since a commit whose reply was lost may have succeeded."""
     try:
         with config.member.connect(_SECONDS) as member:
             state = State(member)

@@ -77,16 +77,16 @@ class Agent:
 
 
 def serve(config: Config) -> None:
-    """Until SIGTERM."""
+    """Runs the agent until SIGTERM."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    agent, said = Agent(config), ("idle", list[str]())
+    agent, logged = Agent(config), ("idle", list[str]())
     try:
         while True:
             with in_control(config):
                 report = agent.step()
             publish(config, report)
-            if (report.state, report.problems) != said:
-                said = (report.state, report.problems)
+            if (report.state, report.problems) != logged:
+                logged = (report.state, report.problems)
                 say(": ".join([f"State: {report.state}", *report.problems]))
             time.sleep(1)
     finally:

@@ -81,7 +81,7 @@ class _Reader:
 
 
 def parse(statement: str, database: str) -> Ddl | None:
-    """None unless it is DDL of a known form. database: the session's default."""
+    """Parses DDL of a known form; None for anything else. database: the session's default."""
     reader = _Reader(statement, database)
     verb = reader.word()
     if not reader.skip(*_VERBS):

@@ -130,7 +130,7 @@ _SPELLINGS = (
 
 
 def read_parts(server: Server, catalog: Catalog) -> Definitions:
-    """Of the catalog's databases and objects. Counters and statistics are left out."""
+    """Reads the definitions of the catalog's databases and objects, without counters and statistics."""
     found: Definitions = defaultdict(lambda: defaultdict(list))
     for database in catalog.databases:
         for one in _VIEWS:

@@ -51,7 +51,7 @@ class StopError(ReplicationError):
 
 
 def recopy_command(tables: Sequence[tuple[str, str]]) -> str:
-    """As the operator would type it."""
+    """The `recopy` command for these tables, as the operator would type it."""
     return " ".join(["galera-swarm recopy", *(f"--table {shlex.quote('.'.join(one))}" for one in tables)])
 
 

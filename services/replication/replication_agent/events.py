@@ -7,7 +7,7 @@ from .server import Server, identifier
 
 
 class Events(TypedDict):
-    """As the source has them. enabled: each as database and name."""
+    """The status of events on the source. enabled: each as database and name."""
 
     enabled: list[list[str]]
     scheduler: bool

@@ -76,12 +76,12 @@ class Scope:
         return database not in SYSTEM_DATABASES and (not self.databases or database in self.databases)
 
     def replicated(self, names: Sequence[Name]) -> list[Name]:
-        """Those of the names that are, as stored."""
+        """The replicated names among these, as the servers store them."""
         return sorted({self.stored(one) for one in names if self.has(one)})
 
 
 def stop(cause: str, statement: str, tables: Sequence[Name] = (), fix: str = "") -> StopError:
-    """With the way out: a new copy of these tables, or without any, of everything."""
+    """A StopError with its remedy: a new copy of these tables, or of everything if there are none."""
     return StopError(f"{cause}: {excerpt(statement)}", tables=tables, fix=fix)
 
 

@@ -124,7 +124,7 @@ def require_fenced(fence: Fence, source: Server, login: Login) -> None:
 
 
 def persist_fence(fence: Fence, login: Login) -> bool:
-    """Whether all hosts will still be read-only after a restart. Only MySQL can be told so."""
+    """Whether all hosts will still be read-only after a restart. Only MySQL can persist that."""
     persisted = (
         "SELECT variable_name AS name, variable_value AS value FROM performance_schema.persisted_variables"
     )
@@ -145,7 +145,7 @@ def persist_fence(fence: Fence, login: Login) -> bool:
 
 
 def _fence_stack(token: str, login: Login, seconds: float) -> None:
-    """The members close this session too, so each attempt has its own."""
+    """Fences a galera-swarm source. Its members close this session too, so each attempt opens one."""
     failure = "not all of its members have confirmed (they are overloaded, or older than galera-swarm 0.3.0)"
 
     def is_done() -> bool:
@@ -166,7 +166,7 @@ def _fence_stack(token: str, login: Login, seconds: float) -> None:
 
 
 def _close_sessions(server: Server) -> None:
-    """So that applications reconnect, and open transactions end."""
+    """Closes client sessions, so that applications reconnect and open transactions end."""
     own = server.value("SELECT CONNECTION_ID()")
     for session in server.records("SHOW PROCESSLIST"):
         if (
@@ -179,7 +179,7 @@ def _close_sessions(server: Server) -> None:
 
 
 def lower_fence(fence: Fence, login: Login) -> None:
-    """Safe to repeat, and also where the fence was never raised."""
+    """Makes the source writable. Safe to repeat, and if the fence was never raised."""
     if fence["token"]:
         with login.connect(_SECONDS) as source:
             pairs = read_pairs(source, READ_ONLY)
@@ -193,6 +193,6 @@ def lower_fence(fence: Fence, login: Login) -> None:
 
 
 def accepts_writes(fence: Fence, login: Login) -> bool:
-    """Read back after `lower_fence`. The members of a stack take a moment."""
+    """Whether the source accepts writes after `lower_fence`. A stack's members take a moment."""
     with login.connect(_SECONDS) as source:
         return wait_for(lambda: is_writable(source), _SECONDS if fence["token"] else 0)

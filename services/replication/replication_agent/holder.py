@@ -97,7 +97,7 @@ class Holder:
             self._retry.restart()
 
     def _is_copy_due(self, state: State) -> bool:
-        """At once after each `galera-swarm recopy`."""
+        """Whether to attempt the copy now; at once after each `galera-swarm recopy`."""
         if self._attempted != state.get("asked"):
             self._attempted, self._copy_retry = state.get("asked"), Timer(_COPY_RETRY_SECONDS)
         return self._copy_retry.is_due()
@@ -204,7 +204,7 @@ class Holder:
         return self._relay.refusal if self._relay else None
 
     def _stop_if_refused(self, member: Server, state: State, replica: Replica) -> None:
-        """Once the replica has applied all that precedes the statement, without an error of its own."""
+        """Stops at a refused statement, once the replica has applied all that precedes it without error."""
         if (refusal := self._refusal) and not replica.is_running and replica.is_idle:
             checkpoint(member, state, replica)
             self._relay = None

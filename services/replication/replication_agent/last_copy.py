@@ -48,7 +48,7 @@ def _is_no_primary(source: Server, member: Server, state: State) -> str:
 
 
 def _was_forced(state: Mapping[str, str]) -> bool:
-    """By a stack's rows of STATE: whether it took over without a handover from its primary."""
+    """Whether a stack took over without a handover from its primary, by its rows of STATE."""
     return bool(json.loads(state.get("handover", "{}")).get("token") == "")
 
 

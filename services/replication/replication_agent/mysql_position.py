@@ -155,7 +155,7 @@ def changes(
 
 
 def replicated(events: Iterable[Event], local_domain: str) -> Iterator[Event]:
-    """Without what a member did to itself alone, such as an upgrade."""
+    """The events without a member's unreplicated changes, such as an upgrade."""
     is_local = False
     for event in events:
         if event.kind == "Gtid":

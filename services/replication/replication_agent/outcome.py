@@ -8,16 +8,16 @@ from .config import Config
 from .errors import ReplicationError
 from .fence import Fence, persist_fence, require_fenced
 from .position import Position
-from .proof import member_sessions
 from .snapshot import current_position
 from .state import State, is_writable
 from .system import say, wait_for
+from .verification import member_sessions
 
 _SECONDS, _OPEN_SECONDS = 5, 30
 
 
 def report_writable(config: Config, more: str = "") -> None:
-    """Says so once every member has confirmed it."""
+    """Reports that the cluster is writable, once every member has confirmed it."""
     try:
         with member_sessions(replace(config, members=()), _SECONDS) as members:
             closed = [one.name for one in members if not wait_for(partial(is_writable, one), _OPEN_SECONDS)]
@@ -33,7 +33,7 @@ def report_writable(config: Config, more: str = "") -> None:
 
 
 def report_source(config: Config, fence: Fence, last: Position) -> None:
-    """As it is now, after the cluster has been opened."""
+    """Reports the source's state after the cluster has been opened."""
     try:
         with config.source.connect(_SECONDS) as source:
             require_fenced(fence, source, config.source)

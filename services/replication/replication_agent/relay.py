@@ -1,4 +1,4 @@
-"""Stands between the member's replica and the source, so that stream.py sees each statement first.
+"""A proxy between the member's replica and the source, so that stream.py sees each statement first.
 
 The replica logs in with a one-time password, and then talks through the agent's session on the source. So the
 member never stores the source's password. A relay serves one connection: the replica cannot reconnect by

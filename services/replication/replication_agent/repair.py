@@ -15,12 +15,12 @@ from .copying import Progress, Selection, copy_databases
 from .errors import ReplicationError, StopError
 from .exactness import Scope
 from .position import Position
-from .proof import compare_members
 from .replica import Replica
 from .server import Server, user_databases
 from .state import State
 from .system import say
 from .upkeep import catch_up, record
+from .verification import compare_members
 
 _CHILDREN = (
     "SELECT unique_constraint_schema, referenced_table_name, constraint_schema, table_name"
@@ -58,7 +58,7 @@ def with_dependents(tables: Iterable[Name], *servers: Server) -> set[Name]:
 
 
 def repair(config: Config, member: Server, state: State, progress: Callable[[Progress], None]) -> None:
-    """Until nothing is left to do. The replica is stopped afterwards."""
+    """Copies the requested tables until none is left. The replica is stopped afterwards."""
     while wanted := state.get("repair"):
         try:
             _copy(config, member, state, wanted, progress)

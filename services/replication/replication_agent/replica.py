@@ -28,7 +28,7 @@ def local_domains(source: Server) -> list[int]:
 
 
 def own_domains(member: Server) -> list[int]:
-    """Of the cluster's writes, of a member's local changes, and of the statements that stream.py adds."""
+    """The GTID domains of the cluster's writes, a member's local changes, and stream.py's statements."""
     cluster = int(member.variables["wsrep_gtid_domain_id"])
     return [cluster, int(member.variables["gtid_domain_id"]), cluster ^ 1 << 31]
 
@@ -95,7 +95,7 @@ class Replica:
 
     @property
     def failed_tables(self) -> list[Name]:
-        """Those on which the SQL thread has stopped, as far as its error names them."""
+        """The tables on which the SQL thread has stopped, as far as its error names them."""
         text = self._status.get("Last_SQL_Error") or ""
         if (query := _FAILED_QUERY.search(text)) and (ddl := parse(query[2], query[1])):
             return ddl.changed if ddl.is_on_tables else []
@@ -113,7 +113,7 @@ class Replica:
 
     @property
     def applied(self) -> Position:
-        """After the last transaction that it has committed or filtered out."""
+        """The position after the last transaction that the replica has committed or filtered out."""
         if self._uses_gtids:
             return Position(gtids=self._member.value("SELECT @@global.gtid_slave_pos"))
         return Position(

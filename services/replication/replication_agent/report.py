@@ -45,7 +45,7 @@ class LagTrend:
         self._seen = deque[tuple[float, int]]()
 
     def is_growing(self, now: float, lag: int) -> bool:
-        """Note a sample, and judge it."""
+        """Records a sample, and returns whether the lag is growing."""
         self._seen.append((now, lag))
         while len(self._seen) > 1 and now - self._seen[1][0] >= _TREND_SECONDS:
             self._seen.popleft()

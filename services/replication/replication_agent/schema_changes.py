@@ -36,7 +36,7 @@ class Statement:
 
     @property
     def is_ddl(self) -> bool:
-        """In doubt, it is."""
+        """Whether the statement is DDL; true in doubt."""
         return _DDL.match(self.text) is not None and not is_administration(decoded(self.text))
 
     @cached_property
@@ -66,12 +66,12 @@ class Statement:
         return word in text and re.search(rf"(?<![a-z_$]){re.escape(word)}(?![a-z0-9_$])", text) is not None
 
 
-#: Each with the place where it ends.
+#: Statements, each with the place where it ends.
 Changes = list[tuple[Coordinates, Statement]]
 
 
 def changes_between(source: Server, start: Coordinates, end: Coordinates) -> Changes:
-    """On the session of the snapshot, since another one may reach another server. It ends the snapshot."""
+    """Reads the DDL on the snapshot's session, as another may reach another server. Ends the snapshot."""
     source.rows("ROLLBACK")
     if start >= end:
         return []

@@ -16,7 +16,7 @@ from .errors import SqlError, presentable
 SYSTEM_DATABASES = ("mysql", "information_schema", "performance_schema", "sys")
 #: While a cluster is read-only, privileged accounts write only with this role (services/galera/read_only.sh).
 WRITER_ROLE = "galera_swarm_writer"
-#: Whatever the server's defaults are.
+#: Session settings that make our statements independent of the server's defaults.
 _SESSION = (
     "SET SESSION sql_mode = '', time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1,"
     " sql_select_limit = 18446744073709551615, completion_type = 0, wait_timeout = 86400"
@@ -59,7 +59,7 @@ class Server:
         self.close()
 
     def close(self) -> None:
-        """Safe to repeat."""
+        """Closes the session; safe to repeat."""
         with suppress(pymysql.Error):
             self.connection.close()
         _forget_tls_errors()

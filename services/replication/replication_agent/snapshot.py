@@ -41,7 +41,7 @@ class Coordinates(NamedTuple):
 
     @classmethod
     def of(cls, file: str | bytes, offset: int | str) -> "Coordinates":
-        """From what the server shows."""
+        """Parses the file name and offset that the server shows."""
         name = file.decode() if isinstance(file, bytes) else file
         return cls(int(name.rpartition(".")[2]), int(offset), name)
 

@@ -93,7 +93,7 @@ class State:
 
     @property
     def phase(self) -> str:
-        """See the top of this file."""
+        """The current phase; see the module's docstring."""
         return self._values["phase"]
 
     @property
@@ -112,11 +112,11 @@ class State:
 
     @property
     def former_gtids(self) -> list[str]:
-        """Of this cluster."""
+        """This cluster's last GTIDs in domains that it has left."""
         return former_gtids(self._values)
 
     def add_former_gtid(self, gtid: str) -> None:
-        """For any agent, holder or not."""
+        """Records such a GTID. Any agent may, not only the holder."""
         statement = f"INSERT IGNORE INTO {STATE} VALUES (%s, '')"
         despite_conflicts(lambda: self._member.rows(statement, _FORMER + gtid))
 

@@ -37,7 +37,7 @@ def _has_checksum(event: bytes) -> bool:
 
 
 def _sealed(event: bytearray, has_checksum: bool) -> bytes:
-    """With its length, and its checksum."""
+    """The event with its length and checksum updated."""
     struct.pack_into("<I", event, 9, len(event) + 4 * has_checksum)
     return bytes(event) + zlib.crc32(event).to_bytes(4, "little") * has_checksum
 
@@ -79,7 +79,7 @@ class Query:
         return at + 1 if at in self._variables and head[at] == _ZONE_CODE else 0
 
     def set_zone(self, zone: str) -> None:
-        """For the events that the other methods return."""
+        """Changes the time zone in the events that the other methods return."""
         at, head = self._zone_at(), bytearray(self._head)
         head[at : at + 1 + head[at]] = bytes([len(zone)]) + zone.encode()
         self._variables = range(self._variables.start, self._variables.stop + len(head) - len(self._head))
@@ -104,7 +104,7 @@ class Query:
         self._head = bytes(head)
 
     def blanked(self) -> bytes:
-        """As a comment of the same length, since a replica of MySQL counts bytes."""
+        """The event with a comment of the same length as its text, since a replica of MySQL counts bytes."""
         return self.saying(b"#".ljust(len(self._raw)))
 
 

@@ -15,7 +15,7 @@ def say(text: str) -> None:
 
 
 def wait_for(condition: Callable[[], object], seconds: float) -> bool:
-    """Whether it came true in time."""
+    """Polls the condition, and returns whether it became true in time."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() >= deadline:
@@ -33,7 +33,7 @@ def in_control(config: Config) -> Iterator[None]:
 
 
 class Timer:
-    """Says when something is due again; at first, at once."""
+    """A period after which something is due again. It is due at first."""
 
     def __init__(self, seconds: float) -> None:
         self._seconds, self._next = seconds, 0.0

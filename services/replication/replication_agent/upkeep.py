@@ -112,7 +112,8 @@ def record(member: Server, state: State, applied: Position) -> None:
 def start_replica(
     config: Config, member: Server, state: State, until: Position | None = None, scope: Scope | None = None
 ) -> Relay:
-    """After the last applied transaction, on whichever of the source's hosts answers. Raises StopError.
+    """Starts after the last applied transaction, on whichever of the source's hosts answers. Raises
+    StopError.
 
     The relay log is kept until one does.
     """
@@ -169,7 +170,7 @@ def _mark(member: Server, position: Position) -> None:
 
 
 def _exact_position(config: Config, source: Server, member: Server, state: State) -> Position:
-    """After the last transaction that any member has applied. No replica thread may be running."""
+    """The position after the last transaction that any member applied. No replica thread may be running."""
     if state.get("history") not in ("", history_of(source)):
         message = (
             f"{source.name} has been restored from a backup, or is not the server that was copied: correct"

@@ -86,7 +86,7 @@ def interrupt(server: Server) -> None:
 
 
 def warning_count(server: Server) -> int:
-    """Of the last statement."""
+    """The number of warnings from the last statement."""
     return int(_internals(server)._result.warning_count)
 
 
@@ -95,7 +95,7 @@ def _internals(server: Server) -> Any:
 
 
 def _packets(server: Server, command: tuple[int, bytes] | None = None) -> Iterator[bytes]:
-    """Up to the next end marker."""
+    """Yields packets up to the next end marker."""
     connection = _internals(server)
     try:
         if command:

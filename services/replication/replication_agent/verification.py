@@ -26,7 +26,7 @@ _NAMES_SHOWN = 20
 
 @contextmanager
 def member_sessions(config: Config, seconds: float | None = None) -> Iterator[list[Server]]:
-    """One on each member, this agent's first. Raises ReplicationError if a member is missing."""
+    """A session on each member, this agent's first. Raises ReplicationError if a member is missing."""
     with ExitStack() as stack:
         own = stack.enter_context(config.member.connect(seconds))
         own.name = own.variables["wsrep_node_name"]
@@ -73,8 +73,8 @@ def way_out(found: Comparison) -> list[str]:
     return [f"`{command}` copies only these again."]
 
 
-class Proof:
-    """That all members equal the source. Rows stay equal while replication runs; DDL needs another look."""
+class Verification:
+    """Verifies that all members equal the source. Replication keeps rows equal; DDL needs a new check."""
 
     def __init__(self, config: Config, member: Server, control: Control) -> None:
         self._config, self._member, self._control = config, member, control
@@ -84,7 +84,7 @@ class Proof:
         self._seconds = 0.0
 
     def compare(self) -> Comparison:
-        """Everything, and then again what DDL has changed meanwhile. Ends without the control."""
+        """Compares everything, then again what DDL changed meanwhile. Ends with control released."""
         began = time.monotonic()
         found = whole = self._round(lambda _: True)
         self._seconds = time.monotonic() - began
@@ -134,7 +134,7 @@ class Proof:
         return lambda name: name in self._undecided or any(one.may_change(*name) for one in statements)
 
     def confirm(self, last: Position | None) -> None:
-        """Once the source is read-only and the cluster has reached its last position.
+        """Checks again once the source is read-only and the cluster has reached its last position.
 
         last: None for a stack, which goes on logging its own housekeeping.
         """
