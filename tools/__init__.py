@@ -1,1 +1,1 @@
-"""What sets a machine up and drives the engine: setup, the engine and its plugins, `make up` and its like."""
+"""Sets up the workstation (Pulumi, its plugins, Docker) and drives Pulumi for `up`, `down` and the like."""

@@ -40,7 +40,7 @@ REQUIREMENTS = tuple(
     )
     if file.exists()
 )
-#: The versions of what those bring in; requirements.txt names it.
+#: The versions of indirect dependencies; requirements.txt refers to this file.
 CONSTRAINTS = SOURCE / "constraints.txt"
 
 DEV_STACK = "dev"
@@ -50,7 +50,7 @@ LANGUAGE_HOST_VERSION = "3.68.0"
 
 
 def project_name(text: str) -> str:
-    """The name in the text of a Pulumi.yaml, under which the engine keeps the state of its stacks."""
+    """The project name in the text of a Pulumi.yaml, under which Pulumi keeps the stacks' state."""
     found = re.search(r"""^name:[ \t]*["']?([^"'\s#]+)""", text, re.MULTILINE)
     return found.group(1) if found else "galera-swarm"
 
@@ -59,7 +59,7 @@ PROJECT = project_name((ROOT / "Pulumi.yaml").read_text("utf-8-sig"))
 
 
 def pinned(package: str) -> str:
-    """The version that requirements.txt pins for a Python package; the engine and the plugins follow it."""
+    """The version that requirements.txt pins for a Python package. Pulumi and its plugins follow it."""
     text = REQUIREMENTS[0].read_text()
     found = re.search(rf"^{re.escape(package)}==(\S+)$", text, re.MULTILINE)
     if found is None:
@@ -69,12 +69,12 @@ def pinned(package: str) -> str:
 
 
 def engine_version() -> str:
-    """The engine's version: that of the Python SDK."""
+    """The version of the Pulumi CLI, which is that of the Python SDK."""
     return pinned("pulumi")
 
 
 def plugin_versions() -> dict[str, str]:
-    """The plugins of the program and their versions: those of their Python SDKs."""
+    """The program's plugins and their versions, which are those of their Python SDKs."""
     return {name: pinned(f"pulumi-{name}") for name in ("docker", "command")}
 
 

@@ -1,4 +1,4 @@
-"""The environment in which the engine runs: the checkout's own programs first, and the right backend.
+"""The environment in which Pulumi runs: the checkout's own programs first, and the right backend.
 
 A stack whose cloud is on this machine (a loopback endpoint) keeps its state in the checkout, encrypted with a
 generated passphrase. Any other stack uses what the user is logged in to. GALERA_SWARM_BACKEND overrides this:
@@ -29,13 +29,13 @@ from tools.checkout import (
 from tools.stack_endpoint import endpoint_of, lists_servers
 
 OVERRIDE = "GALERA_SWARM_BACKEND"
-#: For a run that takes a whole stack away: a server that does not answer need not leave in order.
-#: The program has the same words (providers/swarm/leaving.py).
+#: For a run that destroys a whole stack: an unreachable server need not leave the swarm gracefully. The
+#: program reads this variable in providers/swarm/leaving.py.
 TAKING_ALL_AWAY = {"GALERA_SWARM_SILENT": "gone"}
 _PASSPHRASES = ("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE")
 _DOCKER_TLS = ("DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
-#: The engine's plugins go by these wherever they are told nothing: to another Docker engine, or to an SSH
-#: agent that has ended.
+#: Pulumi's plugins fall back on these variables, which may point to another Docker daemon or to an SSH agent
+#: that has exited.
 _MISLEADING = (
     *_DOCKER_TLS,
     "DOCKER_CONTEXT",
@@ -49,7 +49,7 @@ _MISLEADING = (
 
 
 def engine_environment() -> dict[str, str]:
-    """What every engine command needs, without a backend."""
+    """The variables that every Pulumi command needs, without a backend."""
     _leave_the_engines_log_off()
     path = os.pathsep.join([str(BIN), str(VENV / "bin"), os.environ.get("PATH", os.defpath)])
     return {
@@ -65,14 +65,14 @@ def engine_environment() -> dict[str, str]:
 
 
 def go_caches() -> dict[str, str]:
-    """Where Go keeps what it downloads and compiles: in the checkout, unless the environment says where."""
+    """Go's module and build caches: in the checkout, unless the environment names others."""
     places = {"GOMODCACHE": GO_CACHES / "modules", "GOCACHE": GO_CACHES / "build"}
     return {name: os.environ.get(name) or str(place) for name, place in places.items()}
 
 
 def stack_environment(stack: str, config_file: Path | None = None) -> dict[str, str]:
-    """The whole environment of this process, changed so that engine commands work on `stack`."""
-    # The stand-in cloud builds images with Go.
+    """This process's environment, changed so that Pulumi commands work on `stack`."""
+    # The sandbox builds images with Go.
     environment = {**os.environ, **engine_environment(), **go_caches()}
     environment.pop("PYTHONHOME", None)
     # Compiled once, not at each run of the program and of its providers.
@@ -113,7 +113,7 @@ def backend_in_use(environment: Mapping[str, str]) -> str:
 
 
 def for_the_engine(environment: Mapping[str, str]) -> dict[str, str]:
-    """An environment without what leads the engine's plugins astray."""
+    """The environment without the variables that would mislead Pulumi's plugins."""
     kept = {"SSH_AUTH_SOCK"} if agent_answers(environment) else set()
     return {name: value for name, value in environment.items() if name not in _MISLEADING or name in kept}
 
@@ -132,10 +132,10 @@ def agent_answers(environment: Mapping[str, str]) -> bool:
 
 
 def for_the_sandbox(environment: Mapping[str, str]) -> dict[str, str]:
-    """An environment in which `docker` finds this machine's own engine.
+    """An environment in which `docker` finds this machine's own daemon.
 
-    That is where the user's variables say, as long as they lead anywhere: certificates are of no use at a
-    Unix socket, and a context may be gone.
+    The user's variables are kept if they are usable: certificates are useless on a Unix socket, and a context
+    may have been deleted.
     """
     found = dict(environment)
     if (found.get("DOCKER_HOST") or "unix://").startswith("unix://"):
@@ -156,10 +156,10 @@ def _has_context(environment: Mapping[str, str]) -> bool:
 
 
 def _leave_the_engines_log_off() -> None:
-    """Stand a file where the engine would make a directory, unless somebody has made that directory.
+    """Disable Pulumi's debug log with a file in place of its directory, unless that directory exists.
 
-    The engine writes down every run in debug detail, up to 500 MB, and has no setting against it; with it a
-    preview takes a tenth longer. Where it cannot write, it goes on without.
+    Pulumi logs every run in debug detail, up to 500 MB, and has no setting against it; that makes a preview a
+    tenth slower. If it cannot write the log, it continues without.
     """
     log = PULUMI_HOME / "logs"
     if not log.exists():
@@ -182,15 +182,15 @@ def backend_url(stack: str, config_file: Path | None = None) -> str | None:
 def checkout_backend() -> str:
     """The URL of the state inside the checkout.
 
-    Without `metadata=skip` the engine keeps an `.attrs` file beside each file of the state, and writes it in
-    place: the program, which asks for its own stack's outputs, can read it empty ("failed to load checkpoint:
+    Without `metadata=skip`, Pulumi keeps an `.attrs` file beside each state file and rewrites it in place.
+    The program, which reads its own stack's outputs, can then find it empty ("failed to load checkpoint:
     EOF").
     """
     return f"file://{STATE}?metadata=skip"
 
 
 def is_local(stack: str, config_file: Path | None = None) -> bool:
-    """Whether the stack's cloud is the stand-in on this machine: its endpoint is a loopback address."""
+    """Whether the stack's cloud is this machine's sandbox, that is, its endpoint is a loopback address."""
     file = config_file or stack_config(stack)
     if not file.exists():
         return stack == DEV_STACK
@@ -207,8 +207,8 @@ def is_local(stack: str, config_file: Path | None = None) -> bool:
 
 
 def passphrase_file() -> Path:
-    """The file with the passphrase of the checkout's backend, made when it is missing and readable by its
-    owner only. Without it the checkout's stacks cannot be read any more."""
+    """The passphrase file of the checkout's backend, created on first use and readable only by its owner.
+    Without it, the checkout's stacks cannot be decrypted."""
     if not PASSPHRASE_FILE.exists():
         PASSPHRASE_FILE.parent.mkdir(mode=0o700, exist_ok=True)
         unfinished = PASSPHRASE_FILE.with_suffix(f".{os.getpid()}")
@@ -218,7 +218,7 @@ def passphrase_file() -> Path:
         try:
             os.link(unfinished, PASSPHRASE_FILE)
         except FileExistsError:
-            # Another run made it meanwhile, and its passphrase counts.
+            # Another run has created it meanwhile, and its passphrase wins.
             pass
         finally:
             unfinished.unlink()

@@ -1,8 +1,8 @@
-"""The one error of the tools: what is wrong in a sentence, and the command that puts it right."""
+"""The tools' error class: a sentence about what is wrong, and the command that fixes it."""
 
 
 class ToolError(Exception):
-    """Setup or an engine run cannot go on. `remedy` is one command line that helps, where there is one."""
+    """Setup or a Pulumi run cannot continue. `remedy` is a command line that helps, if there is one."""
 
     def __init__(self, problem: str, remedy: str | None = None) -> None:
         super().__init__(problem if remedy is None else f"{problem}\n  to fix it:  {remedy}")
@@ -11,7 +11,7 @@ class ToolError(Exception):
 
 
 def of_another_user(error: PermissionError) -> ToolError:
-    """What to say of a secret or a state that this user may not read, as after `sudo make up`."""
+    """The error for a secret or a state that this user may not read, as after `sudo make up`."""
     message = (
         f"{error.filename} belongs to another user, who created the stacks here; run this as that user (with"
         " sudo, if it is root)"

@@ -11,7 +11,7 @@ _LOG_EVERY_SECONDS = 15.0
 
 
 def say(text: str) -> None:
-    """One line of output, at once."""
+    """Print one line, unbuffered."""
     print(text, flush=True)
 
 
@@ -37,15 +37,15 @@ def expectation(elapsed: float, usual_seconds: float | None) -> str:
 
 @contextmanager
 def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
-    """Show that `what` is under way until the block ends: on a terminal one line that counts, elsewhere a
-    line at the start, every 15 seconds, and at the end. A failure is marked and passed on."""
+    """Show that `what` is under way until the block ends: a live line on a terminal, or else a line at the
+    start, every 15 seconds, and at the end. A failure is marked and re-raised."""
     begun = time.monotonic()
     ended = threading.Event()
     terminal = sys.stdout.isatty()
     if not terminal:
         say(f"{what} …" + (f" (usually {duration(usual_seconds)})" if usual_seconds else ""))
 
-    def tell() -> None:
+    def report() -> None:
         every = _TERMINAL_EVERY_SECONDS if terminal else _LOG_EVERY_SECONDS
         while not ended.wait(every):
             line = f"{what}: {expectation(time.monotonic() - begun, usual_seconds)}"
@@ -54,13 +54,13 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
             else:
                 say(f"  {line}")
 
-    teller = threading.Thread(target=tell, daemon=True)
-    teller.start()
+    reporter = threading.Thread(target=report, daemon=True)
+    reporter.start()
     outcome = "failed"
     try:
         yield
         outcome = "done"
     finally:
         ended.set()
-        teller.join()
+        reporter.join()
         say(("\r\033[K" if terminal else "") + f"{what}: {outcome} in {duration(time.monotonic() - begun)}")

@@ -22,15 +22,15 @@ from tools.environment import (
 )
 from tools.errors import ToolError, of_another_user
 
-#: Engine commands that take the stack's lock.
+#: Pulumi commands that take the stack's lock.
 _CHANGING = frozenset({"up", "update", "destroy", "down", "refresh"})
-#: Those that take all of a stack away, unless an option narrows them.
+#: Pulumi commands that destroy a whole stack, unless an option narrows them.
 _DESTROYING = frozenset({"destroy", "down"})
 _NARROWING = ("--target", "-t", "--exclude")
-#: Engine commands that read the stack's config.
+#: Pulumi commands that read the stack's config.
 _CONFIGURED = _CHANGING | {"preview", "watch"}
 
-#: What the setup brings: the program's Python packages, and commands of theirs.
+#: Commands that need setup to have run.
 _OF_THE_SETUP = frozenset({"python", "pulumi", "slcli"})
 _GLOBAL_OPTIONS_WITH_VALUE = frozenset(
     {"-C", "--cwd", "--color", "-v", "--verbose", "--tracing", "--profiling"}
@@ -38,7 +38,7 @@ _GLOBAL_OPTIONS_WITH_VALUE = frozenset(
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Become the command. Returns only when it cannot be started."""
+    """Replace this process with the command. Returns only if it cannot be started."""
     command = list(sys.argv[1:] if arguments is None else arguments)
     if not command or command[0] in {"-h", "--help"}:
         print(f"usage: tools/run COMMAND [ARGUMENT …]\n\n{__doc__}")
@@ -93,7 +93,7 @@ def option(command: Sequence[str], long: str, short: str | None) -> str | None:
 
 
 def engine_verb(command: Sequence[str]) -> str:
-    """The verb of an engine command line; empty for any other command."""
+    """The verb of a Pulumi command line; empty for any other command."""
     if Path(command[0]).name != "pulumi":
         return ""
     words = iter(command[1:])
@@ -106,6 +106,6 @@ def engine_verb(command: Sequence[str]) -> str:
 
 
 def takes_all_away(command: Sequence[str]) -> bool:
-    """Whether it is an engine command that destroys a whole stack."""
+    """Whether this is a Pulumi command that destroys a whole stack."""
     narrowed = any(word.startswith(_NARROWING) for word in command)
     return engine_verb(command) in _DESTROYING and not narrowed

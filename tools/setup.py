@@ -1,7 +1,7 @@
 """Sets this checkout up, so that `make up` can work: Python packages, the engine, its plugins, SSH, Docker.
 
-Everything lands inside the checkout, except packages of the distribution. A second run finds everything and
-ends at once.
+Everything is installed inside the checkout, except the distribution's packages. A second run finds everything
+in place and returns at once.
 """
 
 import argparse
@@ -12,7 +12,7 @@ from tools.checkout import DEV_STACK
 from tools.environment import is_local
 from tools.errors import ToolError
 from tools.install import docker_engine, engine_install, plugin_install, python_packages
-from tools.install.beside import Beside
+from tools.install.background_build import BackgroundBuild
 from tools.install.packages import programs_step
 from tools.install.steps import Step, perform
 from tools.progress import duration, say
@@ -29,7 +29,7 @@ def main(arguments: list[str] | None = None) -> int:
         if options.only:
             count = perform(steps)
         else:
-            with Beside(steps) as compiling:
+            with BackgroundBuild(steps) as compiling:
                 perform(compiling.others())
                 compiling.finish()
             count = len(compiling.undone)
@@ -46,11 +46,12 @@ def main(arguments: list[str] | None = None) -> int:
 
 
 def chosen(only: str | None, stack: str) -> list[Step]:
-    """The steps for a stack, in order. Docker is for the stand-in cloud: a stack on a real one needs none.
-    The browser is for tests, which ask for it by name.
+    """The steps for a stack, in order. Only a sandbox stack needs Docker.
+
+    The browser is for tests, which request it by name.
     """
     steps = {
-        # Before the others: the compiler's process asks for it next, and of two apt-get at a time one fails.
+        # First, since the background build needs it next, and two apt-get cannot run at once.
         "venv": python_packages.step(),
         "ssh": programs_step("ssh", "SSH client", 10, ["ssh"]),
         "engine": engine_install.step(),

@@ -71,7 +71,7 @@ def endpoint_in(text: str) -> str | None:
 
 
 class _Document:
-    """`text` has no comments, and a numbered placeholder for each quoted or block scalar."""
+    """A YAML document whose `text` has no comments, and a placeholder for each quoted or block scalar."""
 
     def __init__(self, text: str) -> None:
         self._scalars: dict[str, str] = {}

@@ -35,14 +35,14 @@ def require() -> str:
 
 
 def become() -> None:
-    """Go on in a Python that is new enough: in this one, or in another one in its place."""
+    """Continue in a Python that is new enough, by re-executing this program if necessary."""
     found = require()
     if found != sys.executable:
         os.execv(found, [found, *sys.argv])  # noqa: S606
 
 
 def _works(program: str) -> bool:
-    # A version manager has programs of that name also for versions that it then does not find.
+    # A version manager's shims also exist for versions that it cannot run.
     code = "import sys; sys.exit(sys.version_info[:2] < " + repr(MINIMUM) + ")"
     return subprocess.call([program, "-c", code], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) == 0
 

@@ -1,7 +1,7 @@
-"""What a preview shows: the things that a user knows, what happens to each, what restarts, what it costs.
+"""Summarises a preview in the user's terms: what changes, what restarts, and what it costs.
 
-Pure: from the engine's `preview --json` to lines of text. A thing is many resources for the engine; of them
-one speaks for it, and the rest are counted.
+Pure: from `pulumi preview --json` to lines of text. A server, member or service consists of many resources;
+one of them represents it, and the rest are only counted.
 """
 
 import re
@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
 
-#: How the engine writes a value that it does not know yet.
+#: Pulumi's marker for a value that is not known yet.
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _REPLACING = frozenset({"replace", "create-replacement", "delete-replaced", "import-replacement"})
 _QUIET = frozenset({"same", "read", "refresh", "discard-replaced", "read-discard"})
@@ -22,20 +22,20 @@ _OF_EXISTING = {
     "replace": "cleaned up, and prepared again as a new server",
     "delete": "cleaned up; its data stays",
 }
-#: Of a server, what the cloud changes by a reboot.
+#: A server's inputs that the cloud changes with a reboot.
 _REBOOTING = frozenset({"cpus", "memory_mb", "flavor", "disks"})
 _PRICE = re.compile(r"(?P<name>\S+) would be (?:ordered|ordered again|resized|cancelled): (?P<price>.+)")
 
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of thing. title: what users call it. suffix: what its resource's name has beyond the thing's."""
+    """A kind of item. title: what users call it. suffix: what its resource's name adds to the item's."""
 
     title: str
     suffix: str = ""
 
 
-#: Types of resources that speak for a thing, in the order in which things are shown.
+#: The resource types that represent an item, in display order.
 KINDS: Mapping[str, Kind] = {
     "softlayer:VirtualGuest": Kind("server"),
     "existing:ExistingServer": Kind("existing server"),
@@ -52,18 +52,18 @@ KINDS: Mapping[str, Kind] = {
     "docker:index/serviceConfig:ServiceConfig": Kind("file"),
     "docker:index/secret:Secret": Kind("secret file"),
 }
-#: Parts of what its containers are made from; they are shown only where they are changed.
+#: Files of containers, which are shown only when their content changes.
 _PARTS = frozenset({"file", "secret file"})
 
 
 @dataclass(frozen=True, kw_only=True)
 class Change:
-    """What happens to one thing. how: one of `_MARKS`. told: the same in words, for people."""
+    """What happens to one item. how: a key of `_MARKS`. description: the same in words."""
 
     title: str
     name: str
     how: str
-    told: str
+    description: str
 
 
 def screen(preview: Mapping[str, Any]) -> list[str]:
@@ -101,7 +101,7 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
 
 
 def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """One step for each resource of a provider that is changed; a replacement comes as several."""
+    """One step for each changed custom resource. Pulumi reports a replacement as several."""
     found: dict[str, dict[str, Any]] = {}
     for step in steps:
         state = step.get("newState") or step.get("oldState") or {}
@@ -121,21 +121,21 @@ def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> I
             continue
         if kind.title in _PARTS and how not in ("update", "replace"):
             continue
-        told = _WORDS.get(how, how)
+        description = _WORDS.get(how, how)
         if kind.title == "server":
-            told = _of_server(step, prices)
+            description = _of_server(step, prices)
         elif kind.title == "existing server":
-            told = _of_existing(step)
+            description = _of_existing(step)
         elif kind.suffix and how == "update":
-            # Others of a proof's inputs tell where to ask, and restart nobody.
+            # A readiness check's other inputs only say how to connect, and restart nothing.
             if not _differs(step, "triggers"):
                 continue
-            told = "restarts"
+            description = "restarts"
         elif kind.title == "service" and how == "update" and _differs(step, "taskSpec"):
-            told = "restarts"
+            description = "restarts"
         elif kind.title in _PARTS:
-            how, told = "update", "new content"
-        yield Change(title=kind.title, name=name, how=how, told=told)
+            how, description = "update", "new content"
+        yield Change(title=kind.title, name=name, how=how, description=description)
 
 
 def _of_server(step: Mapping[str, Any], prices: Mapping[str, str]) -> str:
@@ -148,9 +148,11 @@ def _of_server(step: Mapping[str, Any], prices: Mapping[str, str]) -> str:
         return f"{how}, {price}" if price else how
     old = (step.get("oldState") or {}).get("inputs") or {}
     differing = sorted(key for key in {*old, *new} - {"__provider"} if old.get(key) != new.get(key))
-    told = ", ".join(f"{_camel(key)} {_short(old.get(key))} → {_short(new.get(key))}" for key in differing)
-    told = ("reboots: " if _REBOOTING & {*differing} else "") + (told or "changed")
-    return f"{told}, {price}" if price else told
+    description = ", ".join(
+        f"{_camel(key)} {_short(old.get(key))} → {_short(new.get(key))}" for key in differing
+    )
+    description = ("reboots: " if _REBOOTING & {*differing} else "") + (description or "changed")
+    return f"{description}, {price}" if price else description
 
 
 def _of_existing(step: Mapping[str, Any]) -> str:
@@ -167,18 +169,22 @@ def _differs(step: Mapping[str, Any], key: str) -> bool:
 
 
 def _rows(changes: Sequence[Change]) -> Iterator[tuple[str, str, str, str]]:
-    """One for all things of a kind to which the same happens."""
+    """One row for all items of a kind that have the same change."""
     order = [kind.title for kind in KINDS.values()]
-    ranked = sorted(changes, key=lambda one: (order.index(one.title), one.how, one.told, _natural(one.name)))
-    for (title, how, told), alike in groupby(ranked, key=lambda one: (one.title, one.how, one.told)):
+    ranked = sorted(
+        changes, key=lambda one: (order.index(one.title), one.how, one.description, _natural(one.name))
+    )
+    for (title, how, description), alike in groupby(
+        ranked, key=lambda one: (one.title, one.how, one.description)
+    ):
         names = [one.name for one in alike]
         counted = title if len(names) == 1 else f"{len(names)} {_plural(title)}"
-        each = " each" if len(names) > 1 and " per " in told else ""
-        yield _MARKS.get(how, "?"), counted, _listed(names), told + each
+        each = " each" if len(names) > 1 and " per " in description else ""
+        yield _MARKS.get(how, "?"), counted, _listed(names), description + each
 
 
 def _prices(diagnostics: Iterable[Mapping[str, Any]]) -> tuple[dict[str, str], list[str]]:
-    """Server to its price, and the other lines that the program says."""
+    """Each server's price, and the program's other messages."""
     prices: dict[str, str] = {}
     others: list[str] = []
     for one in diagnostics:
@@ -197,7 +203,7 @@ def _kind(step: Mapping[str, Any]) -> Kind:
 
 
 def _name(step: Mapping[str, Any]) -> str:
-    """What the user calls it, where its inputs tell."""
+    """The name by which the user knows the item."""
     inputs, kind = _inputs(step), _kind(step)
     if kind.title == "database":
         return str(inputs.get("database"))
@@ -211,7 +217,7 @@ def _inputs(step: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    """All of a few; of many the first and the last."""
+    """Up to three names; of more, the first and the last."""
     return ", ".join(names) if len(names) <= 3 else f"{names[0]} … {names[-1]}"
 
 
@@ -225,7 +231,7 @@ def _plural(title: str) -> str:
 
 
 def _camel(key: str) -> str:
-    """As the key is written in the stack's file."""
+    """The key as it is written in the stack file."""
     first, *rest = key.split("_")
     return first + "".join(part.capitalize() for part in rest)
 

@@ -1,4 +1,4 @@
-"""`pulumi new` with the path of a used checkout copies all that lies there, secrets and state among it."""
+"""`pulumi new` with the path of a used checkout copies everything in it, including secrets and state."""
 
 import re
 from pathlib import Path
@@ -7,7 +7,7 @@ from tools.checkout import PASSPHRASE_FILE, ROOT, STATE
 from tools.driver.recovery import stacks_with_resources
 from tools.errors import ToolError
 
-#: `pulumi new` writes down where the template was.
+#: `pulumi new` records the template's path.
 _TEMPLATE = re.compile(r"^\s*pulumi:template:\s*(\S.*?)\s*$", re.MULTILINE)
 
 

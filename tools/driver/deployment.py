@@ -1,6 +1,6 @@
-"""What an interrupted run left in a stack's state, and how it is mended there; nothing here talks to anybody.
+"""Finds and repairs what an interrupted run left in a stack's state. No I/O.
 
-A deployment is the form of `pulumi stack export`.
+A deployment is the format of `pulumi stack export`.
 """
 
 import json
@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 
 from tools.driver.docker_objects import IMMUTABLE
 
-#: A resource of the state, or what its provider was given.
+#: A resource in the state, or the inputs of its provider.
 Properties: TypeAlias = Mapping[str, Any]
 _KEY_FILE = re.compile(r'"keyFile": "[^"]*"')
 
@@ -41,7 +41,8 @@ def deleted_already(
 def forgotten(
     before: Mapping[str, Any], after: Sequence[Properties], is_gone: Callable[[Properties, Properties], bool]
 ) -> list[str]:
-    """The names of Docker objects that a refresh took out of the state, and that are not known to be gone."""
+    """The names of Docker objects that a refresh removed from the state, but that are not known to be
+    gone."""
     resources, kept = before.get("resources") or [], {(one["urn"], one.get("id")) for one in after}
     dropped = [
         one
@@ -56,11 +57,10 @@ def forgotten(
 
 
 def adopt(deployment: dict[str, Any], find: Callable[[Properties, Properties], str | None]) -> list[str]:
-    """Move pending creates whose object `find`s itself into the resources, drop the other pending operations,
-    and return the URNs that were adopted. Changes `deployment` in place.
+    """Turn pending creates whose object `find` locates into resources, and drop other pending operations.
 
-    A resource of that URN is one that was to be replaced. It is kept for deletion, as the engine does, which
-    deletes it once nothing uses it; or, where it was deleted first, the new one takes its place.
+    Changes `deployment` in place, and returns the adopted URNs. An existing resource with such a URN was
+    being replaced. It is marked for deletion, as Pulumi would do, or dropped if it was already deleted.
     """
     resources = deployment.setdefault("resources", [])
     adopted: list[str] = []
@@ -78,7 +78,7 @@ def adopt(deployment: dict[str, Any], find: Callable[[Properties, Properties], s
 
 
 def superseded(deployment: Mapping[str, Any]) -> list[Any]:
-    """The configs and secrets that wait for their deletion while others are in their place."""
+    """The configs and secrets that have been replaced and await deletion."""
     resources = deployment.get("resources") or []
     living = {one["urn"] for one in resources if not one.get("delete")}
     return [
@@ -87,13 +87,13 @@ def superseded(deployment: Mapping[str, Any]) -> list[Any]:
 
 
 def wanted_names(preview: Mapping[str, Any]) -> dict[str, Any]:
-    """URN to the name of the object that a previewed run would make; one not known yet is no text."""
-    made = [one for one in preview.get("steps") or [] if one.get("newState")]
-    return {one["urn"]: (one["newState"].get("inputs") or {}).get("name") for one in made}
+    """For each URN, the name of the object that a previewed run would create; not a string if unknown."""
+    created = [one for one in preview.get("steps") or [] if one.get("newState")]
+    return {one["urn"]: (one["newState"].get("inputs") or {}).get("name") for one in created}
 
 
 def restore(deployment: Mapping[str, Any], wanted: Mapping[str, Any]) -> list[str]:
-    """Let superseded objects of a `wanted` name and those in their place change roles; the URNs of them.
+    """Swap superseded objects that have a `wanted` name with their replacements; returns their URNs.
 
     Changes `deployment` in place.
     """
@@ -112,7 +112,7 @@ def restore(deployment: Mapping[str, Any], wanted: Mapping[str, Any]) -> list[st
 
 
 def renew_logins(deployment: Mapping[str, Any]) -> bool:
-    """Give dynamic resources the logins of their inputs where their outputs have other keys; whether any had.
+    """Copy dynamic resources' SSH logins from inputs to outputs with other keys; returns whether any had.
 
     Pulumi keeps the outputs of an unchanged resource, and deletes it with them. After a change of `keyFile`
     they name the old file, and those of earlier releases hold the user's private key. Changes `deployment`.
@@ -138,16 +138,18 @@ def _is_stale(output: str, given: str) -> bool:
     return '"ciphertext"' in output or not set(_KEY_FILE.findall(output)) <= set(_KEY_FILE.findall(given))
 
 
-def _put_in(resources: list[Any], made: dict[str, Any]) -> None:
-    """In the place of the one before, since whatever depends on a resource stands behind it in the state."""
-    living = (at for at, one in enumerate(resources) if one["urn"] == made["urn"] and not one.get("delete"))
+def _put_in(resources: list[Any], created: dict[str, Any]) -> None:
+    """Insert a resource at its predecessor's place, since its dependents must follow it in the state."""
+    living = (
+        at for at, one in enumerate(resources) if one["urn"] == created["urn"] and not one.get("delete")
+    )
     at = next(living, None)
     if at is None:
-        resources.append(made)
+        resources.append(created)
     elif resources[at].get("pendingReplacement"):
-        resources[at] = made
+        resources[at] = created
     else:
-        resources[at : at + 1] = [made, resources[at] | {"delete": True}]
+        resources[at : at + 1] = [created, resources[at] | {"delete": True}]
 
 
 def _provider_inputs(resource: Mapping[str, Any], resources: list[Any]) -> dict[str, Any]:

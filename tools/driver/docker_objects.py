@@ -1,4 +1,4 @@
-"""Finds an object of a Docker engine by name, where a program's Docker provider would have made it."""
+"""Looks up Docker objects on the daemon that the program's Docker provider uses."""
 
 import json
 import re
@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from tools.checkout import ROOT
 
-#: Resource type to the words that print the ID of an object of that name.
+#: For each resource type, the arguments that print the ID of a named object.
 _INSPECT = {
     "docker:index/network:Network": ("network", "inspect", "--format", "{{.Id}}"),
     "docker:index/service:Service": ("service", "inspect", "--format", "{{.ID}}"),
@@ -18,34 +18,34 @@ _INSPECT = {
     "docker:index/serviceConfig:ServiceConfig": ("config", "inspect", "--format", "{{.ID}}"),
     "docker:index/volume:Volume": ("volume", "inspect", "--format", "{{.Name}}"),
 }
-#: Types whose objects cannot be changed: another content is another object, made before the old one goes.
+#: Types whose objects are immutable: new content means a new object, created before the old one is deleted.
 IMMUTABLE = frozenset({"docker:index/secret:Secret", "docker:index/serviceConfig:ServiceConfig"})
 _TIMEOUT_SECONDS = 30
 
 
-#: What the client says, with status 1, when the engine answers and has no such object.
+#: The client's exit status and message when the daemon answers and has no such object.
 _NO_SUCH_STATUS = 1
 _KIND = "(?:network|service|secret|config|volume)"
 _NO_SUCH = re.compile(rf"no such {_KIND}\b|\b{_KIND} \S+ not found", re.IGNORECASE)
-#: Docker's words without a leader, and while a manager still asks the one that is gone.
+#: Docker's errors without a leader, and while a manager still contacts the lost one.
 _LEADERLESS = ("does not have a leader", "code = Unavailable", "code = DeadlineExceeded")
 
 
 def find_id(resource: Mapping[str, Any], provider_inputs: Mapping[str, Any]) -> str | None:
-    """The ID of the object that a pending create of the Docker provider made, or none: it is of another
-    provider, has no name, does not exist, or its engine does not answer (then the create is run again)."""
+    """The ID of the object that a pending create made. None if it belongs to another provider, has no name or
+    does not exist, or if the daemon does not answer; the create then runs again."""
     done = _inspected(resource, (resource.get("inputs") or {}).get("name"), provider_inputs)
     return done.stdout.strip() or None if done and done.returncode == 0 else None
 
 
 def is_gone(resource: Mapping[str, Any], provider_inputs: Mapping[str, Any]) -> bool:
-    """Whether the engine that held an object of the Docker provider answers, and knows it no more."""
+    """Whether the daemon that held a Docker provider's object answers, and no longer has it."""
     done = _inspected(resource, resource.get("id"), provider_inputs)
     return done is not None and done.returncode == _NO_SUCH_STATUS and bool(_NO_SUCH.search(done.stderr))
 
 
 def has_no_leader(provider_inputs: Mapping[str, Any]) -> bool:
-    """Whether the provider's engine answers, and says that the swarm's managers have no leader."""
+    """Whether the provider's daemon answers, and reports that the swarm has no leader."""
     done = _run(inspect_command(("node", "ls", "--quiet"), provider_inputs))
     return done is not None and any(words in done.stderr for words in _LEADERLESS)
 
@@ -69,7 +69,7 @@ def _run(command: list[str]) -> subprocess.CompletedProcess[str] | None:
 
 
 def inspect_command(words: tuple[str, ...], provider_inputs: Mapping[str, Any]) -> list[str]:
-    """The command line that asks the provider's engine: over SSH with the provider's own options where its
+    """The command line that queries the provider's daemon: over SSH with the provider's own options if its
     host is `ssh://`, else with this machine's client."""
     host = str(provider_inputs.get("host") or "")
     address = urlsplit(host)

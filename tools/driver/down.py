@@ -92,7 +92,7 @@ def _is_known(stack: EngineStack) -> bool:
 
 
 def _refuse_to_forget(name: str, resources: Resources) -> None:
-    """The bucket outlives the stack, and its generated password would not."""
+    """Refuse if backups in a bucket would outlive the only copy of their generated password."""
     root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
     backup = (root.get("outputs") or {}).get("backup") or {}
     if backup.get("kind") != "s3" or not backup.get("ownPassword", True):  # missing in older stacks
@@ -170,6 +170,6 @@ def _refresh_and_destroy(
 
 
 def _remove(stack: EngineStack, *words: str) -> None:
-    """The stand-in's stack goes with it; its config file stays."""
+    """Remove a sandbox stack from the backend, but keep its stack file."""
     stack.ask("stack", "rm", stack.name, "--yes", "--preserve-config", *words)
     (DIRECTORY / f"Pulumi.{stack.name}.yaml").unlink(missing_ok=True)

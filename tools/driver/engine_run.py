@@ -1,4 +1,4 @@
-"""A stack as Pulumi changes it: its backend, its config file, and the long runs."""
+"""Runs Pulumi on a stack: its backend, its config file, and the long-running commands."""
 
 import json
 import os
@@ -35,9 +35,9 @@ from tools.errors import ToolError, of_another_user
 from tools.progress import step
 from tools.stack_endpoint import lists_servers
 
-#: The name of the stack whose state is lost: a new one may begin though its servers are up.
+#: Set to a stack's name, allows a new state although the stack's servers exist, because the old is lost.
 NEW_STATE = "GALERA_SWARM_NEW_STATE"
-#: With this status `operations.guests` says that it found some.
+#: The exit status of `operations.guests` when it has found servers.
 _FOUND = 3
 #: The Docker provider opens an SSH connection for each parallel operation, and by default sshd drops some
 #: from the tenth on. Host preparation raises that limit only on servers that it has ordered.
@@ -46,7 +46,7 @@ _PARALLEL = ("--parallel", "8")
 
 @dataclass(frozen=True, kw_only=True)
 class EngineStack:
-    """A stack as the engine is told about it. `local` says that its cloud is the stand-in of this machine."""
+    """A stack with the environment that Pulumi needs for it. `local`: its cloud is this machine's sandbox."""
 
     name: str
     local: bool
@@ -55,10 +55,10 @@ class EngineStack:
 
     @classmethod
     def open(cls, name: str) -> "EngineStack":
-        """Find out where the stack's state and cloud are; nothing is made yet.
+        """Find out where the stack's state and cloud are, without creating the stack.
 
-        Raises ToolError when the state lies in the checkout, and a login made since would look elsewhere, or
-        this user may not read it.
+        Raises ToolError if the state is in the checkout but a later login points elsewhere, or if this user
+        may not read it.
         """
         _refuse_another_backend(name)
         try:
@@ -86,10 +86,10 @@ class EngineStack:
         return any(entry["name"].split("/")[-1] == self.name.split("/")[-1] for entry in known)
 
     def ensure(self) -> None:
-        """Make the stack if the backend does not know it.
+        """Create the stack if the backend does not know it.
 
-        Raises ToolError when servers of it are in the account, or nobody can tell: its state is elsewhere
-        then, and a second one would take them in, to be cancelled by the next `make down`.
+        Raises ToolError if the account has servers of it, or cannot be checked: its state is then elsewhere,
+        and a second state would adopt the servers, for the next `down` to cancel.
         """
         if self.exists():
             return
@@ -100,7 +100,7 @@ class EngineStack:
         self.create()
 
     def create(self) -> None:
-        """Make the stack, without any check."""
+        """Create the stack, without any check."""
         where = ("--cwd", str(project_directory())) if self.in_checkout else ()
         self.ask("stack", "init", self.name, "--no-select", *where)
 
@@ -110,7 +110,7 @@ class EngineStack:
         return list((exported.get("deployment") or {}).get("resources") or [])
 
     def needs(self) -> list[str]:
-        """The stack's images and operating systems, as `python -m sandbox up` is told of them.
+        """The stack's images and operating systems, as options for `python -m sandbox up`.
 
         Raises ToolError when its configuration has problems.
         """
@@ -132,13 +132,13 @@ class EngineStack:
         recover(self.name, self.environment)
 
     def take_back(self) -> None:
-        """Let the next `up` take back a change that did not come to its end."""
+        """Prepare the state so that the next `up` can revert an unfinished change."""
         take_back(self.name, self.environment, self.config_options(), self.deployment())
 
     def refuse_leftovers(self) -> None:
-        """Ask the account for servers that carry the stack's mark and that its state does not know.
+        """Check the account for servers that have the stack's ownership tag but are not in its state.
 
-        Raises ToolError when there are some, after they were named, and when nobody can tell.
+        Raises ToolError after listing any, and if the account cannot be checked.
         """
         if supervise([*self._guests("left"), *self.config_options()], self.environment) != 0:
             message = f"the state of stack {self.name} is empty, but some of its servers may still exist"
@@ -149,7 +149,7 @@ class EngineStack:
         if status == 0:
             return
         backend = self.environment.get("PULUMI_BACKEND_URL") or "the backend you are logged in to"
-        anew = f"{NEW_STATE}={self.name} galera-swarm up --stack {self.name}"
+        again = f"{NEW_STATE}={self.name} galera-swarm up --stack {self.name}"
         if status == _FOUND:
             message = (
                 f"{backend} knows no stack {self.name}, but its servers exist, so its state is in another"
@@ -157,14 +157,14 @@ class EngineStack:
             )
             remedy = (
                 "pulumi login to that backend, or export PULUMI_BACKEND_URL; if it is lost: galera-swarm"
-                f" recover-state --stack {self.name}, or without any copy of it: {anew}"
+                f" recover-state --stack {self.name}, or without any copy of it: {again}"
             )
         else:
             message = (
                 f"{backend} knows no stack {self.name}, and the account cannot be checked for its servers"
             )
             remedy = (
-                f"export SL_USERNAME=… SL_API_KEY=…, or fix the error above; if it has no servers: {anew}"
+                f"export SL_USERNAME=… SL_API_KEY=…, or fix the error above; if it has no servers: {again}"
             )
         raise ToolError(message, remedy)
 
@@ -223,7 +223,7 @@ class EngineStack:
         return pulumi(self.environment, *words)
 
     def state(self) -> str:
-        """The state as text, from its own file where there is one; that of a stack without any is empty."""
+        """The state as JSON text, read from its file if it has one; `{}` for a stack without a state."""
         directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
         file = checkpoint_file(directory, self.name) if directory else None
         if file is not None:
@@ -252,7 +252,7 @@ class EngineStack:
 
 
 def _refuse_another_backend(name: str) -> None:
-    """A second, empty state of a stack whose servers are up would forget them, or order them once more."""
+    """Refuse a second, empty state for a deployed stack: it would forget the servers or order them again."""
     backend = backend_url(name)
     directory = state_directory(checkout_backend())
     if backend == checkout_backend() or os.environ.get(OVERRIDE) or directory is None:

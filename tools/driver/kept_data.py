@@ -12,14 +12,14 @@ from tools.driver.processes import python
 from tools.errors import ToolError
 from tools.progress import say
 
-#: Read by the provider that gives an existing server back (providers/existing).
+#: Read by the provider that cleans up an existing server (providers/existing).
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
 DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
 _EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _MEMBERS_PASSWORD = re.compile(
     r"::galera-swarm:galera:(?!SqlObjects)\w+\$[^$]+:RandomPassword::.+-(root|monitor)-password$"
 )
-_BIRTH = "pulumi-python:dynamic/galera:ClusterBirth"
+_INITIAL_BOOTSTRAP = "pulumi-python:dynamic/galera:ClusterBirth"
 _SERVICE = "docker:index/service:Service"
 
 Resources = Sequence[Mapping[str, Any]]
@@ -44,9 +44,11 @@ def repository_of(resources: Resources) -> str:
 
 
 def can_start_again(resources: Resources) -> bool:
-    """Kept data needs the machine that bootstrapped the cluster, and members that get their names again."""
+    """Whether a later `up` can use kept data: that needs the first member's machine and the same names."""
     servers = [one["outputs"] for one in resources if one.get("type") == _EXISTING and one.get("outputs")]
-    firsts = [one["outputs"]["ssh_of_members"][0] for one in resources if one.get("type") == _BIRTH]
+    firsts = [
+        one["outputs"]["ssh_of_members"][0] for one in resources if one.get("type") == _INITIAL_BOOTSTRAP
+    ]
     has_first = {one["ssh"]["hostKey"] for one in firsts} <= {one["ssh"]["hostKey"] for one in servers}
     return has_first and all(all(one["record"]["order"]) for one in servers if "record" in one)
 
@@ -63,7 +65,7 @@ def keep_passwords(stack: EngineStack) -> None:
 
 
 def generated_passwords(resources: Resources) -> dict[str, str]:
-    """Those that the data needs, by the keys that give them to a new stack, from a decrypted state."""
+    """The generated passwords that the data needs, by config key, from a decrypted state."""
     found = {}
     for one in resources:
         outputs = one.get("outputs") or {}

@@ -60,7 +60,7 @@ class Version:
 
 
 def parse_version(text: str) -> Version | None:
-    """None for a missing or damaged one. Raises ToolError for that of a later release."""
+    """Parse a version; None if it is missing or damaged. Raises ToolError for a later release's format."""
     try:
         found = json.loads(text)
         if found["format"] > FORMAT:
@@ -94,7 +94,7 @@ class LocalState:
 
     @property
     def fingerprint(self) -> str:
-        """The same after an unchanged `up`, and after export and import, which may encrypt secrets anew."""
+        """A digest that survives an unchanged `up`, and export and import, which may re-encrypt secrets."""
         resources = sorted(
             json.dumps([one["urn"], one.get("id"), one.get("modified"), bool(one.get("delete"))])
             for one in self._managed
@@ -121,7 +121,7 @@ class LocalState:
 
     @property
     def backend(self) -> str:
-        """As in `Version`. Everybody may have other options and credentials in the URL."""
+        """As in `Version`, without the URL's options and credentials, which differ between users."""
         url = "" if self._history else backend_in_use(self.environment).partition("?")[0].rstrip("/")
         return re.sub(r"(?<=://)[^/]*@", "", url)
 
@@ -152,7 +152,7 @@ class LocalState:
         return self.born < version.born or self.fingerprint in version.earlier
 
     def remember(self, fingerprint: str) -> None:
-        """Note that this state includes everything of that version."""
+        """Record that this state includes everything of that version."""
         if self._history and fingerprint not in (known := self._remembered()):
             self._history.parent.mkdir(parents=True, exist_ok=True)
             unfinished = self._history.with_name(f"{self._history.name}.new")
@@ -169,7 +169,7 @@ class LocalState:
 
     @property
     def _managed(self) -> list[Mapping[str, Any]]:
-        """Without the stack's reference to itself, which each run reads anew."""
+        """The resources without the stack's reference to itself, which each run reads again."""
         return [one for one in self.resources if not one["type"].startswith("pulumi:pulumi:")]
 
 

@@ -1,11 +1,10 @@
-"""Makes a stack usable again after an engine run was killed: its lock, its orphaned helpers, its pending
-operations. In a shared backend that is safe only under the lock on the servers.
+"""Cleans up after a killed Pulumi run: its lock, its orphaned helpers and its pending operations.
 
-What works with the engine of this checkout, measured: a lock file stays behind and blocks until it is
-removed; dynamic providers run on for ever and would meet the next run's; `stack export` and then `import`
-clears pending operations. Creates of ours are simply run again, since those resources adopt what they find.
-Objects of the Docker provider do not: what was made is looked up by name, put into the state with its id, and
-refreshed; what was deleted is refreshed away, since deleting it once more fails.
+In a shared backend that is safe only under the lock on the servers. As observed with the pinned Pulumi: the
+lock file stays and blocks until it is removed; dynamic providers keep running and would interfere with the
+next run; `stack export` and `import` clear pending operations. Our own creates simply run again, since those
+resources adopt what they find. The Docker provider's do not: a created object is looked up by name, added to
+the state and refreshed; a deleted one is removed by a refresh, since deleting it again would fail.
 """
 
 import json
@@ -41,10 +40,7 @@ _ORPHAN_END_SECONDS = 5.0
 
 
 def recover(stack: str, environment: Mapping[str, str]) -> None:
-    """Clear what a killed run of this stack left behind; nothing at all when nothing was left.
-
-    Raises ToolError when a living run holds the stack.
-    """
+    """Clear whatever a killed run of this stack left behind. Raises ToolError if a live run holds it."""
     directory = state_directory(environment.get("PULUMI_BACKEND_URL"))
     if directory is None or not directory.is_dir():
         return
@@ -57,7 +53,7 @@ def recover(stack: str, environment: Mapping[str, str]) -> None:
 
 
 def recover_shared(stack: str, environment: Mapping[str, str], *, release: bool) -> None:
-    """The same in a shared backend. release: Pulumi's own lock is known to be that of a dead run."""
+    """`recover` for a shared backend. release: Pulumi's own lock is known to belong to a dead run."""
     with step("cleaning up after an interrupted run", 5):
         if release:
             with suppress(ToolError):  # Pulumi Cloud fails if no update is running
@@ -69,11 +65,11 @@ def recover_shared(stack: str, environment: Mapping[str, str], *, release: bool)
 def take_back(
     stack: str, environment: Mapping[str, str], config: Sequence[str], deployment: Mapping[str, Any]
 ) -> None:
-    """Take configs and secrets in use again that the last run was to delete and the next one wants.
+    """Put configs and secrets back into use that the last run superseded and the next run wants again.
 
-    A change that did not come to its end keeps the old ones, which not every service has let go of. Taken
-    back, it would make them once more, and Docker refuses a second one of that name. What the next run wants
-    is asked of a preview; one that fails changes nothing here, since the run itself says why.
+    An unfinished change keeps the old objects, which some services still use. If the change is reverted,
+    Pulumi would create them again, and Docker refuses a duplicate name. A preview shows what the next run
+    wants; if it fails, nothing is changed, and the run itself reports why.
     """
     if not superseded(deployment):
         return
@@ -101,7 +97,7 @@ def checkpoint_file(directory: Path, stack: str) -> Path | None:
 
 
 def stacks_with_resources(directory: Path) -> list[str]:
-    """The stacks of a state directory that hold resources, or were about to make some."""
+    """The stacks in a state directory that have resources or pending operations."""
     return [file.stem for file in sorted((directory / "stacks" / PROJECT).glob("*.json")) if _holds(file)]
 
 
@@ -111,13 +107,13 @@ def _holds(file: Path) -> bool:
     except FileNotFoundError:
         return False
     except json.JSONDecodeError:
-        # Nobody knows what it held.
+        # It may have held resources.
         return True
     return bool(latest(checkpoint).get("resources") or pending_operations(checkpoint))
 
 
 def release_lock(directory: Path, stack: str) -> None:
-    """Remove the locks of processes of this machine that are gone. Raises ToolError for one that lives."""
+    """Remove the locks of dead processes on this machine. Raises ToolError for a live one."""
     for lock in (directory / "locks").glob(f"**/{stack}/*.json"):
         try:
             holder = json.loads(lock.read_text())
@@ -134,7 +130,7 @@ def release_lock(directory: Path, stack: str) -> None:
 
 
 def end_orphans() -> None:
-    """End helpers of this checkout's engine that outlived it."""
+    """Stop the helper processes of this checkout's Pulumi that have outlived it."""
     orphans = list(_orphans())
     for pid in orphans:
         _signal(pid, signal.SIGTERM)
@@ -151,7 +147,7 @@ def end_orphans() -> None:
 
 
 def settle(stack: str, environment: Mapping[str, str]) -> None:
-    """Take the pending operations out of a stack's state, and what they made in the Docker engine into it."""
+    """Remove the pending operations from a stack's state, and adopt the Docker objects that they created."""
     exported = json.loads(pulumi(environment, "stack", "export", "--stack", stack))
     deployment = exported["deployment"]
     deleted = deleted_already(deployment, is_gone)

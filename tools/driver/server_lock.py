@@ -36,7 +36,7 @@ _DENIED = ("Permission denied (", "Too many authentication failures")
 
 
 def operator() -> str:
-    """Who runs this command, as others should read it."""
+    """USER@HOST of whoever runs this command, for others to read."""
     try:
         user = getpass.getuser()
     except (KeyError, OSError):  # a container's user may have no name
@@ -66,7 +66,7 @@ class Session:
         return not self.answer and any(words in self.text for words in _DENIED)
 
     def connect(self) -> None:
-        """With the recorded key, and then with the others: `keyFile` may have changed since."""
+        """Connect with the recorded key, and then with the others, since `keyFile` may have changed."""
         script = Path(__file__).with_name("lock.sh").read_text("utf-8")
         lock = f"/run/galera-swarm-{self._stack.rpartition('/')[2]}.lock"
         command = ["bash", "-c", script, "galera-swarm-lock", lock, COPY_DIRECTORY, str(EXPIRY_SECONDS)]
@@ -123,21 +123,21 @@ class Session:
         timeout = threading.Timer(_ANSWER_SECONDS, self._process.kill)
         timeout.daemon = True
         timeout.start()
-        said: list[str] = []
+        output: list[str] = []
         for line in (raw.decode(errors="replace").strip() for raw in self._process.stdout):
             if line.startswith("galera-swarm "):
                 self.answer, _, self.text = line.removeprefix("galera-swarm ").partition(" ")
                 break
-            said += [line] * bool(line)
-            self.text = " ".join(said[-3:])
+            output += [line] * bool(line)
+            self.text = " ".join(output[-3:])
         timeout.cancel()
 
 
 class ServerLock:
-    """A context. Entering raises ToolError if somebody else holds the lock on any server.
+    """A context manager. Entering raises ToolError if somebody else holds the lock on any server.
 
-    late_check: for a command that began without the lock. It is given the servers' versions once the lock is
-        taken, and raises ToolError to stop the command.
+    late_check: for a command that began without the lock. It gets the servers' versions once the lock is
+    taken, and raises ToolError to stop the command.
     """
 
     def __init__(
@@ -179,13 +179,13 @@ class ServerLock:
         return [one for one in self.sessions if one.is_held]
 
     def send(self, line: str) -> None:
-        """Say a line to lock.sh wherever the lock is held."""
+        """Send a line to lock.sh on every server where the lock is held."""
         for session in self.held:
             session.send(line)
 
     @contextmanager
     def sparing(self, name: str) -> Iterator[None]:
-        """Meanwhile that server has no session of ours, provided that another server holds the lock."""
+        """Close our session on one server for the block, provided that another server holds the lock."""
         with self._retaking:
             if any(one.name != name for one in self.held):
                 self._spared = name
@@ -198,7 +198,8 @@ class ServerLock:
         self._retake()
 
     def _take(self, sessions: Sequence[Session]) -> str:
-        """Returns who else holds the lock. The first server decides between two who begin together."""
+        """Take the lock, or return who else holds it. The first server decides between simultaneous
+        commands."""
         with ThreadPoolExecutor(AT_ONCE) as pool:
             list(pool.map(Session.connect, sessions))
             ready = [one for one in sessions if one.answer == "ready"]
@@ -211,7 +212,7 @@ class ServerLock:
 
     @property
     def _has_expired(self) -> bool:
-        """By the wall clock, which also counts the time that the workstation slept."""
+        """Whether the lock has expired, by the wall clock, which includes time that the workstation slept."""
         return time.time() - self._last_beat > EXPIRY_SECONDS
 
     def _beat(self) -> None:
@@ -225,7 +226,7 @@ class ServerLock:
             self._retake()
 
     def _retake(self) -> None:
-        """After a reboot or an outage. If somebody else has come first meanwhile, this command stops."""
+        """Take the lock again after a reboot or an outage. Stops this command if somebody else was faster."""
         with self._retaking:
             if self._has_expired:  # on the servers, though some ssh processes may not have noticed
                 with ThreadPoolExecutor(AT_ONCE) as pool:

@@ -37,7 +37,7 @@ def stack_outputs(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def servers_of(deployment: Mapping[str, Any]) -> list[Server]:
-    """From the resources, since the outputs do not know what an interrupted run has done."""
+    """The servers, read from the resources, since the outputs lack what an interrupted run has done."""
     key_file = (stack_outputs(deployment).get("access") or {}).get("keyFile")
     found: list[Server] = []
     for one in deployment.get("resources") or ():

@@ -12,7 +12,7 @@ _END_SECONDS = 20
 
 
 class Silence:
-    """A context. The silence ends with it; after an exception at once, so that the damage is reported."""
+    """A context manager. The silence ends with it; after an exception at once, so that damage is reported."""
 
     def __init__(self, stack: str, environment: Mapping[str, str]) -> None:
         self._command = python("operations.monitoring.during_up", stack)

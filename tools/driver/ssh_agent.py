@@ -22,7 +22,8 @@ _START_SECONDS = 10
 def unlocked_keys(stack: str) -> Iterator[None]:
     """Inside the block the environment names an agent with the stack's encrypted keys. Raises ToolError.
 
-    Nothing happens where the user has an agent, or nobody can be asked: the login then says what is missing.
+    Nothing happens where the user has an agent, or cannot be prompted: the login then reports what is
+    missing.
     """
     can_ask = (sys.stdin is not None and sys.stdin.isatty()) or os.environ.get("SSH_ASKPASS")
     locked = _locked(stack) if can_ask and not agent_answers(os.environ) else []

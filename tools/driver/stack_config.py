@@ -1,8 +1,8 @@
-"""The config file that the engine is given for a stack whose state is in the checkout.
+"""The config file that Pulumi gets for a stack whose state is in the checkout.
 
-The engine writes the salt of the stack's encryption into the config file. Pulumi.dev.yaml is shared by
-everybody, the passphrase is not: so the engine works on a copy beside the state, which is made anew from the
-shared file for each run and keeps only its own salt.
+Pulumi writes the stack's encryption salt into the config file. Pulumi.dev.yaml is shared by everybody, but
+the passphrase is not. So Pulumi works on a copy beside the state, which is regenerated from the shared file
+for each run and keeps only its own salt.
 """
 
 import codecs
@@ -19,19 +19,19 @@ DIRECTORY = STATE / "config"
 _ENCRYPTION = re.compile(r"^(encryptionsalt|encryptedkey|secretsprovider):[^\n]*\n?", re.MULTILINE)
 _SALT = re.compile(r"^encryptionsalt:[^\n]*\n?", re.MULTILINE)
 
-#: What may stand in front of the one document of a file. A line above its `---` would be a document of its
-#: own, and the engine reads the first one only.
+#: What may precede a file's YAML document. A line inserted above its `---` would be a separate document, and
+#: Pulumi reads only the first.
 _BEFORE_CONTENT = re.compile(r"(?:[ \t]*(?:[#%][^\n]*)?\n)*---[ \t]*(?:#[^\n]*)?\n")
 
 
 def effective_config(stack: str) -> Path:
-    """The engine's copy of a stack's config, brought up to date. Raises ToolError when the stack has none."""
+    """Pulumi's copy of a stack's config, brought up to date. Raises ToolError when the stack has none."""
     shared, copy = stack_config(stack), DIRECTORY / f"Pulumi.{stack}.yaml"
     if not shared.exists():
         message = f"the stack {stack} has no config: there is no {shared.name}"
         raise ToolError(message, f"cp Pulumi.prod.yaml.example {shared.name}, then fill it in")
     text = text_of(shared)
-    # The state of another stack may lie behind a login that is missing now, and that salt belongs to it.
+    # Only for dev: another stack's salt may belong to a state in a backend that is not logged in now.
     if stack == DEV_STACK and _salt_of_others(text) and checkpoint_file(STATE / ".pulumi", stack) is None:
         text = _SALT.sub("", text)
         _write(shared, text)
@@ -63,15 +63,15 @@ def save(stack: str, text: str) -> None:
 
 
 def project_directory() -> Path:
-    """The directory of the copies. The engine takes it for the project's own, so a stack that is made here
-    leaves no trace of its encryption in the shared files."""
+    """The directory of the copies. Pulumi treats it as the project directory, so a stack that is created here
+    writes no salt into the shared files."""
     DIRECTORY.mkdir(parents=True, exist_ok=True)
     _write(DIRECTORY / "Pulumi.yaml", (ROOT / "Pulumi.yaml").read_text())
     return DIRECTORY
 
 
 def with_encryption_of(before: str, shared: str) -> str:
-    """The shared config with the encryption lines of the copy before; with its own where it has some."""
+    """The shared config with the previous copy's encryption lines, unless it has its own."""
     if _ENCRYPTION.search(shared):
         return shared
     start = _BEFORE_CONTENT.match(shared)
@@ -85,16 +85,16 @@ def encryption_of(text: str) -> str:
 
 
 def _salt_of_others(text: str) -> bool:
-    """Whether a config has a salt, and nothing that is encrypted with it.
+    """Whether a config has a salt, but nothing that is encrypted with it.
 
-    `pulumi new` leaves it so, and whoever makes a stack past `tools/run`. With the checkout's passphrase the
-    engine would refuse it.
+    `pulumi new` leaves such a salt, and so does creating a stack without `tools/run`. Pulumi would reject it
+    under the checkout's passphrase.
     """
     return bool(_SALT.search(text)) and "secure:" not in text
 
 
 def text_of(shared: Path) -> str:
-    """The text of a config as people's editors save it: the mark at its start says in which encoding."""
+    """The text of a config file, decoded according to its byte order mark and with Unix line endings."""
     raw = shared.read_bytes()
     encoding = "utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
     try:

@@ -1,4 +1,4 @@
-"""What `refresh` and `destroy` need around them, since the Docker provider tries everything only once."""
+"""Safeguards around `refresh` and `destroy`, since the Docker provider never retries."""
 
 import json
 import time
@@ -19,8 +19,8 @@ Resources = Sequence[Mapping[str, Any]]
 def refresh(stack: EngineStack, *, verbose: bool) -> Mapping[str, int]:
     """`pulumi refresh`; returns the changes by operation. Raises ToolError.
 
-    The Docker provider takes a lost connection for a deleted config, secret or network. The next `up` would
-    try to create what exists, so such a refresh is taken back.
+    The Docker provider mistakes a lost connection for a deleted config, secret or network. The next `up`
+    would try to create what exists, so such a refresh is undone.
     """
     before = stack.ask("stack", "export", "--stack", stack.name)
     try:
@@ -37,7 +37,7 @@ def refresh(stack: EngineStack, *, verbose: bool) -> Mapping[str, int]:
 
 
 def await_leader(resources: Resources) -> bool:
-    """Wait while the swarm's managers have no leader; whether they had none. Raises ToolError."""
+    """Wait while the swarm has no leader; returns whether it had to. Raises ToolError."""
     providers = [one.get("inputs") or {} for one in resources if one.get("type") == "pulumi:providers:docker"]
     over_ssh = [inputs for inputs in providers if str(inputs.get("host")).startswith("ssh://")]
     if not over_ssh or not has_no_leader(over_ssh[0]):

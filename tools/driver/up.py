@@ -10,12 +10,12 @@ from tools.driver.exclusive import changing
 from tools.driver.silence import Silence
 from tools.driver.status_check import StatusCheck
 from tools.errors import ToolError
-from tools.install.beside import Beside
+from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
 from tools.progress import duration, say
 from tools.setup import chosen
 
-#: Is told what would be destroyed, and raises ToolError to cancel.
+#: Gets a description of what would be destroyed, and raises ToolError to cancel.
 Confirm = Callable[[str], None]
 
 
@@ -89,7 +89,7 @@ def refresh(name: str, *, verbose: bool) -> None:
 def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:
     """The stack, with everything installed and its sandbox running."""
     copied_state.refuse()
-    with Beside(chosen(None, name)) as compiling:
+    with BackgroundBuild(chosen(None, name)) as compiling:
         perform(compiling.others())
         stack = EngineStack.open(name)
         if must_exist or (stack.local and not stack.in_checkout):

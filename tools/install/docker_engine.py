@@ -1,5 +1,5 @@
-"""A Docker engine for the stand-in cloud: one that runs already is never touched; else the distribution's is
-installed and started, by the init system where there is one."""
+"""Provides a Docker daemon for the sandbox. A running one is never touched; otherwise the distribution's is
+installed and started, by the init system if there is one."""
 
 import http.client
 import os
@@ -16,17 +16,17 @@ from tools.errors import ToolError
 from tools.install.packages import missing, provide
 from tools.install.steps import Step, logged
 
-#: What the stand-in cloud needs besides Python.
+#: What the sandbox needs besides Python.
 PROGRAMS = ("docker", "dockerd", "iptables", "losetup")
-#: Makes the servers' base image where no registry can be reached; elsewhere it is not needed.
+#: Builds the servers' base image; needed only where no registry can be reached.
 BASE_IMAGE_PROGRAMS = ("mmdebstrap",)
-#: Who may use the engine is not enough: the stand-in attaches disks and reaches its servers' networks.
+#: Access to Docker is not enough: the sandbox attaches disks and enters its servers' networks.
 AS_ROOT = "sudo make up; or deploy to your own servers, which needs no root: Pulumi.prod.yaml.example"
 PID_FILE = TOOLS / "dockerd.pid"
 LOG_FILE = TOOLS / "dockerd.log"
 _SOCKET = Path("/var/run/docker.sock")
 _START_SECONDS = 90
-#: Where the engine and its containerd write their numbers, and the program that has to run under them.
+#: The pid files of dockerd and its containerd, and the program that each should refer to.
 _PID_FILES = {
     Path("/var/run/docker.pid"): "dockerd",
     Path("/var/run/docker/containerd/containerd.pid"): "containerd",
@@ -34,7 +34,7 @@ _PID_FILES = {
 
 
 def step() -> Step:
-    """Have a Docker engine that answers."""
+    """The step that provides a running Docker daemon."""
     return Step(
         name="docker",
         what="Docker engine",
@@ -42,12 +42,12 @@ def step() -> Step:
         key=lambda: " ".join((*PROGRAMS, *BASE_IMAGE_PROGRAMS)),
         present=lambda: not missing(PROGRAMS[:1]) and answers(),
         run=_provide,
-        needs=_require_leave,
+        needs=_require_permission,
     )
 
 
 def answers() -> bool:
-    """Whether a Docker engine answers where this user's client would ask."""
+    """Whether a Docker daemon answers at the address that this user's client would use."""
     host = os.environ.get("DOCKER_HOST", "")
     if host and not host.startswith("unix://"):
         try:
@@ -68,7 +68,7 @@ def answers() -> bool:
         connection.close()
 
 
-def _require_leave() -> None:
+def _require_permission() -> None:
     if platform.system() != "Linux":
         message = "the sandbox runs only on Linux"
         raise ToolError(message, "deploy to your own servers: Pulumi.prod.yaml.example")
@@ -76,7 +76,7 @@ def _require_leave() -> None:
         return
     host = os.environ.get("DOCKER_HOST", "")
     if host and Path(host.removeprefix("unix://")).resolve() != _SOCKET.resolve():
-        # One that is started here would not be asked.
+        # The client would not use a daemon that we start here.
         message = f"no Docker engine answers at {host}, which DOCKER_HOST names"
         raise ToolError(message, "unset DOCKER_HOST")
     if os.geteuid() == 0:
@@ -89,14 +89,14 @@ def _require_leave() -> None:
 
 def _provide() -> str:
     if answers():
-        installed = provide("docker", ["docker", *_helpful()])
+        installed = provide("docker", ["docker", *_optional_programs()])
         return f"already running; related packages: {installed}"
-    installed = provide("docker", [*PROGRAMS, *_helpful()])
+    installed = provide("docker", [*PROGRAMS, *_optional_programs()])
     return f"{installed}; {_start()}"
 
 
-def _helpful() -> list[str]:
-    """Programs that are installed along where that needs nobody's leave, but whose absence is no error."""
+def _optional_programs() -> list[str]:
+    """Optional programs, which are installed too if that is possible without sudo."""
     return list(BASE_IMAGE_PROGRAMS) if os.geteuid() == 0 and shutil.which("apt-get") else []
 
 
@@ -119,9 +119,9 @@ def _start() -> str:
 
 
 def clear_stale(file: Path, program: str, proc: Path = Path("/proc")) -> None:
-    """Remove a pid file whose number belongs to nobody, or to another program by now.
+    """Remove a pid file whose process is gone, or whose pid now belongs to another program.
 
-    An engine that was killed leaves it behind, and the next one takes whoever has that number for the first.
+    A killed daemon leaves the file behind, and the next one would mistake that process for a running daemon.
     """
     try:
         running = (proc / file.read_text().strip() / "comm").read_text().strip()

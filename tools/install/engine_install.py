@@ -1,5 +1,5 @@
-"""The Pulumi engine and its Python language host: one on PATH that is new enough, else the official release,
-else built from Go modules."""
+"""Provides Pulumi and its Python language host: from PATH if new enough, else the official release, else
+built from Go modules."""
 
 import functools
 import http.client
@@ -31,7 +31,7 @@ _VERSION_VARIABLE = "github.com/pulumi/pulumi/sdk/v3/go/common/version.Version"
 
 
 def step() -> Step:
-    """Have an engine with everything that a Python program needs."""
+    """The step that provides Pulumi with everything that a Python program needs."""
     return Step(
         name="engine",
         what=f"Pulumi engine {engine_version()}",
@@ -64,7 +64,7 @@ def is_new_enough(found: str, wanted: str) -> bool:
 
 @functools.cache
 def reachable(url: str) -> bool:
-    """Whether a server answers within a few seconds, whatever it says."""
+    """Whether a server answers within a few seconds, other than with a server or proxy error."""
     try:
         with urllib.request.urlopen(url, timeout=_REACHABLE_SECONDS):  # noqa: S310 - constants of ours only
             return True
@@ -101,7 +101,7 @@ def _require_a_source() -> None:
 
 
 def _download() -> str:
-    """The archive that Pulumi's installer fetches; the installer itself needs curl."""
+    """Download the archive that Pulumi's installer would fetch; the installer itself needs curl."""
     machine = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
     url = f"{_DOWNLOADS}/releases/sdk/pulumi-v{engine_version()}-{platform.system().lower()}-{machine}.tar.gz"
     BIN.mkdir(parents=True, exist_ok=True)

@@ -19,13 +19,13 @@ from tools.install.steps import fingerprint, logged
 _FIRST_SELF_UPDATING = (1, 21)
 _ANNOUNCED = "1.26.6"
 _OF_THE_DISTRIBUTION = "/usr/bin/go"
-#: Modules are read-only otherwise, and `rm -rf` fails on the checkout. A variable GOFLAGS would take the
-#: place of what the user has set with `go env -w`.
+#: Without -modcacherw, modules are read-only and `rm -rf` fails on the checkout. Setting GOFLAGS instead
+#: would override what the user has set with `go env -w`.
 _MODULES = ("-mod=readonly", "-modcacherw")
-#: What the linker leaves out at the end need not be compiled at all: an eighth of the time.
+#: The linker strips debug information anyway; not generating it saves an eighth of the time.
 _NO_DEBUGGING = "-dwarf=false"
-#: Where an engine spends its time, functions are compiled into their callers. Elsewhere (the SDKs of all
-#: clouds, a parser of OpenAPI) that takes a quarter of the compiler's time, and starts no engine faster.
+#: Inlining is enabled only where Pulumi spends its time. Elsewhere (cloud SDKs, an OpenAPI parser) it costs a
+#: quarter of the compile time and gains nothing.
 _INLINED = (
     "std",
     "google.golang.org/grpc/...",
@@ -33,23 +33,24 @@ _INLINED = (
     "github.com/pulumi/pulumi/sdk/...",
     "github.com/pulumi/pulumi/pkg/v3/resource/...",
 )
-#: Of the patterns that fit a package, the last one counts.
+#: The last pattern that matches a package wins.
 _COMPILER = (
     f"-gcflags=all={_NO_DEBUGGING} -l",
     *(f"-gcflags={pattern}={_NO_DEBUGGING}" for pattern in _INLINED),
 )
-#: How gRPC reaches Google's storage from inside its cloud; an engine whose state is there uses HTTP. It
-#: brings in Envoy's protocol, a twelfth of what there is to compile.
+#: gRPC's direct path to Google Cloud Storage, for which Pulumi uses HTTP. It imports Envoy's protocol, a
+#: twelfth of all the code.
 _DIRECT_PATH = LeftOut("google.golang.org/grpc", "xds/googledirectpath")
-#: A compiler lives too short to collect garbage, while there is memory: a tenth of the time.
+#: The compiler is short-lived, so skipping garbage collection while memory lasts saves a tenth of the time.
 _UNCOLLECTED = {"GOGC": "off", "GOMEMLIMIT": "1GiB"}
 
 
 def build(name: str, module: Path, package: str, output: Path, version_flags: str, *changes: Change) -> None:
-    """Build `package` of the module in directory `module` to the file `output`, which appears whole or not at
-    all. `version_flags` are the linker's. One that this machine has built already is taken as it is.
+    """Build `package` of the module in directory `module` into `output`, which is replaced atomically.
 
-    Raises ToolError when Go is missing, too old, or fails."""
+    `version_flags` go to the linker. A cached build is reused. Raises ToolError if Go is missing, too old, or
+    fails.
+    """
     flags = ("-trimpath", *_MODULES, *_COMPILER, "-ldflags", f"-s -w {version_flags}")
     changed = (_DIRECT_PATH, *changes)
     files = sorted(file for file in module.rglob("*") if file.is_file())
@@ -74,7 +75,7 @@ def build(name: str, module: Path, package: str, output: Path, version_flags: st
 def module_directory(module: Path, path: str) -> Path:
     """Where Go keeps the source of the dependency `path` of the module in directory `module`."""
     require_go()
-    # A program that was not built here has not brought it along.
+    # If the program came from the cache, the module has not been downloaded.
     logged("engine", "go", "mod", "download", "-modcacherw", path, cwd=module, env=_environment())
     done = subprocess.run(
         ["go", "list", *_MODULES, "-m", "-f", "{{.Dir}}", path],
@@ -102,7 +103,7 @@ def require_go() -> None:
 
 
 def go_release(text: str) -> tuple[int, ...]:
-    """Major and minor number out of `go1.22.4`; zeros when the text is no version."""
+    """The major and minor number of `go1.22.4`; zeros if the text is not a version."""
     found = re.search(r"go(\d+)\.(\d+)", text)
     return tuple(int(number) for number in found.groups()) if found else (0, 0)
 

@@ -1,6 +1,6 @@
-"""Programs that were built from Go modules on this machine, kept for its other checkouts and projects.
+"""A cache of programs built from Go modules, shared by this machine's checkouts and projects.
 
-Building the engine takes minutes. Whoever deletes the directory loses nothing but that time.
+Building Pulumi takes minutes. Deleting the directory costs only that time.
 """
 
 import os
@@ -11,12 +11,12 @@ from pathlib import Path
 
 from tools.progress import say
 
-#: What nobody has taken for so long is of a version that nobody has any more.
+#: A build that has been unused for this long is removed.
 _KEPT_SECONDS = 90 * 24 * 3600
 
 
 def directory() -> Path | None:
-    """Where this user's caches are (XDG_CACHE_HOME); none for a user without a home."""
+    """The cache directory, under XDG_CACHE_HOME; None for a user without a home."""
     given = Path(os.environ.get("XDG_CACHE_HOME", ""))
     try:
         return (given if given.is_absolute() else Path.home() / ".cache") / "galera-swarm" / "builds"
@@ -25,7 +25,7 @@ def directory() -> Path | None:
 
 
 def take(key: str, output: Path) -> bool:
-    """Put the program that was kept under `key` to `output`; whether there is one that this user may read."""
+    """Link the program cached under `key` to `output`; returns whether there is a readable one."""
     kept = directory()
     if kept is None:
         return False
@@ -33,14 +33,14 @@ def take(key: str, output: Path) -> bool:
         _link(kept / key, output)
     except OSError:
         return False
-    # Only its owner may note that it is used.
+    # Only its owner may mark it as used.
     with suppress(OSError):
         os.utime(kept / key)
     return True
 
 
 def keep(key: str, program: Path) -> None:
-    """Keep a program under `key`. Where that cannot be, it is built again elsewhere, and nothing is wrong."""
+    """Cache a program under `key`. A failure only means that other projects build it again."""
     kept = directory()
     if kept is None:
         return
@@ -55,7 +55,7 @@ def keep(key: str, program: Path) -> None:
 
 
 def _link(source: Path, target: Path) -> None:
-    """One more name for a file, or a copy on another disk; `target` appears whole or not at all."""
+    """Hard-link a file, or copy it to another disk. `target` is replaced atomically."""
     target.parent.mkdir(parents=True, exist_ok=True)
     unfinished = target.with_name(f".{target.name}.{os.getpid()}")
     try:

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from tools.errors import ToolError
 from tools.install.steps import Step, logged
 
-#: Program to the Debian and Ubuntu package that holds it.
+#: The Debian and Ubuntu package for each program.
 DEBIAN_PACKAGES = {
     "git": "git",
     "go": "golang-go",
@@ -41,7 +41,7 @@ FEDORA_PACKAGES = {
 
 
 def missing(programs: Iterable[str]) -> list[str]:
-    """Those of the programs that are not on PATH (nor among the administrator's programs)."""
+    """The programs that are neither on PATH nor in the sbin directories."""
     path = os.pathsep.join([os.environ.get("PATH", os.defpath), "/usr/local/sbin", "/usr/sbin", "/sbin"])
     return [program for program in programs if shutil.which(program, path=path) is None]
 
@@ -59,21 +59,21 @@ def install_command(programs: Iterable[str]) -> str:
 
 
 def can_install() -> bool:
-    """Whether packages can be installed here without asking anybody: root, on Debian or Ubuntu."""
+    """Whether packages can be installed without prompting: as root, on Debian or Ubuntu."""
     return os.geteuid() == 0 and shutil.which("apt-get") is not None
 
 
 def candidate(package: str) -> str:
-    """The version of a package that apt would install, without its epoch; empty where it has none.
+    """The version of a package that apt would install, without its epoch; empty if there is none.
 
-    A fresh machine may have no lists of packages yet: they are fetched where that needs nobody's leave.
+    A fresh machine may have no package lists yet, so they are fetched if we are root.
     """
     version = _candidate(package)
     if not version and can_install():
         try:
             logged("packages", "apt-get", "update", "-q")
         except ToolError:
-            # No lists are to be had from here; their log stays.
+            # The lists cannot be fetched; the log has the reason.
             return ""
         version = _candidate(package)
     return version

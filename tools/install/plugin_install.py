@@ -1,5 +1,5 @@
-"""The engine's plugins for Docker and commands: the published ones where they can be downloaded, else those
-of tools/plugins, installed into the checkout's own PULUMI_HOME."""
+"""Installs Pulumi's plugins `docker` and `command` into the checkout's PULUMI_HOME: the published ones if
+they can be downloaded, else those of tools/plugins."""
 
 import shlex
 import shutil
@@ -15,13 +15,13 @@ from tools.progress import say
 
 _SOURCES = ("https://get.pulumi.com", "https://api.github.com")
 _DOCKER_MODULE = SOURCE / "tools" / "plugins" / "docker"
-#: Builds images in a Kubernetes cluster. It brings in Kubernetes' API, half of what there is to compile.
+#: The buildx driver for Kubernetes. It imports Kubernetes' API, half of all the code.
 _KUBERNETES = LeftOut("github.com/docker/buildx", "driver/kubernetes")
 _COMMAND_ENTRY = SOURCE / "tools" / "plugins" / "command" / "__main__.py"
 
 
 def step() -> Step:
-    """Have both plugins where the engine looks for them."""
+    """The step that installs both plugins where Pulumi looks for them."""
     return Step(
         name="plugins",
         what="Pulumi plugins " + " and ".join(f"{name} {version}" for name, version in _wanted()),
@@ -47,7 +47,7 @@ def _present() -> bool:
 
 
 def _downloadable() -> bool:
-    """Pulumi asks GitHub first, and its own server when GitHub refuses, as its rate limit does."""
+    """Whether either source answers. Pulumi tries GitHub, and its own server if GitHub rate-limits it."""
     return any(reachable(source) for source in _SOURCES)
 
 
@@ -86,7 +86,7 @@ def _build_docker(version: str) -> None:
 
 
 def _wrap_command() -> None:
-    """The plugin is a Python program of this checkout; what the engine starts is a line that names it."""
+    """Write the script by which Pulumi starts the plugin, a Python program in this checkout."""
     directory = BUILT_PLUGINS / "command"
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)

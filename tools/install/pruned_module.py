@@ -1,4 +1,4 @@
-"""Dependencies that a build changes: it leaves out a package that it has no use for, or extends one."""
+"""Patches to Go dependencies for a build: an unneeded package is emptied, or a package is extended."""
 
 import json
 import shutil
@@ -13,7 +13,7 @@ from tools.errors import ToolError
 
 @dataclass(frozen=True)
 class LeftOut:
-    """`package`, below the module `dependency`. Whoever imports it does so for its side effects alone."""
+    """Empties `package` of the module `dependency`. It must be imported only for its side effects."""
 
     dependency: str
     package: str
@@ -56,9 +56,9 @@ Change = LeftOut | Extended
 
 @contextmanager
 def pruned(module: Path, sources: Mapping[Change, Path]) -> Iterator[str]:
-    """The flag by which Go builds the module in directory `module` with these changes to its dependencies.
+    """Yield the flag that makes Go build the module in directory `module` with these patched dependencies.
 
-    Each dependency is copied from where Go keeps it, since Go lets nothing else replace files there.
+    Each dependency is copied out of the module cache, since Go allows no files to be replaced there.
     """
     with TemporaryDirectory(prefix="galera-swarm-") as directory:
         modfile = Path(directory, "go.mod")
@@ -67,7 +67,7 @@ def pruned(module: Path, sources: Mapping[Change, Path]) -> Iterator[str]:
             copy = Path(directory, str(number))
             shutil.copytree(source, copy, copy_function=shutil.copyfile)
             change.apply(copy / change.package)
-            # As far as paths go, the rules of Go's strings are those of JSON.
+            # For paths, Go's string syntax is the same as JSON's.
             place = json.dumps(str(copy), ensure_ascii=False)
             lines.append(f"replace {change.dependency} => {place}\n")
         modfile.write_text("\n".join(lines), "utf-8")

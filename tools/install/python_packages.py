@@ -26,15 +26,15 @@ def step() -> Step:
 
 
 def _programs() -> tuple[str, ...]:
-    """One of each file, as a sign that its packages are there."""
+    """One program from each requirements file, as a sign that its packages are installed."""
     more = ("galera-swarm",) if IS_THIN else ("ruff",)[: len(REQUIREMENTS) - 1]
     return ("python", "slcli", *more)
 
 
 def _fits_its_python() -> bool:
-    """Whether the packages are those of the Python that runs them.
+    """Whether the packages were installed for the Python that now runs them.
 
-    It is a link to the machine's, which is another one after an upgrade of the distribution.
+    The environment links to the system's Python, which a distribution upgrade replaces.
     """
     version = (VENV / "bin" / "python").resolve().name
     return not re.fullmatch(r"python3\.\d+", version) or (VENV / "lib" / version).exists()
@@ -44,7 +44,7 @@ def _install() -> str:
     if not _usable():
         _create()
     install = (str(VENV / "bin" / "python"), "-m", "pip", "install", "--disable-pip-version-check")
-    # The pip that Python 3.11 brings takes twice as long for the others.
+    # Upgrade pip first: the one that comes with Python 3.11 takes twice as long.
     logged("venv", *install, "--constraint", str(REQUIREMENTS[0]), "pip")
     # The program's file includes the constraints. A pin is a path relative to the project.
     logged("venv", *install, *(f"--requirement={file}" for file in REQUIREMENTS), cwd=ROOT)
@@ -76,7 +76,7 @@ def _create() -> None:
 
 
 def _clear() -> None:
-    """Take away what is there. What a link leads to belongs to another checkout, and stays."""
+    """Remove the environment. If it is a link, its target belongs to another checkout and stays."""
     if VENV.is_symlink():
         VENV.unlink()
     elif VENV.exists():

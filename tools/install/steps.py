@@ -19,11 +19,11 @@ _TAIL_LINES = 25
 
 @dataclass(frozen=True, kw_only=True)
 class Step:
-    """One thing that has to be there.
+    """One thing that setup provides.
 
-    `key` names the content it depends on; while the recorded key is the same and `present` holds, nothing is
-    done. `needs` raises ToolError when something is missing that `run` cannot do without; it is asked before
-    any step runs, so that nobody waits minutes for that news. `run` makes it and returns how, in a few words.
+    `key` identifies its inputs; while the recorded key matches and `present` holds, nothing is done. `needs`
+    raises ToolError if a prerequisite of `run` is missing; it is called before any step runs, so that setup
+    fails early. `run` does the work and returns a short description of how.
     """
 
     name: str
@@ -41,7 +41,7 @@ class Step:
 
 
 def perform(steps: Iterable[Step]) -> int:
-    """Do what is not done yet, each step by one setup at a time; returns how many steps had to run."""
+    """Run the pending steps, each under a lock against other setups; returns how many had to run."""
     undone = [item for item in steps if not item.is_done()]
     for item in undone:
         item.needs()
@@ -56,8 +56,8 @@ def perform(steps: Iterable[Step]) -> int:
 
 
 def _perform(item: Step) -> bool:
-    """Whether it had to run: another setup may have done it meanwhile."""
-    with _alone(item):
+    """Run one step, unless another setup has done it meanwhile. Returns whether it ran."""
+    with _step_lock(item):
         if item.is_done():
             return False
         with step(item.what, item.usual_seconds):
@@ -112,7 +112,7 @@ def logged(name: str, *command: str, cwd: Path | None = None, env: Mapping[str, 
 
 
 @contextmanager
-def _alone(item: Step) -> Iterator[None]:
+def _step_lock(item: Step) -> Iterator[None]:
     TOOLS.mkdir(exist_ok=True)
     with (TOOLS / f"{item.name}.lock").open("a+") as lock:
         try:
@@ -128,7 +128,7 @@ def _alone(item: Step) -> Iterator[None]:
 def _await(item: Step, lock: TextIO) -> None:
     lock.seek(0)
     if lock.read() == str(os.getppid()):
-        # The process that started this one tells how far it is.
+        # The parent process holds the lock, and shows its own progress.
         fcntl.flock(lock, fcntl.LOCK_EX)
         return
     with step(f"{item.what}: waiting for another setup that is installing it"):

@@ -1,1 +1,1 @@
-"""Stand-ins for two published Pulumi plugins, for machines that cannot download them."""
+"""Replacements for two published Pulumi plugins, for machines that cannot download them."""

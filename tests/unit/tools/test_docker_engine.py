@@ -17,7 +17,7 @@ def test_a_user_without_rights_is_told_the_one_command_that_does_it_all(
     monkeypatch.delenv("DOCKER_HOST", raising=False)
     monkeypatch.setattr(docker_engine.os, "geteuid", lambda: 1000)
     with pytest.raises(ToolError, match=words) as raised:
-        docker_engine._require_leave()
+        docker_engine._require_permission()
     assert raised.value.remedy.startswith("sudo make up; or deploy to your own servers")
 
 
@@ -26,7 +26,7 @@ def test_root_may_install_and_start_it(monkeypatch: pytest.MonkeyPatch, host: st
     monkeypatch.setenv("DOCKER_HOST", host)
     monkeypatch.setattr(docker_engine, "answers", lambda: False)
     monkeypatch.setattr(docker_engine.os, "geteuid", lambda: 0)
-    docker_engine._require_leave()
+    docker_engine._require_permission()
 
 
 @pytest.mark.parametrize("client", [None, "exit 1"])
@@ -41,7 +41,7 @@ def test_an_engine_elsewhere_that_is_gone_is_told_before_one_is_installed_here(
     monkeypatch.setenv("DOCKER_HOST", host)
     monkeypatch.setattr(docker_engine.os, "geteuid", lambda: 0)
     with pytest.raises(ToolError, match=f"answers at {host}") as raised:
-        docker_engine._require_leave()
+        docker_engine._require_permission()
     assert raised.value.remedy == "unset DOCKER_HOST"
 
 

@@ -41,8 +41,8 @@ def test_the_stand_in_waits_for_the_engine_only_where_the_state_is_elsewhere(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, in_checkout: bool
 ) -> None:
     with playing(monkeypatch, tmp_path, in_checkout=in_checkout) as log:
-        monkeypatch.setattr(up.Beside, "is_busy", True)
-        monkeypatch.setattr(up.Beside, "finish", lambda _self: log.append("engine made"))
+        monkeypatch.setattr(up.BackgroundBuild, "is_busy", True)
+        monkeypatch.setattr(up.BackgroundBuild, "finish", lambda _self: log.append("engine made"))
         assert main(["up"]) == 0
     stand_in = next(at for at, entry in enumerate(log) if entry.startswith("sandbox up"))
     assert ("engine made" in log[:stand_in]) is not in_checkout

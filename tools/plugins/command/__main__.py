@@ -1,11 +1,11 @@
-"""Entry of the plugin process: the engine starts it with its own address as the argument."""
+"""The plugin's entry point. Pulumi starts it with its own address as the argument."""
 
 import sys
 from pathlib import Path
 
 
 def main() -> None:
-    """Serve the engine until it goes away."""
+    """Serve Pulumi until it exits."""
     sys.path[0] = str(Path(__file__).resolve().parents[3])
     from tools.plugins.command.server import serve
 

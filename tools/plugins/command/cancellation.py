@@ -1,4 +1,4 @@
-"""The engine's wish to stop, handed to whatever blocks: sockets are closed, process groups are ended."""
+"""Passes Pulumi's cancellation on to whatever blocks, by closing sockets and killing process groups."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 
 class Cancellation:
-    """Set once by the engine's Cancel; every running operation registers how to interrupt itself."""
+    """Set once by Pulumi's Cancel call; every running operation registers how to interrupt itself."""
 
     def __init__(self) -> None:
         self._requested = threading.Event()
@@ -17,7 +17,7 @@ class Cancellation:
 
     @property
     def requested(self) -> bool:
-        """Whether the engine asked to stop."""
+        """Whether Pulumi has cancelled."""
         return self._requested.is_set()
 
     def request(self) -> None:
@@ -29,12 +29,12 @@ class Cancellation:
             interrupt()
 
     def wait(self, seconds: float) -> bool:
-        """Sleep that a cancellation cuts short; true when it did."""
+        """Sleep until the time is over or Pulumi cancels; returns whether it cancelled."""
         return self._requested.wait(seconds)
 
     @contextmanager
     def interrupting(self, interrupt: Callable[[], None]) -> Iterator[None]:
-        """Call `interrupt` from another thread if the engine cancels while the block runs."""
+        """Call `interrupt` from another thread if Pulumi cancels while the block runs."""
         token = object()
         with self._lock:
             self._interrupts[token] = interrupt

@@ -29,13 +29,13 @@ _HOST_KEY_ALGORITHMS = (
 _FIRST_PAUSE_SECONDS = 0.1
 _PAUSE_FACTOR = 1.5
 _LONGEST_PAUSE_SECONDS = 5.0
-# A peer that vanishes without a word is given up after this time, however long the command may take.
+# A peer that vanishes silently is given up after this time, however long the command may take.
 _SILENT_PEER_SECONDS = 60
 
 
 @dataclass(frozen=True)
 class Endpoint:
-    """One SSH server and how to be let in."""
+    """One SSH server and its credentials."""
 
     host: str
     port: int
@@ -53,7 +53,7 @@ class Endpoint:
 
     @classmethod
     def from_properties(cls, connection: dict[str, Any]) -> Endpoint:
-        """Read a revealed `connection` (or its `proxy`). A state from before may lack the defaults."""
+        """Read a revealed `connection` (or its `proxy`). An older state may lack the defaults."""
         connection = LOGIN_DEFAULTS | {key: value for key, value in connection.items() if value is not None}
         return cls(
             host=str(connection["host"]),
@@ -73,7 +73,7 @@ class Endpoint:
 def connect(connection: dict[str, Any], cancellation: Cancellation) -> Iterator[paramiko.SSHClient]:
     """A connected client for a revealed `connection`; closed at the end.
 
-    Raises CommandError when the last allowed attempt failed, or when the engine cancelled meanwhile.
+    Raises CommandError when the last allowed attempt failed, or when Pulumi cancelled meanwhile.
     """
     endpoint = Endpoint.from_properties(connection)
     proxy = connection.get("proxy")
@@ -164,7 +164,7 @@ def _socket(
         "TCP_KEEPALIVE": _SILENT_PEER_SECONDS // 4,  # the same on macOS
         "TCP_KEEPINTVL": _SILENT_PEER_SECONDS // 4,
         "TCP_KEEPCNT": 3,
-        # Keepalive says nothing while something sent is not acknowledged; this limit is for then.
+        # Keepalive does not apply while sent data is unacknowledged; this timeout does.
         "TCP_USER_TIMEOUT": _SILENT_PEER_SECONDS * 1000,
     }
     for name, value in options.items():
@@ -194,7 +194,7 @@ def _private_key(endpoint: Endpoint) -> paramiko.PKey | None:
 
 
 class _AgentAt(paramiko.Agent):
-    """Paramiko's own class knows only SSH_AUTH_SOCK."""
+    """An SSH agent at a given socket; paramiko's own class knows only SSH_AUTH_SOCK."""
 
     def __init__(self, path: str) -> None:
         paramiko.agent.AgentSSH.__init__(self)
@@ -204,7 +204,7 @@ class _AgentAt(paramiko.Agent):
 
 
 class _ExpectedHostKey(paramiko.MissingHostKeyPolicy):
-    """Compares the server's key with the expected one; without one, any server is accepted, as published."""
+    """Checks the server's key. Like the published plugin, accepts any key if none is expected."""
 
     def __init__(self, endpoint: Endpoint) -> None:
         self._endpoint = endpoint

@@ -1,4 +1,4 @@
-"""Copies a file, a text or a directory to a server over SFTP, under the published rules."""
+"""Copies a file, a text or a directory to a server over SFTP, as the published plugin does."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tools.plugins.command.values import ARCHIVE, ASSET, SIGNATURE, Properties
 def source_problem(source: Any) -> str | None:
     """What is wrong with a `source`: only a file, a text, or the path of an archive or directory is right."""
     tag = source.get(SIGNATURE) if isinstance(source, dict) else None
-    # The engine leaves out what is empty, so an asset without anything is an empty text.
+    # Pulumi omits empty values, so an asset without any field is an empty text.
     if tag == ASSET and not source.get("uri"):
         return None
     if tag == ARCHIVE and source.get("path"):

@@ -1,5 +1,4 @@
-"""The files that a local command hands on: found by globs, and recorded with the hashes that the engine
-would compute."""
+"""A local command's output files: found by globs, and recorded with the hashes that Pulumi would compute."""
 
 from __future__ import annotations
 
@@ -27,7 +26,7 @@ _PARTS = re.compile(
 def gather(properties: Properties) -> Properties:
     """The outputs `assets` and `archive`: the files below `dir` that `assetPaths` and `archivePaths` name.
 
-    A glob that begins with `!` takes files away again; the order of the globs counts. Raises CommandError
+    A glob that begins with `!` excludes files; the last matching glob wins. Raises CommandError
     when a glob cannot be read.
     """
     directory = Path(properties.get("dir") or Path.cwd())
@@ -77,8 +76,8 @@ def _expression(glob: str) -> re.Pattern[str]:
 
 
 def _archive_hash(directory: Path, assets: dict[str, Any]) -> dict[str, str]:
-    """The engine's hash of an archive is that of a tar file with the plainest headers. Where a name needs
-    another header it is left to the engine, which computes what is missing."""
+    """Pulumi hashes an archive as a tar file with minimal headers. If a name needs an extended header, the
+    hash is omitted, and Pulumi computes it."""
     if not all(name.isascii() and len(name) <= _LONGEST_NAME for name in assets):
         return {}
 

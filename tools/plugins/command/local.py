@@ -74,7 +74,7 @@ def _feed(pipe: IO[bytes] | None, stdin: str) -> None:
         with pipe:
             pipe.write(stdin.encode())
     except BrokenPipeError:
-        # The command ended before reading all of its input, which is its right.
+        # A command may exit without reading all of its input.
         return
 
 

@@ -1,4 +1,4 @@
-"""Where a command's output goes: the state and, line by line, the engine's log; never with a secret."""
+"""Collects a command's output for the state and for Pulumi's log, with secrets masked."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ _SHOWN_BY_OUTPUT = ("create", "update", "delete", "stdin", "environment", "inter
 
 
 class Redactor:
-    """Replaces every secret text of a resource by a mask.
+    """Masks every secret of a resource in a text.
 
-    Of a connection only the keys and passwords count: all of it is a secret by the published schema, but a
-    message has to name the host. Texts shorter than four characters are left, since masking them would blot
-    out half of any output without hiding anything.
+    In a connection, only keys and passwords count: the published schema marks all of it secret, but messages
+    have to name the host. Secrets under four characters are left, since masking them would garble the output
+    without hiding anything.
     """
 
     def __init__(self, *properties: Properties) -> None:
@@ -89,7 +89,7 @@ def _secret_texts(properties: Properties) -> Iterator[str]:
 
 
 def logged_streams(properties: Properties) -> frozenset[Stream]:
-    """The streams that the property `logging` sends to the engine's log; both when it is not given."""
+    """The streams that the property `logging` sends to Pulumi's log; both when it is not given."""
     modes: dict[Any, frozenset[Stream]] = {
         "stdout": frozenset({"stdout"}),
         "stderr": frozenset({"stderr"}),

@@ -72,7 +72,7 @@ def _feed(channel: paramiko.Channel, stdin: str) -> None:
         channel.sendall(stdin.encode())
         channel.shutdown_write()
     except OSError:
-        # The command closed its input or ended before reading all of it, which is its right.
+        # A command may close its input or exit without reading all of it.
         return
 
 

@@ -15,29 +15,29 @@ from tools.plugins.command.values import UNKNOWN, Properties, reveal
 
 @dataclass(frozen=True, kw_only=True)
 class Operation:
-    """One call of the engine on one resource: how to stop it and where its log lines go."""
+    """One call from Pulumi on one resource: how to cancel it, and where its log lines go."""
 
     cancellation: Cancellation
     log: Callable[[str], None]
 
 
 class Resource(Protocol):
-    """What the server asks of a type. States and inputs may hold secrets and keep them tagged."""
+    """What the server needs from a resource type. States and inputs keep their secrets tagged."""
 
     def problems(self, inputs: Properties) -> dict[str, str]:
-        """What is wrong with which inputs, besides what the schema tells."""
+        """The problems of the inputs by name, beyond what the schema checks."""
 
     def preview(self, inputs: Properties, state: Properties | None) -> Properties:
-        """The state to expect, with what only a run can tell left unknown."""
+        """The expected state, with unknowns for whatever only a run can determine."""
 
     def create(self, inputs: Properties, operation: Operation) -> Properties:
-        """Make it so; the new state."""
+        """Create the resource, and return its state."""
 
     def update(self, state: Properties, inputs: Properties, operation: Operation) -> Properties:
-        """Change it; the new state."""
+        """Update the resource, and return its state."""
 
     def delete(self, state: Properties, operation: Operation) -> None:
-        """Undo it."""
+        """Delete the resource."""
 
 
 class Runner(Protocol):
@@ -61,7 +61,7 @@ class Command:
     is_remote: bool
 
     def problems(self, _inputs: Properties) -> dict[str, str]:
-        """None that the schema does not know."""
+        """The schema's checks are sufficient."""
         return {}
 
     def preview(self, inputs: Properties, state: Properties | None) -> Properties:
@@ -80,7 +80,7 @@ class Command:
         return self._run(inputs.get("update", inputs.get("create")), inputs, _outputs_of(state), operation)
 
     def delete(self, state: Properties, operation: Operation) -> None:
-        """Run `delete`, as the state knows it."""
+        """Run the `delete` that the state has recorded."""
         self._run(state.get("delete"), state, _outputs_of(state), operation)
 
     def _run(
@@ -108,7 +108,7 @@ class Command:
 
 @dataclass(frozen=True)
 class Copy:
-    """`command:remote:CopyToRemote`, and its elder `command:remote:CopyFile`."""
+    """`command:remote:CopyToRemote`, and its predecessor `command:remote:CopyFile`."""
 
     from_asset: bool
 
@@ -140,7 +140,7 @@ class Copy:
         return self.create(inputs, operation)
 
     def delete(self, _state: Properties, _operation: Operation) -> None:
-        """The copy stays on the server, as published."""
+        """Leave the copy on the server, as the published plugin does."""
 
 
 RESOURCES: dict[str, Resource] = {

@@ -1,8 +1,8 @@
-"""What the published schema says of the inputs: kinds, defaults, and which are secrets.
+"""The inputs in the published schema: their types, their defaults, and which are secrets.
 
-The published plugin records its defaults and marks its secrets before it compares, so a state is clean under
-both plugins only where this one does the same. `tests/unit/tools/command/test_schema.py` holds the table
-against the installed SDK.
+The published plugin records defaults and marks secrets before it compares, so this one has to do the same for
+a state to be clean under both. `tests/unit/tools/command/test_schema.py` checks the table against the
+installed SDK.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _LOGIN = {
     "dialErrorLimit": Input(type=float, default=10.0),
     "perDialTimeout": Input(type=float, default=15.0),
 }
-#: What a connection, or its proxy, is where nothing else is said.
+#: The defaults of a connection, or of its proxy.
 LOGIN_DEFAULTS = {name: one.default for name, one in _LOGIN.items() if one.default is not None}
 
 _CONNECTION = Input(
@@ -71,7 +71,7 @@ INPUTS: dict[str, Mapping[str, Input]] = {
     },
 }
 
-#: Types that nothing changes in place: another input makes another resource.
+#: Types that are never updated in place: any change of an input replaces the resource.
 UNCHANGEABLE = frozenset({"command:remote:CopyFile"})
 
 

@@ -1,4 +1,4 @@
-"""The gRPC face of the plugin: the engine's calls, each in its own thread, so that commands run abreast."""
+"""The plugin's gRPC server. Each call from Pulumi has its own thread, so commands run in parallel."""
 
 # ruff: noqa: N802 - the protocol names the methods
 
@@ -33,14 +33,14 @@ T = TypeVar("T")
 
 
 class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
-    """Answers the engine. Errors end a call with one clean message instead of a traceback."""
+    """Answers Pulumi. Errors end a call with one clean message instead of a traceback."""
 
     def __init__(self, engine: engine_pb2_grpc.EngineStub | None) -> None:
         self._engine = engine
         self.cancellation = Cancellation()
 
     def GetPluginInfo(self, _request: Any, _context: Any) -> Any:
-        """Name the version of the published plugin that this one stands in for."""
+        """Report the version of the published plugin that this one replaces."""
         return proto.PluginInfo(version=VERSION)
 
     def CheckConfig(self, request: Any, _context: Any) -> Any:
@@ -67,7 +67,7 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         return proto.CheckResponse(inputs=encode(recorded(token, inputs)), failures=_failures(wrong))
 
     def Diff(self, request: Any, context: Any) -> Any:
-        """Compare the recorded inputs with the new ones. Defaults that a state from before lacks are none."""
+        """Compare the recorded inputs with the new ones. Defaults that an older state lacks are no change."""
         _resource(request.urn, context)
         token = _token(request.urn)
         olds = request.old_inputs if request.old_inputs.fields else request.olds
@@ -93,7 +93,7 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         )
 
     def Create(self, request: Any, context: Any) -> Any:
-        """Run what creates the resource, or in a preview tell what will be known."""
+        """Create the resource, or in a preview return what is already known."""
         resource, inputs = _resource(request.urn, context), decode(request.properties)
         name = request.urn.rsplit("::", 1)[-1]
         if request.preview:
@@ -102,7 +102,7 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         return proto.CreateResponse(id=name + secrets.token_hex(4), properties=encode(state))
 
     def Update(self, request: Any, context: Any) -> Any:
-        """Run what changes the resource, or in a preview tell what will be known."""
+        """Update the resource, or in a preview return what is already known."""
         resource, olds, news = _resource(request.urn, context), decode(request.olds), decode(request.news)
         if request.preview:
             return proto.UpdateResponse(properties=encode(resource.preview(news, olds)))
@@ -110,7 +110,7 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         return proto.UpdateResponse(properties=encode(state))
 
     def Delete(self, request: Any, context: Any) -> Any:
-        """Run what undoes the resource."""
+        """Delete the resource."""
         resource, state = _resource(request.urn, context), decode(request.properties)
         _guarded(context, lambda: resource.delete(state, self._operation(request.urn)))
         return empty_pb2.Empty()
@@ -143,12 +143,12 @@ class CommandServer(provider_pb2_grpc.ResourceProviderServicer):
         try:
             self._engine.Log(message)
         except grpc.RpcError:
-            # The engine is gone: nobody is left to read the line, and the watcher ends this process.
+            # Pulumi has exited, and the watcher thread will end this process.
             return
 
 
 def serve(engine_address: str | None) -> None:
-    """Serve until the engine goes away: its process, whose child this one is, must be there."""
+    """Serve until Pulumi, the parent process, exits."""
     engine = None
     if engine_address:
         engine = engine_pb2_grpc.EngineStub(grpc.insecure_channel(engine_address))
@@ -166,7 +166,7 @@ def serve(engine_address: str | None) -> None:
 
 
 def _end_with_the_engine(engine_pid: int, servicer: CommandServer) -> None:
-    """A killed engine leaves its plugins behind; a command that runs on would meet the next run's."""
+    """Exit with Pulumi. If it is killed, a command that kept running would interfere with the next run."""
     pause = threading.Event()
     while os.getppid() == engine_pid:
         pause.wait(_ENGINE_CHECK_SECONDS)

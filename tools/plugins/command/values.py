@@ -1,7 +1,7 @@
-"""Property values as the engine sends them: plain Python trees in which secrets and assets are tagged dicts.
+"""Property values as Pulumi sends them: plain Python trees in which secrets and assets are tagged dicts.
 
 `pulumi.provider.experimental` is not used for this: its values drop the hash of an asset (so that a changed
-file would never be copied again) and do not know the engine's marker for a value that is not known yet.
+file would never be copied again) and do not know Pulumi's marker for a value that is not known yet.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ Properties = dict[str, Any]
 
 
 def decode(struct: struct_pb2.Struct) -> Properties:
-    """The engine's struct as a tree; absent and null properties are the same and left out."""
+    """Pulumi's struct as a tree. Null properties count as absent, and are left out."""
     tree: Properties = json_format.MessageToDict(struct)
     return {key: value for key, value in tree.items() if value is not None}
 
 
 def encode(properties: Mapping[str, Any]) -> struct_pb2.Struct:
-    """The tree as the engine's struct."""
+    """The tree as a struct for Pulumi."""
     struct = struct_pb2.Struct()
     struct.update({key: value for key, value in properties.items() if value is not None})
     return struct

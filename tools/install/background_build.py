@@ -1,4 +1,4 @@
-"""What compiles for minutes runs beside what needs no compiler: packages, Docker, the stand-in's images."""
+"""Compiles Pulumi and its plugins in the background, while packages, Docker and images are installed."""
 
 import os
 import signal
@@ -14,33 +14,33 @@ from tools.install.steps import Step
 from tools.progress import say
 
 _COMPILED = frozenset({"engine", "plugins"})
-#: The engine installs the plugins, one of which runs in the virtual environment.
+#: Pulumi installs the plugins, one of which runs in the virtual environment.
 _ORDER = ("engine", "venv", "plugins")
-_TIDYING_SECONDS = 5
+_CLEANUP_SECONDS = 5
 
 
-class Beside:
-    """Runs the steps that compile, where there is something to do for them, in a process of their own.
+class BackgroundBuild:
+    """Runs the pending steps that compile in a separate process.
 
-    A context: when its block fails, they are interrupted, and the next run goes on from what is compiled.
+    A context manager: if its block fails, the build is interrupted, and the next run reuses what is compiled.
     """
 
     def __init__(self, steps: Iterable[Step]) -> None:
         self._steps = list(steps)
         self.undone = {step.name for step in self._steps if not step.is_done()}
         self._process: subprocess.Popen[str] | None = None
-        self._teller = threading.Thread()
+        self._printer = threading.Thread()
 
     @property
     def is_busy(self) -> bool:
-        """Whether something is compiled."""
+        """Whether a background build was started."""
         return self._process is not None
 
     def others(self) -> list[Step]:
         """The steps that need no compiler."""
         return [step for step in self._steps if step.name not in _COMPILED]
 
-    def __enter__(self) -> "Beside":
+    def __enter__(self) -> "BackgroundBuild":
         if self.undone.intersection(_COMPILED):
             for step in self._steps:
                 if step.name in self.undone:
@@ -55,27 +55,29 @@ class Beside:
                 text=True,
                 process_group=0,
             )
-            self._teller = threading.Thread(target=_tell, args=(self._process.stdout or (),), daemon=True)
-            self._teller.start()
+            self._printer = threading.Thread(
+                target=_print_lines, args=(self._process.stdout or (),), daemon=True
+            )
+            self._printer.start()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, _: object, __: TracebackType | None) -> None:
         if self._process is None or self._process.poll() is not None:
             return
         try:
-            # Go removes what it has half done.
+            # On SIGINT, Go removes its partial output.
             os.killpg(self._process.pid, signal.SIGINT)
-            self._process.wait(_TIDYING_SECONDS)
+            self._process.wait(_CLEANUP_SECONDS)
         except subprocess.TimeoutExpired:
-            # Where this runs in the background of a script, it was started deaf to that.
+            # A background job of a script inherits SIGINT as ignored.
             os.killpg(self._process.pid, signal.SIGTERM)
             self._process.wait()
 
     def finish(self) -> None:
-        """Wait for them. Raises ToolError when they have failed, after they have said why."""
+        """Wait for the build. Raises ToolError if it has failed; its output has shown why."""
         if self._process is None:
             return
-        self._teller.join()
+        self._printer.join()
         if self._process.wait() != 0:
             message = "Pulumi or its plugins could not be installed; the output above says why"
             raise ToolError(message)
@@ -85,8 +87,8 @@ def _command(names: Iterable[str]) -> list[str]:
     return [sys.executable, "-m", "tools.setup", "--quiet", *(f"--only={name}" for name in names)]
 
 
-def _tell(lines: Iterable[str]) -> None:
-    """Whole lines, since others write to the terminal meanwhile, and one may be counting in its last line."""
+def _print_lines(lines: Iterable[str]) -> None:
+    """Print whole lines, since other steps share the terminal and may be updating its last line."""
     start = "\r\033[K" if sys.stdout.isatty() else ""
     for line in lines:
         say(start + line.rstrip("\n"))

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from tools.errors import ToolError
-from tools.install import beside
-from tools.install.beside import Beside
+from tools.install import background_build
+from tools.install.background_build import BackgroundBuild
 from tools.install.steps import Step
 
 #: Says its names, and ends when the test has made the file, or with the status that is in it.
@@ -25,7 +25,9 @@ sys.exit(int(file.read_text() or 0))
 def end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The file that ends the compiler."""
     file = tmp_path / "end"
-    monkeypatch.setattr(beside, "_command", lambda names: [sys.executable, "-c", COMPILER, str(file), *names])
+    monkeypatch.setattr(
+        background_build, "_command", lambda names: [sys.executable, "-c", COMPILER, str(file), *names]
+    )
     return file
 
 
@@ -42,7 +44,7 @@ def steps(*undone: str) -> list[Step]:
 
 
 def test_the_rest_goes_on_while_it_compiles(end: Path, capfd: pytest.CaptureFixture[str]) -> None:
-    with Beside(steps("engine", "plugins", "venv", "docker")) as compiling:
+    with BackgroundBuild(steps("engine", "plugins", "venv", "docker")) as compiling:
         assert compiling.is_busy
         assert [step.name for step in compiling.others()] == ["ssh", "venv", "docker"]
         end.touch()
@@ -55,13 +57,13 @@ def test_its_words_take_the_place_of_a_line_that_counts(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], is_terminal: bool
 ) -> None:
     monkeypatch.setattr(sys.stdout, "isatty", lambda: is_terminal)
-    beside._tell(["engine: done\n"])
+    background_build._tell(["engine: done\n"])
     assert capsys.readouterr().out == ("\r\033[K" if is_terminal else "") + "engine: done\n"
 
 
 @pytest.mark.parametrize("undone", [(), ("venv", "docker")])
 def test_without_anything_to_compile_there_is_no_second_process(end: Path, undone: tuple[str, ...]) -> None:
-    with Beside(steps(*undone)) as compiling:
+    with BackgroundBuild(steps(*undone)) as compiling:
         assert not compiling.is_busy
         compiling.finish()
     assert not end.exists()
@@ -69,12 +71,15 @@ def test_without_anything_to_compile_there_is_no_second_process(end: Path, undon
 
 def test_its_failure_is_one_of_setup(end: Path) -> None:
     end.write_text("1")
-    with Beside(steps("engine")) as compiling, pytest.raises(ToolError, match="could not be installed"):
+    with (
+        BackgroundBuild(steps("engine")) as compiling,
+        pytest.raises(ToolError, match="could not be installed"),
+    ):
         compiling.finish()
 
 
 def test_a_failure_of_the_rest_ends_it(end: Path) -> None:
-    compiling = Beside(steps("engine"))
+    compiling = BackgroundBuild(steps("engine"))
     with pytest.raises(ZeroDivisionError), compiling:
         _ = 1 / 0
     assert compiling._process is not None
