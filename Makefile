@@ -7,18 +7,18 @@ PYTHON ?= python3
 VENV := .venv/bin
 RUN := tools/run
 E2E ?=
-# One more than cores: a third of the time is waiting, for a process or a clock, and each has all tests to collect.
+# One more than the cores: tests spend a third of their time waiting, but every worker has to collect all tests.
 WORKERS := $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
-# Their temporary files lie in memory.
+# The tests' temporary files are in memory, so only those of failed tests are kept.
 IN_MEMORY := -o tmp_path_retention_policy=failed
 
-# Scripts by their first line or by shellcheck's own directive, so that files without an ending are found too.
+# Finds scripts by their shebang or shellcheck directive, since many have no extension.
 SHELL_FILES = git grep -lIE -e '^\#!/(usr/)?bin/(env )?(ba|da)?sh' -e '^\# shellcheck shell=' -- ':!*.py' ':!*.md' ':!Makefile'
 # The packages that also run on macOS.
 WORKSTATION := settings components providers client operations status commands tools galera_swarm
 DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
 
-# Modules are compiled once, not at each run: of a start of the tests that is more than half.
+# Keep bytecode: compiling the modules takes more than half of the tests' startup time.
 unexport PYTHONDONTWRITEBYTECODE
 
 SHELL := /bin/bash
@@ -150,8 +150,8 @@ test-status: venv ## which parts of test-all have passed on this source
 test-long: ## only the end-to-end tests marked long
 	@$(MAKE) --no-print-directory test-e2e E2E='-m long'
 
-# Three parts fill two cores, since the providers' mostly waits. More would each import all packages again, and workers of one
-# pytest would each collect all tests, and be told of each one by itself: a tenth of the work.
+# Three parts fill two cores, since the providers' part mostly waits. More parts would each import all packages again,
+# and xdist workers would each collect all tests and receive them one by one, which adds a tenth to the work.
 UNIT_PARTS := rest components providers
 UNIT_rest := tests/unit $(addprefix --ignore tests/unit/,components services providers)
 UNIT_components := tests/unit/components --ignore tests/unit/components/host
@@ -177,7 +177,7 @@ test-e2e: ## the end-to-end tests, with real Pulumi, swarm and SQL (E2E="-k name
 	@$(MAKE) --no-print-directory -j2 --keep-going test-galera test-services test-recovery members-alone members-in-use commands-after-stacks; \
 	status=$$?; $(MAKE) --no-print-directory -j1 --keep-going test-front test-story && exit $$status
 
-# The commands take the sandbox down at the end, so nobody else may be on it.
+# The commands take the sandbox down at the end, so no other test may be using it.
 commands-after-stacks: test-galera test-services
 	@$(MAKE) --no-print-directory test-commands
 
@@ -213,8 +213,8 @@ test-front: setup ## load balancers, WordPress and the virtual IP, with clients 
 test-commands: setup ## the installed package, and the commands of the README and the quickstart
 	@$(call pytest-lines,commands,tests/e2e/test_install.py tests/e2e/test_make.py)
 
-# Whole lines with a name before each, since the runs share the terminal; Ctrl-C is for pytest, which then tidies up.
-# A choice may leave nothing of one of them: pytest's status 5. Arguments: name, tests, choice if E2E makes none.
+# Prefixes each line with a name, since the runs share the terminal. Only pytest handles Ctrl-C, so that it can clean up.
+# A selection may match no test in one part (pytest's status 5). Arguments: name, tests, selection unless E2E is set.
 define pytest-lines
 { GALERA_SWARM_BACKEND=file $(RUN) python -m pytest -v $(2) $(or $(E2E),$(3),-m "not long") || test $$? -eq 5; } | (trap "" INT; exec sed -u 's/^/$(1): /')
 endef
