@@ -1,1 +1,1 @@
-"""Measures galera-swarm: each step with its target, and the same way by hand in `baseline`."""
+"""Benchmarks of galera-swarm: each step against its target, and a manual deployment in `baseline`."""

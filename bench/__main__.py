@@ -54,7 +54,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _measure(
     wanted: set[str], figures: list[Figure], seen: list[Stage], console: Console, copy_mib: int
 ) -> None:
-    """One run of everything that is wanted. Figures are kept as they come, so a failure loses none."""
+    """One run of all selected steps. Results are recorded as they arrive, so a failure loses none."""
     stacked = [step for step in STEPS if step.name in wanted]
     bare = Stage(Stack(name="none", config_file=results.DIRECTORY), figures, copy_mib)
     for step in ALONE:

@@ -1,7 +1,6 @@
-"""Backups and restores beside the least that compresses and encrypts, and the replay of the binary log.
+"""Backup and restore against a bare pipeline that compresses and encrypts, and the binary log's replay.
 
-The way is the product's: an agent beside each member, and restic's server before a directory of the same
-disk.
+The setup is the product's: an agent beside each member, and restic's REST server on the same disk.
 """
 
 import subprocess
@@ -20,10 +19,10 @@ from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
 
-#: How many tables there are when it is measured: memory may not grow with them.
+#: The numbers of tables at which to measure. Memory must not grow with them.
 TABLES = (1, 10)
 TABLE_MIB = 200
-#: Rows of one statement, each of 2 KiB that take half of it when they are compressed.
+#: Rows per statement. Each has 2 KiB, which compress to half.
 ROWS = 10_240
 LIMIT_SECONDS = 1800
 #: As in a stack.
@@ -34,7 +33,7 @@ TURN_SECONDS = 25
 
 _LOGIN = '--defaults-file=/dev/shm/galera-swarm/root.cnf --host="$BACKUP_MEMBER_HOST" --port=3306'
 _PLAIN = "/var/lib/mysql/.galera-swarm/plain"
-#: The floor: no repository, no checksums, a key that is no secret.
+#: The lower bound: no repository, no checksums, and a fixed key.
 _CIPHER = f"openssl enc -aes-128-ctr -K {'0' * 32} -iv {'0' * 32}"
 _FLOORS = {
     "backup": f"mariadb-backup {_LOGIN} --backup --datadir=/var/lib/mysql --stream=xbstream --target-dir=/tmp"
@@ -44,10 +43,9 @@ _FLOORS = {
 }
 
 _ENOUGH = "/run/bench-has-seen-enough"
-#: Of a container, as it sees them: control groups of the first and of the second version.
+#: A container's memory statistics, under cgroup v1 and v2.
 _MEMORY = ("/sys/fs/cgroup/memory/memory.stat", "/sys/fs/cgroup/memory.stat")
-#: ENOUGH FILE...: the most bytes that processes had for themselves, page cache left out, until ENOUGH is
-#: there.
+#: ENOUGH FILE...: prints the peak anonymous memory in bytes, once the file ENOUGH exists.
 MOST = """
 enough=$1 most=0; shift
 while :; do
@@ -66,11 +64,11 @@ rm -f "$enough"; echo "$most"
 
 @contextmanager
 def _backed_up() -> Iterator[tuple[Members, Agents, str]]:
-    """Three members whose first backup and restore test are over, and the name of restic's server."""
+    """Three members after their first backup and restore test, their agents, and restic's server."""
     image = Database().effective_image
     for one in (image, Backup().store_image):
         build_image(one)
-    # Not where temporary files may lie in memory.
+    # /tmp may be in memory.
     with tempfile.TemporaryDirectory(dir="/var/tmp") as room, ExitStack() as stack:
         members = Members(Path(room), image=image, entrypoint="/opt/beside", mounts=[BESIDE])
         stack.callback(members.close)
@@ -86,12 +84,12 @@ def _backed_up() -> Iterator[tuple[Members, Agents, str]]:
 
 
 def backups(stage: Stage) -> None:
-    """Each size has a repository of its own: another one would have what both have in common already."""
+    """Each size has its own repository, since a shared one would deduplicate their common data."""
     with _backed_up() as (members, agents, store):
         members.sql(1, "CREATE DATABASE bench")
         made, memory = 0, []
         for tables in TABLES:
-            agents.remove(1, 2, 3)  # they would archive the filling
+            agents.remove(1, 2, 3)  # they would archive the inserts
             for number in range(made, tables):
                 _fill(members, f"bench.t{number}")
             made = tables
@@ -105,15 +103,15 @@ def backups(stage: Stage) -> None:
 
 
 def replay(stage: Stage) -> None:
-    """What a restore to the newest transaction takes longer than one of the backup alone."""
+    """How much longer a restore to the newest transaction takes than one of the backup alone."""
     sysbench.build()
     with (
         _backed_up() as (members, agents, _),
-        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as door,
+        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as access,
     ):
-        sysbench.make_tables(door)
+        sysbench.make_tables(access)
         _job(agents, 3, "take")
-        written = sum(sysbench.write_for(door, seconds) * seconds for seconds in WRITE_SECONDS)
+        written = sum(sysbench.write_for(access, seconds) * seconds for seconds in WRITE_SECONDS)
         targets = ("backup", agents.archived())
         alone, whole = (_job(agents, 1, "fetch", members.uuid(1), "-", target)[1] for target in targets)
     share = (whole - alone) / sum(WRITE_SECONDS)
@@ -123,20 +121,20 @@ def replay(stage: Stage) -> None:
 
 
 def restore_test(stage: Stage) -> None:
-    """The throughput of clients beside a restore test, and without one, in turns."""
+    """Client throughput with and without a restore test, alternating."""
     sysbench.build()
     with (
         _backed_up() as (members, agents, _),
-        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as door,
+        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as access,
     ):
-        sysbench.prepare(door)
+        sysbench.prepare(access)
         _fill(members, f"{sysbench.ACCOUNT}.filling")
         _job(agents, 3, "take")
         alone, beside = 0.0, 0.0
         for _ in range(3):
-            alone += sysbench.write_for(door, TURN_SECONDS)
+            alone += sysbench.write_for(access, TURN_SECONDS)
             agents.do(3, "start", "prove", "-")
-            beside += sysbench.write_for(door, TURN_SECONDS)
+            beside += sysbench.write_for(access, TURN_SECONDS)
             assert agents.do(3, "look", "prove", "1").startswith("running"), "the test was over too soon"
             agents.do(3, "stop", "prove")
             time.sleep(3)  # its container starts again
@@ -147,7 +145,7 @@ def restore_test(stage: Stage) -> None:
 
 @contextmanager
 def _store(members: Members) -> Iterator[str]:
-    """The name of the server before the directory."""
+    """Runs restic's REST server, and yields its name."""
     name = f"{members.prefix}-store"
     docker(
         *("run", "--detach", "--name", name, "--network", members.prefix),
@@ -171,26 +169,24 @@ def _fill(members: Members, table: str) -> None:
 
 
 def _forget_logs(members: Members) -> None:
-    """They have all the rows once more."""
+    """Purges the binary logs, which hold a second copy of all rows."""
     for n in (1, 2, 3):
         members.sql(n, "FLUSH BINARY LOGS")
         members.sql(n, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 HOUR")
 
 
 def _measure(stage: Stage, members: Members, agents: Agents, store: str, mib: int) -> float:
-    """The third member is backed up, as the youngest one is, and the first gets the data back.
-    Returns MiB.
-    """
+    """Backs up the third member, as the youngest, and restores on the first. Returns the peak MiB."""
     size = f"{mib / 1024:.1f} GiB"
 
     def work() -> float:
-        """Processor time tells more than a clock on a busy machine."""
+        """CPU time, which is more reliable than the clock on a busy machine."""
         return sum(map(container_seconds, (agents.name(3), agents.name(1), store)))
 
     before = work()
     with Ledger(members, (1,)) as client, watched(agents.name(3), store) as memory:
         begun = time.monotonic()
-        backup, counted = _job(agents, 3, "take", told="is in the repository")
+        backup, counted = _job(agents, 3, "take", awaited="is in the repository")
         pause = client.longest_gap(begun)
     spent = [work() - before]
     _plain(agents, 3, "while [ -e /run/galera-swarm-backup/untidy ]; do sleep 0.5; done")  # retention follows
@@ -220,10 +216,10 @@ def _measure(stage: Stage, members: Members, agents: Agents, store: str, mib: in
     return most
 
 
-def _job(agents: Agents, n: int, *words: str, told: str = "") -> tuple[float, float]:
-    """The seconds until an agent says something, and those of the whole job.
+def _job(agents: Agents, n: int, *words: str, awaited: str = "") -> tuple[float, float]:
+    """The seconds until a job prints `awaited`, and until it ends.
 
-    Nobody asks it meanwhile: each question costs it time.
+    The agent is not polled meanwhile, since each request would cost it time.
     """
     job = f"/run/galera-swarm-backup/jobs/{words[0]}"
     begun = time.monotonic()
@@ -231,18 +227,18 @@ def _job(agents: Agents, n: int, *words: str, told: str = "") -> tuple[float, fl
     took = [
         _plain(agents, n, script)
         for script in (
-            f"until grep -qs '{told}' {job}/out || [ -e {job}/status ]; do sleep 0.2; done",
+            f"until grep -qs '{awaited}' {job}/out || [ -e {job}/status ]; do sleep 0.2; done",
             f"until [ -e {job}/status ]; do sleep 0.2; done",
         )
     ]
     whole = time.monotonic() - begun
-    status, _, said = agents.do(n, "look", words[0], "1").partition("\n")
-    assert status == "0", f"{words[0]} failed: {said}"
+    status, _, output = agents.do(n, "look", words[0], "1").partition("\n")
+    assert status == "0", f"{words[0]} failed: {output}"
     return whole - took[1], whole
 
 
 def _plain(agents: Agents, n: int, script: str) -> float:
-    """The seconds of a command beside a member."""
+    """The duration of a script in an agent's container."""
     return timed(
         lambda: docker("exec", agents.name(n), "bash", "-o", "pipefail", "-ec", script, timeout=LIMIT_SECONDS)
     )
@@ -250,7 +246,7 @@ def _plain(agents: Agents, n: int, script: str) -> float:
 
 @contextmanager
 def watched(*containers: str) -> Iterator[list[float]]:
-    """What they had at most, all together, in MiB: there once the work is done."""
+    """Yields a list that gets the containers' summed peak memory in MiB when the block ends."""
     found: list[float] = []
     watches = [
         subprocess.Popen(

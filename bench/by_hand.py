@@ -1,4 +1,4 @@
-"""The same way walked by the plain shell script `baseline`, for the ratio."""
+"""Runs the shell script `baseline`, the manual deployment that `up` is compared with."""
 
 import subprocess
 import sys
@@ -10,9 +10,9 @@ SCRIPT = Path(__file__).resolve().parent / "baseline"
 
 
 def by_hand(ours: float | None) -> list[Figure]:
-    """Run the baseline, its progress shown; its figures, and the ratio where our own `up` was measured.
+    """Run the baseline. Returns its results, and the ratio if our own `up` was measured.
 
-    Raises RuntimeError when the script fails; it has taken its servers away even then.
+    Raises RuntimeError if the script fails; it has cancelled its servers even then.
     """
     done = subprocess.run(
         [str(SCRIPT)],

@@ -1,6 +1,6 @@
-"""The stand-in's API under a crowd: 200 servers kept in memory, and 20 clients that list them all at once.
+"""The sandbox's API under load: 200 servers in memory, and 20 clients that list them all at once.
 
-It needs neither Docker nor a stack. The API has a process of its own.
+It needs neither Docker nor a stack. The API runs in its own process.
 """
 
 import http.client
@@ -68,7 +68,7 @@ def _order(url: str) -> None:
 
 
 def _list_all(url: str) -> list[float]:
-    """All servers as the program reads them, page by page; the seconds until each answer was there."""
+    """Lists all servers page by page, as the program does; returns the seconds of each request."""
     connection, waits = _connect(url), []
     for _ in range(ROUNDS):
         for offset in range(0, SERVERS, PAGE):
@@ -91,7 +91,7 @@ def _connect(url: str) -> http.client.HTTPConnection:
 def _ask(
     connection: http.client.HTTPConnection, service: str, method: str, headers: dict[str, Any], *args: Any
 ) -> bytes:
-    """An answer as it comes: to take it apart would cost the clients more than the API."""
+    """The raw response, since parsing it would cost the clients more than the request costs the API."""
     first = {"headers": {"authenticate": _LOGIN, **headers}}
     body = xmlrpc.client.dumps((first, *args), method, allow_none=True).encode()
     connection.request("POST", f"/xmlrpc/v3.1/{service}", body, {"Content-Type": "application/xml"})

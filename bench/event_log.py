@@ -1,4 +1,4 @@
-"""The engine's events of one run, each with the moment it came, and the spans of work they tell of."""
+"""Pulumi's events of one run, each with its time of arrival, and the spans of work derived from them."""
 
 import json
 import subprocess
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-#: An event and the seconds since the start of the run at which it came.
+#: The seconds from the start of the run until an event arrived, and the event.
 Stamped = tuple[float, Mapping[str, Any]]
 
 
@@ -30,7 +30,7 @@ class Span:
 
 @dataclass(frozen=True)
 class Run:
-    """A finished engine command: its exit status, how long it took, its events, and what else it printed."""
+    """A finished Pulumi command: its exit status, its duration, its events, and what else it printed."""
 
     status: int
     seconds: float
@@ -39,8 +39,10 @@ class Run:
 
 
 def record(command: Sequence[str], directory: Path) -> Run:
-    """Run an engine command that prints its events as JSON lines. The events' own stamps are whole seconds,
-    so each is stamped anew when it comes."""
+    """Run a Pulumi command that prints its events as JSON lines.
+
+    The events' own timestamps are whole seconds, so each gets a new one on arrival.
+    """
     begun = time.monotonic()
     events: list[Stamped] = []
     others: list[str] = []
@@ -68,7 +70,7 @@ def _event(line: str) -> Mapping[str, Any] | None:
 
 
 def spans(events: Iterable[Stamped]) -> list[Span]:
-    """The work of a run in the order of its end: custom resources that were not left as they were."""
+    """The spans of the custom resources that a run changed, in the order of their end."""
     started: dict[str, float] = {}
     done: list[Span] = []
     for came, event in events:
@@ -94,15 +96,15 @@ def spans(events: Iterable[Stamped]) -> list[Span]:
 
 
 def is_custom(facts: Mapping[str, Any]) -> bool:
-    """Whether something is really made: components only group."""
+    """Whether it is a real resource; components only group others."""
     state = facts.get("new") or facts.get("old") or {}
     return bool(state.get("custom"))
 
 
 def failures(events: Iterable[Stamped]) -> list[str]:
-    """What the engine reported as errors."""
-    said = [event["diagnosticEvent"] for _, event in events if "diagnosticEvent" in event]
-    return [str(one["message"]).strip() for one in said if one.get("severity") == "error"]
+    """The errors that Pulumi reported."""
+    diagnostics = [event["diagnosticEvent"] for _, event in events if "diagnosticEvent" in event]
+    return [str(one["message"]).strip() for one in diagnostics if one.get("severity") == "error"]
 
 
 def dependencies(deployment: Mapping[str, Any]) -> dict[str, set[str]]:

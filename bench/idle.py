@@ -8,14 +8,14 @@ from settings.model.monitoring import Monitoring
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster, Member
 
-#: Long against the work that the members do once in a while.
+#: Long compared with the members' periodic work.
 IDLE_SECONDS = 30.0
-#: Four questions of Prometheus to everybody, once its start is over.
+#: Four scrapes of every target, after Prometheus has started.
 WATCHED_SECONDS, STARTED_SECONDS = 60.0, 60.0
 
 
 def idle(stage: Stage) -> None:
-    """Of the members themselves."""
+    """The idle cost of the members."""
     chosen = {
         member: f"label=com.docker.swarm.service.name={member.name}" for member in stage.cluster.members
     }
@@ -25,7 +25,7 @@ def idle(stage: Stage) -> None:
 
 
 def monitoring(stage: Stage) -> None:
-    """Of all that watches them, on three servers; then it is taken away again."""
+    """The idle cost of monitoring on three servers, which is removed again afterwards."""
     section = Monitoring(enabled=True)
     bring_images(*section.in_use(*section.IMAGES).values())
     stage.stack.set("monitoring.enabled", True)
@@ -47,7 +47,7 @@ class Cost:
 
 
 def cost_of(cluster: Cluster, chosen: dict[Member, str], seconds: float) -> Cost:
-    """Of the containers on each member's server that a filter of `docker ps` finds."""
+    """The cost of the containers that a `docker ps` filter selects on each member's server."""
     memory = sum(_memory(text) for text in _read(cluster, chosen, "memory/memory.stat", "memory.stat"))
     begun, before = time.monotonic(), _processor(cluster, chosen)
     time.sleep(seconds)
@@ -61,15 +61,15 @@ def _memory(stat: str) -> float:
 
 
 def _processor(cluster: Cluster, chosen: dict[Member, str]) -> float:
-    """Seconds since the containers began."""
+    """CPU seconds since the containers started."""
     return sum(
         processor_seconds(text) for text in _read(cluster, chosen, "cpuacct/cpuacct.usage", "cpu.stat")
     )
 
 
-def processor_seconds(said: str) -> float:
-    """What a control group has used, by its `cpuacct.usage`, or `cpu.stat` in the second version."""
-    words = said.split()
+def processor_seconds(output: str) -> float:
+    """A cgroup's CPU seconds, from its `cpuacct.usage`, or `cpu.stat` under cgroup v2."""
+    words = output.split()
     return int(words[0]) / 1e9 if len(words) == 1 else int(words[words.index("usage_usec") + 1]) / 1e6
 
 
@@ -77,12 +77,12 @@ def _read(cluster: Cluster, chosen: dict[Member, str], first_version: str, secon
     """A file of each container's control group."""
     found = []
     for member, which in chosen.items():
-        said = cluster.on(
+        output = cluster.on(
             member,
             f"for each in $(docker ps -q --filter '{which}'); do docker exec $each sh -c"
             f" 'cat /sys/fs/cgroup/{first_version} 2>/dev/null || cat /sys/fs/cgroup/{second_version}';"
             " echo ==; done",
         )
-        found += [text.strip() for text in said.split("==") if text.strip()]
+        found += [text.strip() for text in output.split("==") if text.strip()]
     assert found, "no container to measure"
     return found

@@ -1,4 +1,4 @@
-"""How long the program's imports take, by Python's own account."""
+"""How long the program's imports take, according to `python -X importtime`."""
 
 import ast
 import re
@@ -35,7 +35,7 @@ def import_time() -> tuple[float, list[str]]:
 
 
 def imports_of(source: str) -> str:
-    """The import statements of a module, without what it does."""
+    """The import statements of a module, without its other code."""
     tree = ast.parse(source)
     return "\n".join(ast.unparse(node) for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom))
 

@@ -1,4 +1,4 @@
-"""The machine a figure belongs to: without it a figure says nothing."""
+"""Describes the machine, without which a result means nothing."""
 
 import os
 import platform
@@ -17,9 +17,9 @@ def machine() -> dict[str, Any]:
         "memoryMiB": os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") // 2**20,
         "kernel": platform.release(),
         "python": platform.python_version(),
-        "docker": _said("docker", "version", "--format", "{{.Server.Version}}"),
+        "docker": _output_of("docker", "version", "--format", "{{.Server.Version}}"),
         "loadAverage": round(os.getloadavg()[0], 1),
-        "commit": _said("git", "describe", "--always", "--dirty"),
+        "commit": _output_of("git", "describe", "--always", "--dirty"),
     }
 
 
@@ -31,7 +31,7 @@ def described(facts: dict[str, Any]) -> str:
     )
 
 
-def _said(*command: str) -> str:
+def _output_of(*command: str) -> str:
     if shutil.which(command[0]) is None:
         return "none"
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)

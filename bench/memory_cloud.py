@@ -1,6 +1,6 @@
-"""The stand-in's API with servers in memory, as a process of its own: prints its endpoint, ends with stdin.
+"""The sandbox's API with servers in memory, as a process that prints its endpoint and exits with stdin.
 
-It imports nothing but the API, so that it is there at once.
+It imports nothing but the API, so that it starts at once.
 """
 
 import sys
@@ -10,12 +10,12 @@ from pathlib import Path
 from sandbox.api import serve
 from sandbox.api.memory import MemoryDriver
 
-#: User name and key at once.
+#: Both the user name and the API key.
 LOGIN = "crowd"
 
 
 def main(servers: int) -> None:
-    """Serve an account that may have so many servers."""
+    """Serve an account with this quota of servers."""
     with (
         tempfile.TemporaryDirectory() as place,
         serve(

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from bench.event_log import Span
 
-#: Phase, and the ends of kind or name by which its resources are known; the first that fits.
+#: Each phase, and the suffixes of its resources' types and names. The first match wins.
 RULES: tuple[tuple[str, tuple[str, ...], tuple[str, ...]], ...] = (
     ("servers", (":VirtualGuest", ":SshKey", ":HostKey"), ()),
     ("host prep", (), ("-preparation",)),
@@ -99,7 +99,7 @@ def critical_path(spans: Sequence[Span], needs: Mapping[str, set[str]]) -> list[
 
 
 def last_awaited(span: Span, spans: Sequence[Span], needs: Mapping[str, set[str]]) -> Span | None:
-    """Of everything that had to be there before a resource, what was there last."""
+    """The dependency of a resource that finished last."""
     by_urn = {one.urn: one for one in spans}
     waiting, seen, found = list(needs.get(span.urn, ())), {span.urn}, list[Span]()
     while waiting:
@@ -111,7 +111,7 @@ def last_awaited(span: Span, spans: Sequence[Span], needs: Mapping[str, set[str]
             if by_urn[urn].ended <= span.started + 0.001:
                 found.append(by_urn[urn])
         else:
-            # A component, or something that was there already: what it needed counts in its place.
+            # A component or an unchanged resource: its own dependencies count instead.
             waiting.extend(needs.get(urn, ()))
     return max(found, key=lambda one: one.ended, default=None)
 

@@ -1,4 +1,4 @@
-"""The copy of a source into a cluster beside `mariadb-dump | mariadb`, and a standby under load.
+"""The copy of a source into a cluster against `mariadb-dump | mariadb`, and a standby under load.
 
 All servers are plain containers with the binary log options of a stack.
 """
@@ -74,8 +74,8 @@ def replication(stage: Stage) -> None:
     with _cluster(1000) as primary:
         with source_server("mariadb:11.8", primary.prefix, *(f"--{one}" for one in _MEMORY)) as source:
             _copy(stage, source, primary)
-        with sysbench.account(lambda statement: primary.sql(1, statement), primary.address(1), 3306) as door:
-            _standby(stage, primary, door)
+        with sysbench.account(lambda sql: primary.sql(1, sql), primary.address(1), 3306) as access:
+            _standby(stage, primary, access)
 
 
 @contextmanager
@@ -101,21 +101,21 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
 
     def copy(database: str) -> None:
         logins = json.dumps([asdict(source.login), asdict(_login(cluster)), database])
-        said = subprocess.check_output([sys.executable, "-c", _COPY], input=logins, text=True, cwd=ROOT)
-        memory.append(int(said) / 1024)
+        output = subprocess.check_output([sys.executable, "-c", _COPY], input=logins, text=True, cwd=ROOT)
+        memory.append(int(output) / 1024)
 
     def compare(database: str) -> None:
         logins = [asdict(one) for one in (source.login, *(_login(cluster, n) for n in MEMBERS))]
         given = json.dumps([logins, database])
-        said = subprocess.check_output([sys.executable, "-c", _COMPARE], input=given, text=True, cwd=ROOT)
-        comparisons.append(tuple(map(float, said.split())))
+        output = subprocess.check_output([sys.executable, "-c", _COMPARE], input=given, text=True, cwd=ROOT)
+        comparisons.append(tuple(map(float, output.split())))
 
     def dump(_database: str) -> None:
         command = ("exec", "-i", cluster.name(1), "bash", "-o", "pipefail", "-ec", _DUMP, "bash")
         docker(*command, source.address, stdin=f"{source.root.password}\n", timeout=LIMIT_SECONDS)
 
     def work() -> float:
-        """Processor time tells more than a clock on a busy machine."""
+        """CPU time, which is more reliable than the clock on a busy machine."""
         servers = (source.name, *map(cluster.name, MEMBERS))
         return sum(map(container_seconds, servers)) + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
@@ -180,13 +180,13 @@ def _check_and_drop(cluster: Members, database: str, rows: int) -> None:
         cluster.sql(n, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 HOUR")
 
 
-def _standby(stage: Stage, primary: Members, door: sysbench.Door) -> None:
+def _standby(stage: Stage, primary: Members, access: sysbench.Access) -> None:
     """Each cluster has half of the cores, as two sites have equal servers. The clients use any core."""
     cores = sorted(os.sched_getaffinity(0))
     half = max(1, len(cores) // 2)
     _confine(primary, cores[:half])
-    sysbench.prepare(door)
-    alone = sysbench.write_for(door, ALONE_SECONDS)
+    sysbench.prepare(access)
+    alone = sysbench.write_for(access, ALONE_SECONDS)
     with _cluster(2000) as standby, _login(primary).connect() as source, _login(standby).connect() as member:
         _confine(standby, cores[-half:])
         with ThreadPoolExecutor(1, initializer=os.sched_setaffinity, initargs=(0, cores[-half:])) as pool:
@@ -197,7 +197,7 @@ def _standby(stage: Stage, primary: Members, door: sysbench.Door) -> None:
 
         lags = []
         with ThreadPoolExecutor(1) as pool:
-            writing = pool.submit(sysbench.write_for, door, HALF_RATE_SECONDS, int(alone / 2))
+            writing = pool.submit(sysbench.write_for, access, HALF_RATE_SECONDS, int(alone / 2))
             while not writing.done():
                 lags.append(max(0, behind()) / (alone / 2))
                 time.sleep(0.5)  # the sampling interval
@@ -210,7 +210,7 @@ def _standby(stage: Stage, primary: Members, door: sysbench.Door) -> None:
             STEP, "standby at half the rate: longest lag in the last third", last, target=2.0, note=note
         )
         Replica(member).pause()
-        sysbench.write_for(door, BACKLOG_SECONDS)
+        sysbench.write_for(access, BACKLOG_SECONDS)
         backlog = behind()
         Replica(member).resume()
         rate = backlog / eventually("the standby catches up", lambda: behind() == 0, LIMIT_SECONDS)

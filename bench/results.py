@@ -1,4 +1,4 @@
-"""Figures with their targets: one table for people, one JSON file for machines."""
+"""Results with their targets, as a table and as a JSON file."""
 
 import dataclasses
 import json
@@ -16,7 +16,7 @@ DIRECTORY = Path(__file__).resolve().parent / "results"
 
 @dataclass(frozen=True, kw_only=True)
 class Figure:
-    """One measurement. `target` is the most it may be; none where nothing is promised."""
+    """One measurement. `target` is its upper limit; None if there is none."""
 
     step: str
     what: str
@@ -76,7 +76,7 @@ def table(found: Sequence[Row], title: str) -> Table:
 
 
 def shown(value: float, unit: str) -> str:
-    """A value with as many digits as it deserves."""
+    """A value with a precision that suits its size."""
     digits = 0 if value >= 100 or unit in {"MiB", "writes"} else 2 if value < 10 else 1
     return f"{value:.{digits}f} {unit}"
 

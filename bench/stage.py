@@ -1,4 +1,4 @@
-"""Where the figures are taken: a stack of its own on the sandbox, which is destroyed whatever happens."""
+"""The benchmarks' own stack on the sandbox, which is destroyed whatever happens."""
 
 import shutil
 import time
@@ -21,7 +21,7 @@ FULL_NAME = "bench-full"
 #: What the step `replication` copies.
 COPY_MIB = 2048
 SUBNET = "172.16.103.0/24"
-#: In the checkout and not in a temporary place: after a killed run the next one can still destroy the stack.
+#: In the checkout, not a temporary directory, so that a run can destroy the stack of a killed one.
 DIRECTORY = ROOT / ".secrets" / NAME
 
 
@@ -42,27 +42,27 @@ class Stage:
         return Cluster.of(self.stack.outputs())
 
     def note(self, step: str, what: str, value: float, **more: Any) -> None:
-        """Keep a figure."""
+        """Record a result."""
         self.figures.append(Figure(step=step, what=what, value=value, **more))
 
 
 @contextmanager
 def stage(**changes: Any) -> Iterator[Stage]:
-    """A stage whose stack is empty yet, and gone at the end. changes: of its configuration."""
+    """A stage whose stack is not deployed yet, and is destroyed at the end. changes: to its config."""
     settings = {"servers__hostnamePrefix": NAME, "network__subnet": SUBNET, **changes}
-    with _place(NAME) as place, temporary_stack(NAME, place, **settings) as stack:
+    with _directory(NAME) as place, temporary_stack(NAME, place, **settings) as stack:
         yield Stage(stack)
 
 
 @contextmanager
 def full_stage() -> Iterator[Stage]:
     """As `stage`, with the stack of `Pulumi.dev-full.yaml`."""
-    with _place(FULL_NAME) as place, full_stack(FULL_NAME, place) as stack:
+    with _directory(FULL_NAME) as place, full_stack(FULL_NAME, place) as stack:
         yield Stage(stack)
 
 
 @contextmanager
-def _place(name: str) -> Iterator[Path]:
+def _directory(name: str) -> Iterator[Path]:
     DIRECTORY.mkdir(mode=0o700, parents=True, exist_ok=True)
     _clear(name)
     yield DIRECTORY
@@ -70,7 +70,7 @@ def _place(name: str) -> Iterator[Path]:
 
 
 def _clear(name: str) -> None:
-    """What a killed run left behind goes first."""
+    """Destroy whatever a killed run left behind."""
     file = DIRECTORY / f"Pulumi.{name}.yaml"
     checkpoint = ROOT / ".pulumi-state" / ".pulumi" / "stacks" / "galera-swarm" / f"{name}.json"
     if checkpoint.exists() and file.exists():

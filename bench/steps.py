@@ -1,4 +1,4 @@
-"""The steps of the bench on the running stack, in the order in which they are taken."""
+"""The benchmark's steps on the running stack, in the order in which they run."""
 
 import json
 import time
@@ -39,7 +39,7 @@ class Step:
 
 
 def first_up(stage: Stage) -> None:
-    """From nothing to three Synced members, with what the engine did when."""
+    """From nothing to three Synced members, with the timing of each resource."""
     stage.note("up", "from nothing to three Synced members", _from_nothing(stage), target=90.0)
 
 
@@ -51,8 +51,8 @@ def clear_up(stage: Stage) -> None:
 def _from_nothing(stage: Stage) -> float:
     run = event_log.record(stage.stack.command("up", "--yes", "--skip-preview", "--json"), ROOT)
     if run.status != 0:
-        said = [*event_log.failures(run.events), *run.other_lines]
-        message = "the first up failed:\n" + "\n".join(said)
+        errors = [*event_log.failures(run.events), *run.other_lines]
+        message = "the first up failed:\n" + "\n".join(errors)
         raise EngineFailedError(message)
     assert stage.cluster.synced(), "the first up ended, but the members are not Synced"
     exported = json.loads(stage.stack.run("export").stdout)
@@ -71,7 +71,7 @@ def preview(stage: Stage) -> None:
 
 
 def kill_one(stage: Stage) -> None:
-    """kill -9 of the very member that the client writes to."""
+    """kill -9 of the member that the client writes to."""
     cluster = stage.cluster
     with witnessed(cluster) as witness:
         begun = time.monotonic()
@@ -206,7 +206,7 @@ EXISTING = Step("existing", "pulumi up on three existing servers that have Docke
 
 FULL = Step("full", "every service at once from nothing (Pulumi.dev-full.yaml)", everything)
 
-#: Each leaves three Synced members behind, but for the last.
+#: Each but the last leaves three Synced members.
 STEPS = (
     Step("unchanged", "pulumi up without changes", unchanged),
     Step("preview", "pulumi preview without changes", preview),

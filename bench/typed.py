@@ -1,4 +1,4 @@
-"""Commands as typed: an unchanged `galera-swarm up` beside plain `pulumi preview`, and `--help`."""
+"""Commands as typed: an unchanged `galera-swarm up` against plain `pulumi preview`, and `--help`."""
 
 import statistics
 import subprocess

@@ -1,1 +1,1 @@
-"""How quick the database itself is, beside the same server as its makers have it set up."""
+"""Benchmarks of the database itself, including against the same image in its stock configuration."""

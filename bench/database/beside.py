@@ -1,4 +1,4 @@
-"""What our members do beside their servers: how much it costs, and how it stands still for others."""
+"""A member's processes other than its server: their CPU time, and pausing them while others are measured."""
 
 import os
 import signal
@@ -15,14 +15,14 @@ _TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def server_seconds(container: str) -> float:
-    """Processor time of the database server in a container, since that began."""
+    """The CPU time of the database server in a container, since its start."""
     (server,) = (pid for pid, name in _processes(container) if name == SERVER)
     user, system = Path(f"/proc/{server}/stat").read_text().rpartition(")")[2].split()[11:13]
     return (int(user) + int(system)) / _TICKS
 
 
 def beside_percent(containers: Sequence[str], seconds: float = 20.0) -> float:
-    """Percent of a core that each does on average beside its server, while no client is there."""
+    """The mean CPU use of each container apart from its server, in percent of a core, without clients."""
 
     def spent() -> float:
         return sum(container_seconds(one) - server_seconds(one) for one in containers)
@@ -34,7 +34,7 @@ def beside_percent(containers: Sequence[str], seconds: float = 20.0) -> float:
 
 @contextmanager
 def standing_still(containers: Sequence[str]) -> Iterator[None]:
-    """All but the database servers, which would fall apart."""
+    """Pauses all processes but the database servers, whose cluster would break up."""
     stopped = beside_servers(containers)
     send(stopped, signal.SIGSTOP)
     try:
@@ -44,12 +44,12 @@ def standing_still(containers: Sequence[str]) -> Iterator[None]:
 
 
 def beside_servers(containers: Sequence[str]) -> list[int]:
-    """All their processes but the database servers."""
+    """The containers' processes other than the database servers."""
     return [pid for one in containers for pid, name in _processes(one) if name != SERVER]
 
 
 def send(pids: Sequence[int], which: signal.Signals) -> None:
-    """To those that are still there."""
+    """Signals the processes that still exist."""
     for pid in pids:
         with suppress(ProcessLookupError):
             os.kill(pid, which)
@@ -61,6 +61,6 @@ def _processes(container: str) -> list[tuple[int, str]]:
 
 
 def container_seconds(container: str) -> float:
-    """By whichever version of control groups the machine has."""
+    """A container's CPU time, under either version of cgroups."""
     read = "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || cat /sys/fs/cgroup/cpu.stat"
     return processor_seconds(docker("exec", container, "sh", "-c", read))

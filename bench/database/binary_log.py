@@ -52,7 +52,7 @@ def binary_log(stage: Stage) -> None:
 
 
 def _counted(way: Way, members: Members, count: Counter[str]) -> Way:
-    """The same way, which adds to `count` how far the members' counters advance while it is measured."""
+    """The same setup, which also adds the increase of the members' counters to `count`."""
 
     def read() -> Counter[str]:
         found = Counter[str]()

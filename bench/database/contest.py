@@ -1,5 +1,6 @@
-"""Our members, and the same image as its makers have it, in short turns of one run: whatever else the machine
-does meanwhile falls on all of them.
+"""Our members against the same image in its stock configuration.
+
+They run in short alternating turns, so that other load on the machine affects all of them alike.
 """
 
 import functools
@@ -16,13 +17,13 @@ from typing import TypeVar
 import pymysql
 
 from bench.database.beside import beside_percent, beside_servers, send, server_seconds, standing_still
-from bench.database.makers import MakersCluster
 from bench.database.slices import Side, in_slices
+from bench.database.stock import StockCluster
 from bench.database.sysbench import (
     ACCOUNT,
     CLIENTS,
     SECONDS,
-    Door,
+    Access,
     SysbenchError,
     account,
     build,
@@ -37,19 +38,19 @@ from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members, eventually
 from tests.e2e.ledger import Endpoint, ask
 
-#: A generation of MariaDB each, both with long support.
+#: Two long-term release series of MariaDB.
 IMAGES = ("mariadb:10.11", "mariadb:11.8")
-#: Turns of each way.
+#: Turns for each setup.
 TURNS = 7
-#: Of ours and theirs, which are measured by themselves so that both have had the same load. One whole turn
-#: differs from the next by up to a quarter, and the target is a twentieth: so theirs are cut into slices.
+#: For ours against stock, which are measured as a pair so that both have had the same load. Whole turns vary
+#: by up to a quarter, and the target is a twentieth, so these turns are cut into slices.
 PAIRED_TURNS, SLICES = 14, 16
-#: Of one turn.
+#: Attempts at one turn.
 ATTEMPTS = 3
-#: MariaDB's own default, which the makers' cluster has.
+#: MariaDB's own default, which the stock cluster has.
 BUFFER_POOL = "[mysqld]\ninnodb_buffer_pool_size=128M\n"
 UNIT = "a second"
-#: What is measured, in the words of its figures.
+#: The names of the setups in the results.
 OURS, THEIRS = "through the writer's port", "as its makers have it, through a load balancer"
 DIRECT = "at the member itself"
 LAZY = "with innodb_flush_log_at_trx_commit=2"
@@ -58,13 +59,13 @@ _Found = TypeVar("_Found")
 
 @dataclass(frozen=True)
 class Way:
-    """A way to a writing member, and the containers whose servers do the work.
+    """A setup to measure: access to a writing member, and the containers whose servers do the work.
 
-    beside: containers in which something else than a server runs, too. meanwhile: what holds while this way
-    is measured, and no longer.
+    beside: containers that also run other processes. meanwhile: a context that is active only while this
+    setup is measured.
     """
 
-    door: Door
+    access: Access
     members: Sequence[str]
     beside: Sequence[str] = ()
     meanwhile: Callable[[], AbstractContextManager[None]] = nullcontext
@@ -72,14 +73,14 @@ class Way:
 
 @dataclass(frozen=True)
 class Turn:
-    """Transactions a second, and the processor seconds that all servers together had for one."""
+    """Transactions per second, and the CPU seconds of all servers per transaction."""
 
     rate: float
     work: float
 
 
 def contest(stage: Stage) -> None:
-    """Writing transactions of 8 clients, for each generation; and what it costs to lose nothing."""
+    """Write transactions of 8 clients for each release series, and the cost of full durability."""
     build()
     build_image(BALANCER)
     for image in IMAGES:
@@ -93,10 +94,10 @@ def contest(stage: Stage) -> None:
                 unit="% of a core",
                 target=5.0,
             )
-            with _makers(image) as theirs:
+            with _stock_cluster(image) as theirs:
                 _note_pair(stage, image, in_sliced_turns({OURS: ours, THEIRS: theirs}))
             others = {
-                DIRECT: replace(ours, door=replace(ours.door, host=members.address(1), port=3306)),
+                DIRECT: replace(ours, access=replace(ours.access, host=members.address(1), port=3306)),
                 LAZY: with_variables(ours, members, innodb_flush_log_at_trx_commit=2),
             }
             turns = in_turns({OURS: ours, **others})
@@ -119,14 +120,15 @@ def _note_pair(stage: Stage, image: str, turns: Mapping[str, list[Turn]]) -> Non
 
 
 def mean_of(turns: Sequence[Turn]) -> Turn:
-    """As if they were one. No median: a turn in which the server writes its pages out counts, too."""
+    """The turns combined. Not a median: a turn in which the server flushes its pages counts, too."""
     rates = [turn.rate for turn in turns]
     return Turn(statistics.fmean(rates), statistics.fmean([turn.work for turn in turns], weights=rates))
 
 
 def in_turns(ways: Mapping[str, Way], turns: int = TURNS) -> dict[str, list[Turn]]:
-    """What each way did, turn by turn; every second turn goes through them backwards. Of the others nothing
-    but their servers runs meanwhile. One more turn before warms them, and does not count.
+    """Each setup's results, turn by turn; every second turn runs them in reverse order.
+
+    Of the other setups, only the servers run meanwhile. An extra first turn warms up, and does not count.
     """
     beside = {container for way in ways.values() for container in way.beside}
     order, found = list(ways), {name: list[Turn]() for name in ways}
@@ -141,7 +143,7 @@ def in_turns(ways: Mapping[str, Way], turns: int = TURNS) -> dict[str, list[Turn
 def in_sliced_turns(
     ways: Mapping[str, Way], turns: int = PAIRED_TURNS, slices: int = SLICES
 ) -> dict[str, list[Turn]]:
-    """The same, but the ways have each turn together, slice by slice."""
+    """As `in_turns`, but the setups share each turn, slice by slice."""
     found = []
     for turn in range(turns + 1):
         ordered = dict(ways.items() if turn % 2 else reversed([*ways.items()]))
@@ -153,9 +155,9 @@ def _sliced_turn(ways: Mapping[str, Way], slices: int) -> dict[str, Turn]:
     with ExitStack() as stack:
         sides = {}
         for name, way in ways.items():
-            enough = _committed(way.door) + CLIENTS
-            clients = stack.enter_context(writing(way.door))
-            eventually("transactions", functools.partial(_has_committed, way.door, enough))
+            enough = _committed(way.access) + CLIENTS
+            clients = stack.enter_context(writing(way.access))
+            eventually("transactions", functools.partial(_has_committed, way.access, enough))
             send([clients], signal.SIGSTOP)
             sides[name] = Side(clients, beside_servers(way.beside))
         before = {name: _done(way) for name, way in ways.items()}
@@ -169,35 +171,35 @@ def _sliced_turn(ways: Mapping[str, Way], slices: int) -> dict[str, Turn]:
 
 
 def _done(way: Way) -> tuple[float, float]:
-    """Transactions, and the servers' processor seconds, so far."""
-    _await_door(way)
-    return _committed(way.door), sum(map(server_seconds, way.members))
+    """The transactions and the servers' CPU seconds so far."""
+    _await_access(way)
+    return _committed(way.access), sum(map(server_seconds, way.members))
 
 
-def _has_committed(door: Door, count: int) -> bool:
-    return _committed(door) >= count
+def _has_committed(access: Access, count: int) -> bool:
+    return _committed(access) >= count
 
 
-def _committed(door: Door) -> int:
+def _committed(access: Access) -> int:
     asked = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
-    return int(ask(Endpoint("", door.host, door.port), door.password, asked, user=ACCOUNT)[0][1])
+    return int(ask(Endpoint("", access.host, access.port), access.password, asked, user=ACCOUNT)[0][1])
 
 
 def _measured(way: Way) -> Turn:
     def turn() -> Turn:
         before = sum(map(server_seconds, way.members))
-        rate = writing_transactions(way.door)
+        rate = writing_transactions(way.access)
         return Turn(rate, (sum(map(server_seconds, way.members)) - before) / (rate * SECONDS))
 
     return _attempted(turn, way)
 
 
 def _attempted(measure: Callable[[], _Found], *ways: Way) -> _Found:
-    """Anew where clients were cut off: members lose sight of each other on a machine with too much to do."""
+    """Measures with retries, since members of an overloaded machine lose each other and drop clients."""
     reason = SysbenchError("not measured")
     for _ in range(ATTEMPTS):
         for way in ways:
-            _await_door(way)
+            _await_access(way)
         try:
             return measure()
         except SysbenchError as exc:
@@ -205,20 +207,20 @@ def _attempted(measure: Callable[[], _Found], *ways: Way) -> _Found:
     raise reason
 
 
-def _await_door(way: Way) -> None:
-    eventually("a way to the database", functools.partial(_answers, way.door))
+def _await_access(way: Way) -> None:
+    eventually("a way to the database", functools.partial(_answers, way.access))
 
 
-def _answers(door: Door) -> bool:
+def _answers(access: Access) -> bool:
     try:
-        ask(Endpoint("", door.host, door.port), door.password, "SELECT 1", user=ACCOUNT)
+        ask(Endpoint("", access.host, access.port), access.password, "SELECT 1", user=ACCOUNT)
     except (pymysql.Error, OSError):
         return False
     return True
 
 
 def with_variables(way: Way, members: Members, **variables: int) -> Way:
-    """The same way, with these global variables set on all members while it is measured."""
+    """The same setup, with these global variables set on all members while it is measured."""
 
     def assign(values: Mapping[str, object]) -> None:
         for n in members.started:
@@ -239,7 +241,7 @@ def with_variables(way: Way, members: Members, **variables: int) -> Way:
 
 @contextmanager
 def our_cluster(image: str, options: str = "", settings: Sequence[str] = ()) -> Iterator[tuple[Members, Way]]:
-    """Three members with the tables, and the way through their load balancer. options: further ones."""
+    """Three members with the tables, and access through their load balancer. options: added to my.cnf."""
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
         members = Members(Path(room), image=image, settings=settings)
         stack.callback(members.close)
@@ -249,20 +251,20 @@ def our_cluster(image: str, options: str = "", settings: Sequence[str] = ()) -> 
         stack.callback(balancers.close)
         balancers.start(1)
         balancers.agreed()
-        (door,) = balancers.doors
-        made = stack.enter_context(account(lambda said: members.sql(1, said), door.host, door.port))
+        (front,) = balancers.doors
+        made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
         make_tables(made)
         names = [members.name(n) for n in (1, 2, 3)]
         yield members, Way(made, names, beside=[*names, balancers.name(1)])
 
 
 @contextmanager
-def _makers(image: str) -> Iterator[Way]:
-    """The same of the makers' members."""
-    cluster = MakersCluster(image)
+def _stock_cluster(image: str) -> Iterator[Way]:
+    """The same setup with stock members."""
+    cluster = StockCluster(image)
     with ExitStack() as stack:
         stack.callback(cluster.close)
         cluster.start()
-        door = stack.enter_context(account(cluster.ask, cluster.balance(BALANCER), 3306))
-        make_tables(door)
-        yield Way(door, [cluster.name(n) for n in (1, 2, 3)])
+        access = stack.enter_context(account(cluster.ask, cluster.balance(BALANCER), 3306))
+        make_tables(access)
+        yield Way(access, [cluster.name(n) for n in (1, 2, 3)])

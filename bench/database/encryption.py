@@ -1,4 +1,4 @@
-"""What TLS costs: the same work through load balancers, in clear text and encrypted, in turns."""
+"""The cost of TLS: the same workloads through load balancers, alternately in plain text and encrypted."""
 
 import statistics
 import tempfile
@@ -15,7 +15,7 @@ from cryptography.x509.oid import NameOID
 
 from bench.database.contest import BUFFER_POOL, TURNS, UNIT
 from bench.database.sysbench import (
-    Door,
+    Access,
     account,
     build,
     connections,
@@ -32,10 +32,10 @@ from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members
 
 IMAGE = "mariadb:11.8"
-#: Percent. A larger loss has a cause that has to be found.
+#: The target, in percent. A larger loss needs investigating.
 MOST_LOST = 15.0
-#: What is measured, and behind which of the load balancers' ports.
-WORK: Mapping[str, tuple[Callable[[Door], float], int]] = {
+#: Each workload, and the load balancers' port that it uses.
+WORK: Mapping[str, tuple[Callable[[Access], float], int]] = {
     "writing transactions": (writing_transactions, LoadBalancer().writer_port),
     "reading transactions": (reading_transactions, LoadBalancer().reader_port),
     "clients that connect anew": (connections, LoadBalancer().reader_port),
@@ -44,16 +44,16 @@ CLEAR, BETWEEN, EVERYWHERE = "in clear text", "with TLS between members", "with 
 
 
 def encryption(stage: Stage) -> None:
-    """Each kind of work in each way, and what is lost of it; the median of the turns counts."""
+    """Each workload in each setup, and the loss through TLS, as the median of the turns."""
     build()
     for image in (IMAGE, BALANCER):
         build_image(image)
     with _cluster(encrypted=False) as clear, _cluster(encrypted=True) as encrypted:
         ways = {CLEAR: clear, BETWEEN: replace(encrypted, certificates=None), EVERYWHERE: encrypted}
         for what, (measure, port) in WORK.items():
-            doors = {name: replace(door, port=port) for name, door in ways.items()}
-            rounds = [{name: measure(door) for name, door in doors.items()} for _ in range(TURNS)]
-            found = {name: statistics.median(one[name] for one in rounds) for name in doors}
+            accesses = {name: replace(access, port=port) for name, access in ways.items()}
+            rounds = [{name: measure(access) for name, access in accesses.items()} for _ in range(TURNS)]
+            found = {name: statistics.median(one[name] for one in rounds) for name in accesses}
             for name, rate in found.items():
                 stage.note("tls", f"{what}, {name}", rate, unit=UNIT)
             lost = 100 * (1 - found[EVERYWHERE] / found[CLEAR])
@@ -61,8 +61,8 @@ def encryption(stage: Stage) -> None:
 
 
 @contextmanager
-def _cluster(*, encrypted: bool) -> Iterator[Door]:
-    """Three members with a load balancer and the tables; with TLS the client has it, too."""
+def _cluster(*, encrypted: bool) -> Iterator[Access]:
+    """Three members with a load balancer and the tables. With TLS, the client uses it too."""
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
         place = Path(room)
         members = Members(place, image=IMAGE)
@@ -74,14 +74,14 @@ def _cluster(*, encrypted: bool) -> Iterator[Door]:
         stack.callback(balancers.close)
         balancers.start(1)
         balancers.agreed()
-        (door,) = balancers.doors
-        made = stack.enter_context(account(lambda said: members.sql(1, said), door.host, door.port))
+        (front,) = balancers.doors
+        made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
         prepare(made)
         yield replace(made, certificates=certificates)
 
 
 def _with_tls(members: Members, place: Path) -> Path:
-    """Certificates for the members, who are told to use them, and those of a client."""
+    """Gives the members certificates and enables TLS. Returns the directory with the client's files."""
     laid, clients = place / "tls", place / "clients"
     laid.mkdir()
     clients.mkdir()
@@ -99,8 +99,9 @@ def _with_tls(members: Members, place: Path) -> Path:
 
 
 def _never_shown() -> str:
-    """A certificate with its key, which sysbench wants to load, and a server that knows no clients' authority
-    would refuse. TLS 1.3 has no signatures by DSA, so that OpenSSL leaves it at home.
+    """A client certificate with its key, which sysbench insists on loading.
+
+    A server without a client CA would reject it. TLS 1.3 has no DSA signatures, so OpenSSL never sends it.
     """
     key, now = dsa.generate_private_key(2048), datetime.now(UTC)
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "client")])

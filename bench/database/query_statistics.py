@@ -10,7 +10,7 @@ from bench.database.beside import SERVER, server_seconds
 from bench.database.contest import BUFFER_POOL, TURNS
 from bench.database.sysbench import (
     SECONDS,
-    Door,
+    Access,
     account,
     build,
     make_tables,
@@ -27,7 +27,7 @@ IMAGE = "mariadb:11.8"
 def query_statistics(stage: Stage) -> None:
     """Memory, throughput, and the server's CPU time per transaction, which a busy machine disturbs least.
 
-    One member is enough: those that apply a write set run no statement.
+    One member is enough: appliers run no statements.
     """
     build()
     build_image(IMAGE)
@@ -37,8 +37,8 @@ def query_statistics(stage: Stage) -> None:
             rates, work = [], []
             for turn in range(TURNS):
                 found = {}
-                for container, door in (off, on) if turn % 2 else (on, off):
-                    before, rate = server_seconds(container), measure(door)
+                for container, access in (off, on) if turn % 2 else (on, off):
+                    before, rate = server_seconds(container), measure(access)
                     found[container] = (rate, (server_seconds(container) - before) / (rate * SECONDS))
                 rates.append(100 * (1 - found[on[0]][0] / found[off[0]][0]))
                 work.append(100 * (found[on[0]][1] / found[off[0]][1] - 1))
@@ -48,17 +48,19 @@ def query_statistics(stage: Stage) -> None:
 
 
 @contextmanager
-def _member(settings: Sequence[str]) -> Iterator[tuple[str, Door]]:
-    """Its container, and the way to its tables."""
+def _member(settings: Sequence[str]) -> Iterator[tuple[str, Access]]:
+    """One member's container, and access to its tables."""
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
         members = Members(Path(room), image=IMAGE, settings=settings)
         stack.callback(members.close)
         (Path(room) / "user.cnf").write_text(BUFFER_POOL)
         members.born(1)
-        door = stack.enter_context(account(lambda said: members.sql(1, said), members.address(1), 3306))
+        access = stack.enter_context(
+            account(lambda statement: members.sql(1, statement), members.address(1), 3306)
+        )
         # The same number of rows written on both, so that their memory can be compared.
-        make_tables(door)
-        yield members.name(1), door
+        make_tables(access)
+        yield members.name(1), access
 
 
 def _memory(container: str) -> float:

@@ -19,14 +19,14 @@ IMAGE = "mariadb:11.8"
 #: More than the agent reads in the time of the measurement.
 _ROWS, _BATCH = 3_000_000, 100_000
 _SECONDS, _SAMPLE_SECONDS = 200, 0.25
-#: At rest, the agent has one session on a member, beside the one that asks this.
+#: An idle agent has one session on a member, besides the one that runs this query.
 _SAMPLE = """SELECT variable_value,
     (SELECT COUNT(*) > 2 FROM information_schema.processlist WHERE user = 'root')
     FROM information_schema.global_status WHERE variable_name = 'wsrep_local_commits'"""
 
 
 def row_comparison(stage: Stage) -> None:
-    """Throughput over the whole run, against that while the agent rests. Separate runs differ by more."""
+    """Throughput over the whole run against that while the agent is idle. Separate runs vary too much."""
     build()
     build_image(IMAGE)
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
@@ -34,8 +34,10 @@ def row_comparison(stage: Stage) -> None:
         stack.callback(members.close)
         (Path(room) / "user.cnf").write_text(BUFFER_POOL)
         members.born(1, 2, 3)
-        door = stack.enter_context(account(lambda said: members.sql(1, said), members.address(1), 3306))
-        make_tables(door)
+        access = stack.enter_context(
+            account(lambda statement: members.sql(1, statement), members.address(1), 3306)
+        )
+        make_tables(access)
         members.sql(1, "CREATE DATABASE big")
         members.sql(1, "CREATE TABLE big.t (id INT PRIMARY KEY, text CHAR(32))")
         for first in range(1, _ROWS, _BATCH):
@@ -43,7 +45,7 @@ def row_comparison(stage: Stage) -> None:
             members.sql(1, f"INSERT INTO big.t SELECT seq, MD5(seq) FROM {numbers}")  # noqa: S608
         checks = stack.enter_context(checked(members, is_hasty=False))
         with ThreadPoolExecutor() as pool:
-            clients = pool.submit(write_for, door, _SECONDS + 10)
+            clients = pool.submit(write_for, access, _SECONDS + 10)
             rates = _rates(members)
             clients.result()
         note = "the pass ended early" if checks.report().rows.time else ""

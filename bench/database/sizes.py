@@ -36,11 +36,11 @@ def sizes(stage: Stage) -> None:
 
 def _enlarged(members: Members, way: Way) -> Way:
     members.sql(1, f"DROP TABLE {ACCOUNT}.sbtest1")
-    door = replace(way.door, tables=_TABLES, rows=(5 * POOL_MB << 20) // _ROW_BYTES // _TABLES)
-    make_tables(door)
+    access = replace(way.access, tables=_TABLES, rows=(5 * POOL_MB << 20) // _ROW_BYTES // _TABLES)
+    make_tables(access)
     stored_mb = int(members.inside(1, f"du -sm /var/lib/mysql/{ACCOUNT}").split()[0])
     assert stored_mb >= 5 * POOL_MB, f"the tables have only {stored_mb} MB"
-    return replace(way, door=door)
+    return replace(way, access=access)
 
 
 def _compare(stage: Stage, what: str, ways: Mapping[str, Way]) -> None:

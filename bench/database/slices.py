@@ -1,4 +1,4 @@
-"""Groups of processes that have the machine in turns so short that its moods fall on all of them alike."""
+"""Runs groups of processes in turns so short that the machine's varying load affects all of them alike."""
 
 import signal
 import time
@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from bench.database.beside import send
 
 SLICE_SECONDS = 0.5
-#: After the clients have stopped, in which the members apply what is left.
+#: Time after the clients have stopped, in which the members apply the rest.
 SETTLE_SECONDS = 0.03
 
 
 @dataclass(frozen=True)
 class Side:
-    """The process of the clients, and those that work beside their servers.
+    """The clients' process, and the helper processes beside their servers.
 
-    Whatever of the latter falls due while they stand still is done in their next slice. So they do in
-    their slices nearly all that they would do in the whole time: this counts against who has many.
+    Helpers do whatever falls due while they are paused in their next slice, so they do nearly a full run's
+    work within their slices. That biases the result against the side with many helpers.
     """
 
     clients: int
@@ -25,8 +25,9 @@ class Side:
 
 
 def in_slices(sides: Mapping[str, Side], slices: int) -> dict[str, float]:
-    """Let each run by itself that often; tells for how many seconds its clients ran. Those stand still
-    before and afterwards.
+    """Runs each side alone that many times, and returns for how many seconds its clients ran.
+
+    The clients are paused before and afterwards.
     """
     ran = dict.fromkeys(sides, 0.0)
     beside = [pid for side in sides.values() for pid in side.beside]

@@ -20,10 +20,10 @@ from tests.e2e.galera_service.members import docker
 
 IMAGE = "galera-swarm-sysbench"
 CLIENTS = 8
-#: Small enough for the buffer pool: what is measured is the way of a transaction, not the disk's way to read.
+#: Small enough for the buffer pool, since the aim is to measure commits, not disk reads.
 TABLES, ROWS = 1, 10000
 SECONDS = 4
-#: Few enough that no port is used up, which the kernel keeps for a minute after each.
+#: Few enough not to run out of ports, which the kernel holds for a minute after each connection.
 CONNECTIONS = 2000
 #: Until caches are warm and the log has its size.
 WARM_SECONDS = 4
@@ -35,16 +35,15 @@ _RATE = re.compile(r"^\s*transactions:\s+\d+\s+\(([0-9.]+) per sec\.\)$", re.MUL
 
 
 class SysbenchError(RuntimeError):
-    """sysbench cannot be had, or did not measure."""
+    """sysbench cannot be built, or produced no measurement."""
 
 
 @dataclass(frozen=True)
-class Door:
-    """Where clients reach the database, and the account that `account` made there.
+class Access:
+    """Where clients reach the database, and the password of the account that `account` created there.
 
-    certificates: a directory with what a client with TLS has: `cacert.pem`, `client-cert.pem` and
-        `client-key.pem`, the names that sysbench looks for where it runs. None for clear text.
-    rows: of each table.
+    certificates: a directory with a TLS client's `cacert.pem`, `client-cert.pem` and `client-key.pem`, which
+    sysbench looks for in its working directory. None for plain text. rows: per table.
     """
 
     host: str
@@ -56,9 +55,7 @@ class Door:
 
 
 def build(image: str = IMAGE, context: Path = Path(__file__).parent) -> None:
-    """Have a client's image on this machine, by this machine's way to Debian's packages. Raises
-    SysbenchError.
-    """
+    """Builds a client's image, with this machine's apt sources and proxies. Raises SysbenchError."""
     layout = checkout_layout()
     layout.state.mkdir(exist_ok=True)
     try:
@@ -78,52 +75,52 @@ def build(image: str = IMAGE, context: Path = Path(__file__).parent) -> None:
 
 
 @contextmanager
-def account(ask: Callable[[str], object], host: str, port: int) -> Iterator[Door]:
-    """A database with an account of its own for the client. ask: says a statement as root."""
+def account(ask: Callable[[str], object], host: str, port: int) -> Iterator[Access]:
+    """A temporary database and account for the client. ask: runs a statement as root."""
     password = secrets.token_hex(16)
     ask(f"CREATE DATABASE {ACCOUNT}")
     try:
         ask(f"CREATE USER {ACCOUNT}@'%' IDENTIFIED BY '{password}'")
         ask(f"GRANT ALL ON {ACCOUNT}.* TO {ACCOUNT}@'%'")
-        yield Door(host, port, password)
+        yield Access(host, port, password)
     finally:
         ask(f"DROP USER IF EXISTS {ACCOUNT}@'%'")
         ask(f"DROP DATABASE {ACCOUNT}")
 
 
-def make_tables(door: Door) -> None:
-    """What the other functions work on."""
-    _sysbench(door, "prepare")
+def make_tables(access: Access) -> None:
+    """Creates the tables that the workloads use."""
+    _sysbench(access, "prepare")
 
 
-def prepare(door: Door) -> None:
-    """Make the tables, and have the server warm."""
-    make_tables(door)
-    _sysbench(door, "run", WARM_SECONDS)
+def prepare(access: Access) -> None:
+    """Creates the tables, and warms the server up."""
+    make_tables(access)
+    _sysbench(access, "run", WARM_SECONDS)
 
 
-def writing_transactions(door: Door) -> float:
-    """How many a second, for all clients together. Each changes two rows, deletes one and inserts one."""
-    return rate(_sysbench(door, "run", SECONDS))
+def writing_transactions(access: Access) -> float:
+    """Write transactions per second of all clients. Each changes two rows, deletes one and inserts one."""
+    return rate(_sysbench(access, "run", SECONDS))
 
 
-def write_for(door: Door, seconds: int, pace: int = 0) -> float:
-    """The same for that long, which has to be less than LONGEST_SECONDS. pace: transactions a second."""
-    return rate(_sysbench(door, "run", seconds, pace=pace))
+def write_for(access: Access, seconds: int, pace: int = 0) -> float:
+    """The same workload for `seconds`, which must be below LONGEST_SECONDS. pace: transactions a second."""
+    return rate(_sysbench(access, "run", seconds, pace=pace))
 
 
-def reading_transactions(door: Door) -> float:
-    """The same of those that read alone: ten rows by their keys, and four ranges of a hundred."""
-    return rate(_sysbench(door, "run", SECONDS, "oltp_read_only"))
+def reading_transactions(access: Access) -> float:
+    """Read-only transactions per second: ten rows by their keys, and four ranges of a hundred."""
+    return rate(_sysbench(access, "run", SECONDS, "oltp_read_only"))
 
 
-def connections(door: Door) -> float:
-    """The same of clients that connect anew for each question."""
-    return rate(_sysbench(door, "run", 0, "/connect.lua", events=CONNECTIONS))
+def connections(access: Access) -> float:
+    """Queries per second of clients that reconnect for each."""
+    return rate(_sysbench(access, "run", 0, "/connect.lua", events=CONNECTIONS))
 
 
 def rate(report: str) -> float:
-    """Transactions a second of sysbench's report. Raises SysbenchError."""
+    """The transactions per second in sysbench's report. Raises SysbenchError."""
     found = _RATE.search(report)
     if found is None:
         message = f"sysbench reports no transactions:\n{report}"
@@ -132,12 +129,10 @@ def rate(report: str) -> float:
 
 
 @contextmanager
-def writing(door: Door) -> Iterator[int]:
-    """Clients that write as long as the block lasts; tells their process. Raises SysbenchError if they have
-    ended before.
-    """
+def writing(access: Access) -> Iterator[int]:
+    """Runs writing clients for the block, and yields their PID. Raises SysbenchError if they exit early."""
     name = f"{IMAGE}-{secrets.token_hex(3)}"
-    arguments, options = _call(door, "run", LONGEST_SECONDS)
+    arguments, options = _call(access, "run", LONGEST_SECONDS)
     with subprocess.Popen(
         [*_RUN, f"--name={name}", *arguments],
         stdin=subprocess.PIPE,
@@ -146,29 +141,29 @@ def writing(door: Door) -> Iterator[int]:
         text=True,
     ) as clients:
         try:
-            with suppress(subprocess.TimeoutExpired):  # only to give and close the standard input
+            with suppress(subprocess.TimeoutExpired):  # only to write and close stdin
                 clients.communicate(options, timeout=0.2)
             while not (pid := _process_of(name)) and clients.poll() is None:
-                time.sleep(0.05)  # docker tells nobody when the container has begun
+                time.sleep(0.05)  # docker does not signal the container's start
             if pid:
                 yield pid
             lasted = bool(pid and _process_of(name))
         finally:
             docker("rm", "--force", name, check=False)
         if not lasted:
-            message = f"sysbench run at {door.host}:{door.port} failed:\n{clients.communicate()[0]}"
+            message = f"sysbench run at {access.host}:{access.port} failed:\n{clients.communicate()[0]}"
             raise SysbenchError(message)
 
 
 def _process_of(container: str) -> int:
-    """0 if it does not run."""
+    """The PID of the container's main process; 0 if it does not run."""
     return int(docker("inspect", "--format={{.State.Pid}}", container, check=False) or 0)
 
 
 def _sysbench(
-    door: Door, command: str, seconds: int = 0, work: str = _WRITES, events: int = 0, pace: int = 0
+    access: Access, command: str, seconds: int = 0, work: str = _WRITES, events: int = 0, pace: int = 0
 ) -> str:
-    arguments, options = _call(door, command, seconds, work, events)
+    arguments, options = _call(access, command, seconds, work, events)
     done = subprocess.run(
         [*_RUN, *arguments],
         input=f"{options}rate={pace}\n",
@@ -178,22 +173,20 @@ def _sysbench(
         check=False,
     )
     if done.returncode != 0:
-        message = f"sysbench {command} at {door.host}:{door.port} failed:\n{done.stdout}{done.stderr}"
+        message = f"sysbench {command} at {access.host}:{access.port} failed:\n{done.stdout}{done.stderr}"
         raise SysbenchError(message)
     return done.stdout
 
 
 def _call(
-    door: Door, command: str, seconds: int, work: str = _WRITES, events: int = 0
+    access: Access, command: str, seconds: int, work: str = _WRITES, events: int = 0
 ) -> tuple[list[str], str]:
-    """Arguments for docker, and the standard input. The password comes by that: a command line or an
-    environment could be read by others.
-    """
+    """Arguments for docker, and stdin. The password is on stdin, where other users cannot read it."""
     options = {
-        "mysql-host": door.host,
-        "mysql-port": door.port,
+        "mysql-host": access.host,
+        "mysql-port": access.port,
         "mysql-user": ACCOUNT,
-        "mysql-password": door.password,
+        "mysql-password": access.password,
         "mysql-db": ACCOUNT,
         "threads": CLIENTS,
         "time": seconds,
@@ -201,10 +194,10 @@ def _call(
         "rand-type": "uniform",
     }
     place = []
-    if door.certificates:
+    if access.certificates:
         options["mysql-ssl"] = "on"
-        place = [f"--volume={door.certificates}:/certificates:ro", "--workdir=/certificates"]
+        place = [f"--volume={access.certificates}:/certificates:ro", "--workdir=/certificates"]
     # sysbench ignores a script's own options in the file.
-    size = [f"--tables={door.tables}", f"--table-size={door.rows}"] if work.startswith("oltp") else []
+    size = [f"--tables={access.tables}", f"--table-size={access.rows}"] if work.startswith("oltp") else []
     arguments = [*place, IMAGE, "--config-file=/dev/stdin", work, *size, command]
     return arguments, "".join(f"{name}={value}\n" for name, value in options.items())

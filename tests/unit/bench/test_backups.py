@@ -1,4 +1,4 @@
-"""The memory of a container, as the bench takes it."""
+"""How the benchmark measures a container's memory."""
 
 import subprocess
 from pathlib import Path
@@ -9,7 +9,7 @@ from bench.backups import MOST
 
 
 @pytest.mark.parametrize(
-    ("told", "most"),
+    ("statistics", "most"),
     [
         ("cache 900\nrss 5\ntotal_cache 900\ntotal_rss 700\n", 700),
         ("anon 4\nfile 900\nanon_thp 9\n", 4),
@@ -17,12 +17,10 @@ from bench.backups import MOST
     ],
     ids=["first version", "second version", "none"],
 )
-def test_what_processes_have_for_themselves_counts_without_the_page_cache(
-    tmp_path: Path, told: str, most: int
-) -> None:
+def test_anonymous_memory_counts_without_the_page_cache(tmp_path: Path, statistics: str, most: int) -> None:
     enough, file = tmp_path / "enough", tmp_path / "memory.stat"
     enough.touch()
-    file.write_text(told)
+    file.write_text(statistics)
     done = subprocess.run(
         ["sh", "-c", MOST, "sh", enough, tmp_path / "missing", file],
         capture_output=True,

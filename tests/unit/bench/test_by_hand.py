@@ -1,4 +1,4 @@
-"""What the shell script reports, read."""
+"""Parsing the output of the baseline script."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Ways to a database, measured in turns, by a clock that stands still."""
+"""Database setups measured in turns, with a fake clock."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -8,18 +8,18 @@ import pytest
 from bench.database import contest
 from bench.database.contest import Turn, Way, in_sliced_turns, in_turns, mean_of
 from bench.database.slices import Side
-from bench.database.sysbench import Door, SysbenchError
+from bench.database.sysbench import Access, SysbenchError
 
 CUT_OFF = SysbenchError("lost connection")
 
 
 def way(name: str) -> Way:
-    return Way(Door(name, 3306, "a-word"), [f"{name}-1"], beside=[f"{name}-1", f"{name}-balancer"])
+    return Way(Access(name, 3306, "a-word"), [f"{name}-1"], beside=[f"{name}-1", f"{name}-balancer"])
 
 
 @pytest.fixture
 def seen(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, list[str]]]:
-    """Who was measured, and in which containers nothing but servers ran meanwhile."""
+    """Which setup was measured, and in which containers only the servers ran meanwhile."""
     found: list[tuple[str, list[str]]] = []
     still: list[str] = []
 
@@ -30,7 +30,7 @@ def seen(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, list[str]]]:
         still.clear()
 
     def measured(one: Way) -> Turn:
-        found.append((one.door.host, list(still)))
+        found.append((one.access.host, list(still)))
         return Turn(float(len(found)), 0.0)
 
     monkeypatch.setattr(contest, "standing_still", standing_still)
@@ -49,23 +49,23 @@ def test_all_take_turns_in_an_order_that_changes_and_the_first_does_not_count(
     }
 
 
-def test_nobody_pays_for_what_the_others_do_beside_their_servers(seen: list[tuple[str, list[str]]]) -> None:
+def test_helper_processes_of_other_setups_are_paused(seen: list[tuple[str, list[str]]]) -> None:
     in_turns({"a": way("a"), "b": way("b")}, turns=1)
     assert seen[0] == ("b", ["a-1", "a-balancer"])
     assert seen[1] == ("a", ["b-1", "b-balancer"])
 
 
 @pytest.mark.parametrize("breaks", [1, contest.ATTEMPTS])
-def test_clients_that_were_cut_off_are_measured_anew(monkeypatch: pytest.MonkeyPatch, breaks: int) -> None:
-    tried: list[Door] = []
+def test_clients_that_were_cut_off_are_measured_again(monkeypatch: pytest.MonkeyPatch, breaks: int) -> None:
+    tried: list[Access] = []
 
-    def writing(door: Door) -> float:
-        tried.append(door)
+    def writing(access: Access) -> float:
+        tried.append(access)
         if len(tried) <= breaks:
             raise CUT_OFF
         return 100.0
 
-    monkeypatch.setattr(contest, "_answers", lambda door: True)
+    monkeypatch.setattr(contest, "_answers", lambda access: True)
     monkeypatch.setattr(contest, "server_seconds", lambda container: 0.0)
     monkeypatch.setattr(contest, "writing_transactions", writing)
     if breaks < contest.ATTEMPTS:
@@ -83,9 +83,9 @@ def test_in_sliced_turns_each_is_counted_by_its_own_seconds(monkeypatch: pytest.
     committed, orders = {"a": 0, "b": 0}, []
 
     @contextmanager
-    def writing(door: Door) -> Iterator[int]:
-        committed[door.host] += 1000  # until they are stopped: not counted
-        yield ord(door.host)
+    def writing(access: Access) -> Iterator[int]:
+        committed[access.host] += 1000  # until they are stopped: not counted
+        yield ord(access.host)
 
     def in_slices(sides: Mapping[str, Side], _: int) -> dict[str, float]:
         orders.append("".join(sides))
@@ -100,8 +100,8 @@ def test_in_sliced_turns_each_is_counted_by_its_own_seconds(monkeypatch: pytest.
         "send": lambda *_: None,
         "beside_servers": lambda containers: [len(containers)],
         "server_seconds": lambda container: 6.0 * len(orders),
-        "_answers": lambda door: True,
-        "_committed": lambda door: committed[door.host],
+        "_answers": lambda access: True,
+        "_committed": lambda access: committed[access.host],
     }.items():
         monkeypatch.setattr(contest, name, fake)
     found = in_sliced_turns({"a": way("a"), "b": way("b")}, turns=2)

@@ -1,4 +1,4 @@
-"""Engine events become spans, and a recorded run keeps what is no event."""
+"""Pulumi's events become spans, and a recorded run keeps its other output."""
 
 import sys
 from pathlib import Path
@@ -44,10 +44,10 @@ def test_a_resource_without_an_end_is_no_span() -> None:
 
 
 def test_only_errors_are_failures() -> None:
-    said = [("info", "fine"), ("error", "no such datacenter\n"), ("warning", "slow")]
+    diagnostics = [("info", "fine"), ("error", "no such datacenter\n"), ("warning", "slow")]
     events = [
         (0.0, {"sequence": i, "diagnosticEvent": {"severity": severity, "message": text}})
-        for i, (severity, text) in enumerate(said)
+        for i, (severity, text) in enumerate(diagnostics)
     ]
     assert failures(events) == ["no such datacenter"]
 

@@ -1,4 +1,4 @@
-"""Python's account of the imports, read."""
+"""Parsing the output of `-X importtime`."""
 
 from bench.import_time import heaviest, imports_of, total
 
@@ -19,6 +19,6 @@ def test_the_heaviest_packages_come_first_with_their_own_time() -> None:
     assert heaviest(LOG, 2) == ["components 0.00 s", "pulumi 0.00 s"]
 
 
-def test_the_imports_of_a_module_are_taken_without_its_deeds() -> None:
+def test_the_imports_of_a_module_are_taken_without_its_other_code() -> None:
     source = '"""Doc."""\nimport os\nfrom a.b import c as d\nx = os.getcwd()\nd(x)\n'
     assert imports_of(source) == "import os\nfrom a.b import c as d"

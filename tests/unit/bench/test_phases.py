@@ -45,7 +45,7 @@ def test_each_resource_belongs_to_its_phase(kind: str, name: str, phase: str) ->
     assert phase_of(span(name, 0, 1, kind)) == phase
 
 
-def test_the_critical_path_follows_what_was_there_last() -> None:
+def test_the_critical_path_follows_the_last_dependency() -> None:
     work = [
         span("quick", 0, 1),
         span("slow", 0, 5),

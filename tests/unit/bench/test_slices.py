@@ -1,4 +1,4 @@
-"""Groups of processes in slices, by a clock that goes on only when somebody sleeps."""
+"""Groups of processes in slices, with a clock that advances only in sleep."""
 
 import signal
 import time
@@ -13,7 +13,7 @@ SIDES = {"ours": Side(1, beside=[11, 12]), "theirs": Side(2)}
 
 
 class FakeMachine:
-    """Knows who runs, and notes it for each slice."""
+    """Tracks which processes run, and records that for each slice."""
 
     def __init__(self) -> None:
         self.running, self.now = {11, 12}, 0.0
@@ -37,14 +37,14 @@ def machine(monkeypatch: pytest.MonkeyPatch) -> FakeMachine:
     return made
 
 
-def test_each_has_the_machine_with_what_works_beside_its_servers_alone(machine: FakeMachine) -> None:
+def test_each_side_runs_alone_with_its_helper_processes(machine: FakeMachine) -> None:
     ran = in_slices(SIDES, 3)
     assert machine.slices == [{1, 11, 12}, {2}] * 3
     assert ran == pytest.approx({"ours": 3 * SLICE_SECONDS, "theirs": 3 * SLICE_SECONDS})
     assert machine.running == {11, 12}
 
 
-def test_members_go_on_when_the_measuring_is_interrupted(
+def test_members_resume_when_the_measurement_is_interrupted(
     machine: FakeMachine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def sleep(_: float) -> None:

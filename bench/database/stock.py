@@ -1,6 +1,4 @@
-"""The same image as its makers have it set up: its own configuration files, and the options that MariaDB's
-documentation names for a Galera cluster.
-"""
+"""A stock cluster: the image's own configuration, and the Galera options from MariaDB's documentation."""
 
 import functools
 import json
@@ -10,8 +8,8 @@ from pathlib import Path
 
 from tests.e2e.galera_service.members import docker, eventually
 
-#: "Configuring MariaDB Galera Cluster" has these as mandatory, or as good for speed. Of the latter one is
-#: left out: not to wait for the disk, which may lose acknowledged transactions, as that page warns.
+#: "Configuring MariaDB Galera Cluster" lists these as mandatory or as good for speed. One of the latter is
+#: left out: not syncing at commit, which may lose acknowledged transactions, as that page warns.
 OPTIONS = (
     "--wsrep-on=ON",
     "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
@@ -28,18 +26,18 @@ _BALANCER = Path(__file__).with_name("balancer.cfg")
 
 
 @dataclass
-class MakersCluster:
-    """Members as plain containers with a network and volumes of their own; `close` leaves nothing."""
+class StockCluster:
+    """Members as plain containers with their own network and volumes; `close` removes everything."""
 
     image: str
     prefix: str = field(default_factory=lambda: f"gsbench-{secrets.token_hex(3)}")
     started: int = 0
 
     def start(self, count: int = 3) -> None:
-        """Each is Synced before the next one starts."""
+        """Starts the members one at a time, each until it is Synced."""
         docker("network", "create", self.prefix)
         for n in range(1, count + 1):
-            # Without an address the first one founds the cluster.
+            # With an empty address, the first member bootstraps the cluster.
             address = f"--wsrep-cluster-address=gcomm://{','.join(map(self.name, range(1, n)))}"
             self.started = n
             docker(
@@ -58,7 +56,7 @@ class MakersCluster:
         return str(networks[self.prefix]["IPAddress"])
 
     def balance(self, image: str) -> str:
-        """Have a load balancer in front; tells its address."""
+        """Starts a load balancer in front of the members, and returns its address."""
         name = f"{self.prefix}-balancer"
         docker(
             *("run", "--detach", "--name", name, "--network", self.prefix),
@@ -68,16 +66,16 @@ class MakersCluster:
         return self._address(name)
 
     def ask(self, statement: str, n: int = 1) -> str:
-        """A statement as root, through the member's socket."""
+        """Runs a statement as root, through the member's socket."""
         return docker("exec", "--interactive", self.name(n), "mariadb", "-N", stdin=statement)
 
     def _is_synced(self, n: int) -> bool:
         running = docker("inspect", "--format", "{{.State.Running}}", self.name(n)) == "true"
         assert running, f"the server of {self.image} ended before it was Synced"
         asked = "SHOW STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_cluster_size')"
-        said = docker("exec", self.name(n), "mariadb", "-N", "-e", asked, check=False).split()
-        return said == ["wsrep_cluster_size", str(n), "wsrep_local_state_comment", "Synced"] or (
-            said == ["wsrep_local_state_comment", "Synced", "wsrep_cluster_size", str(n)]
+        status = docker("exec", self.name(n), "mariadb", "-N", "-e", asked, check=False).split()
+        return status == ["wsrep_cluster_size", str(n), "wsrep_local_state_comment", "Synced"] or (
+            status == ["wsrep_local_state_comment", "Synced", "wsrep_cluster_size", str(n)]
         )
 
     def close(self) -> None:
