@@ -1,6 +1,6 @@
-"""The functions of shell files, of which a script is given those that it can reach.
+"""Extracts shell functions, so that a test script gets only those that it can reach.
 
-To read all parts of a service takes a bash ten times as long as to start, and makes each of its forks dearer.
+Sourcing all parts of a service takes ten times as long as starting bash, and makes every fork slower.
 """
 
 import re
@@ -17,7 +17,7 @@ _WORD = re.compile(r"\w+")
 
 
 class Functions:
-    """What sourcing these files one after another gives."""
+    """The definitions that result from sourcing these files in order."""
 
     def __init__(self, files: tuple[Path, ...]) -> None:
         self._statements: list[str] = []
@@ -27,11 +27,11 @@ class Functions:
         self._calls = {name: self._named(text) for name, text in self._texts.items()}
 
     def all(self) -> str:
-        """Everything."""
+        """All definitions."""
         return self.for_script(" ".join(self._texts))
 
     def for_script(self, script: str) -> str:
-        """What has to stand before a script: whatever it, or what it reads, or what that calls, may name."""
+        """The definitions that a script may need, directly or through what it sources and calls."""
         files = (Path(*found.groups()) for found in _READS.finditer(script))
         reached = set[str]()
         ahead = self._named(" ".join([script, *self._statements, *map(_text_of_service, files)]))
@@ -67,13 +67,13 @@ def _definition(line: str, following: Iterator[str]) -> Iterator[str]:
 
 @cache
 def functions(*files: Path) -> Functions:
-    """Read once for all tests."""
+    """The files' functions, parsed once for all tests."""
     return Functions(files)
 
 
 @cache
 def _text_of_service(file: Path) -> str:
-    """A file of the service that a script reads itself, with those that lie beside it in its directory."""
+    """The text of a service file that a script sources itself, and of the other files in its directory."""
     service = Path(__file__).resolve().parents[3] / "services/galera"
     beside = (service / file).parent.glob("*.sh") if len(file.parts) > 1 else ()
     return "\n".join(one.read_text() for one in (service / file, *beside) if one.is_file())

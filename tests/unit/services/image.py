@@ -1,4 +1,4 @@
-"""An image's programs: the system's, without the databases' that this machine may have beside them."""
+"""A PATH like an image's: the system's programs, without any database programs that this machine has."""
 
 import atexit
 import os

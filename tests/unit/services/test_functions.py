@@ -1,4 +1,4 @@
-"""What the tests give to their scripts is what the service's own programs read."""
+"""The functions that tests extract are the same that the service's own programs source."""
 
 import subprocess
 from pathlib import Path

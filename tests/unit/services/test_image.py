@@ -1,4 +1,4 @@
-"""The scripts' tests say the same on a machine with a database's programs and on one without."""
+"""The script tests behave the same whether or not this machine has database programs."""
 
 import subprocess
 from pathlib import Path
@@ -8,7 +8,7 @@ import pytest
 from tests.unit.services.image import system_programs
 
 
-def test_a_database_that_the_machine_has_is_in_no_image(
+def test_this_machines_database_programs_are_not_on_the_images_path(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name in ("mariadb", "mysqld", "gosu", "somebody"):

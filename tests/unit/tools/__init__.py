@@ -1,1 +1,1 @@
-"""Tests of what sets a machine up and drives the engine."""
+"""Tests of the workstation's setup and of the Pulumi driver."""

@@ -1,4 +1,4 @@
-"""A stack for `make up` and `make down` that writes down what it is asked to do."""
+"""A fake stack for `up` and `down`."""
 
 import json
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ from tools.errors import ToolError
 
 
 class FakeStack:
-    """Writes down what it is asked to do."""
+    """Records the calls that it receives."""
 
     def __init__(self, log: list[str], **facts: Any) -> None:
         self.log = log

@@ -1,4 +1,4 @@
-"""The compiler runs beside the rest of setup, and ends with it."""
+"""The build runs in parallel with the rest of setup, and ends with it."""
 
 import sys
 from pathlib import Path
@@ -10,7 +10,7 @@ from tools.install import background_build
 from tools.install.background_build import BackgroundBuild
 from tools.install.steps import Step
 
-#: Says its names, and ends when the test has made the file, or with the status that is in it.
+#: A fake build: prints its steps, and exits with the status in a file once the test has written it.
 COMPILER = """
 import pathlib, sys, time
 print("makes", *sys.argv[2:], flush=True)
@@ -23,7 +23,7 @@ sys.exit(int(file.read_text() or 0))
 
 @pytest.fixture
 def end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The file that ends the compiler."""
+    """The file that ends the fake build."""
     file = tmp_path / "end"
     monkeypatch.setattr(
         background_build, "_command", lambda names: [sys.executable, "-c", COMPILER, str(file), *names]
@@ -43,7 +43,7 @@ def steps(*undone: str) -> list[Step]:
     return made
 
 
-def test_the_rest_goes_on_while_it_compiles(end: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_other_steps_continue_during_the_build(end: Path, capfd: pytest.CaptureFixture[str]) -> None:
     with BackgroundBuild(steps("engine", "plugins", "venv", "docker")) as compiling:
         assert compiling.is_busy
         assert [step.name for step in compiling.others()] == ["ssh", "venv", "docker"]
@@ -53,11 +53,11 @@ def test_the_rest_goes_on_while_it_compiles(end: Path, capfd: pytest.CaptureFixt
 
 
 @pytest.mark.parametrize("is_terminal", [True, False])
-def test_its_words_take_the_place_of_a_line_that_counts(
+def test_its_output_replaces_a_live_progress_line(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], is_terminal: bool
 ) -> None:
     monkeypatch.setattr(sys.stdout, "isatty", lambda: is_terminal)
-    background_build._tell(["engine: done\n"])
+    background_build._print_lines(["engine: done\n"])
     assert capsys.readouterr().out == ("\r\033[K" if is_terminal else "") + "engine: done\n"
 
 
@@ -69,7 +69,7 @@ def test_without_anything_to_compile_there_is_no_second_process(end: Path, undon
     assert not end.exists()
 
 
-def test_its_failure_is_one_of_setup(end: Path) -> None:
+def test_a_failed_build_fails_setup(end: Path) -> None:
     end.write_text("1")
     with (
         BackgroundBuild(steps("engine")) as compiling,
@@ -78,7 +78,7 @@ def test_its_failure_is_one_of_setup(end: Path) -> None:
         compiling.finish()
 
 
-def test_a_failure_of_the_rest_ends_it(end: Path) -> None:
+def test_a_failure_of_another_step_stops_the_build(end: Path) -> None:
     compiling = BackgroundBuild(steps("engine"))
     with pytest.raises(ZeroDivisionError), compiling:
         _ = 1 / 0

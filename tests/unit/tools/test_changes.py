@@ -1,4 +1,4 @@
-"""What `make preview` shows of the engine's plan."""
+"""What `preview` shows of Pulumi's plan."""
 
 from typing import Any
 
@@ -25,25 +25,25 @@ def guest(number: int, **more: Any) -> dict[str, Any]:
     return {"hostname": f"db-{number}", "domain": "x.org", "__provider": str(more), **more}
 
 
-def shown(*steps: dict[str, Any], said: tuple[str, ...] = ()) -> list[str]:
-    lines = screen({"steps": list(steps), "diagnostics": [{"message": f"{line}\n"} for line in said]})
+def shown(*steps: dict[str, Any], messages: tuple[str, ...] = ()) -> list[str]:
+    lines = screen({"steps": list(steps), "diagnostics": [{"message": f"{line}\n"} for line in messages]})
     return [" ".join(line.split()) for line in lines[2:] if line]
 
 
-def test_no_change_is_said_in_one_line() -> None:
+def test_no_change_is_one_line() -> None:
     same = step("same", GUEST, "db-1", new=guest(1))
     assert screen({"steps": [same]}) == ["`galera-swarm up` would change nothing"]
     cost = "the stack, before tax: 109.50 USD per month, as before"
     assert screen({"steps": [same], "diagnostics": [{"message": f"{cost}\n"}]})[1:] == [cost]
 
 
-def test_many_alike_are_one_line_with_one_price() -> None:
+def test_similar_items_share_one_line_and_one_price() -> None:
     numbers = range(1, 28)
     orders = [step("create", GUEST, f"db-{number}", new=guest(number)) for number in numbers]
-    proofs = [step("create", SYNCED, f"galera-{number}-synced", new={"triggers": []}) for number in numbers]
+    checks = [step("create", SYNCED, f"galera-{number}-synced", new={"triggers": []}) for number in numbers]
     services = [step("create", SERVICE, f"galera-{number}", new={}) for number in numbers]
     prices = [f"db-{number}.x.org would be ordered: 0.1 USD per hour" for number in numbers]
-    assert shown(*orders, *proofs, *services, said=(*prices, "27 to order: 2.7 USD per hour")) == [
+    assert shown(*orders, *checks, *services, messages=(*prices, "27 to order: 2.7 USD per hour")) == [
         "+ 27 servers db-1 … db-27 ordered, 0.1 USD per hour each",
         "+ 27 members galera-1 … galera-27 new",
         "27 to order: 2.7 USD per hour",
@@ -52,7 +52,7 @@ def test_many_alike_are_one_line_with_one_price() -> None:
 
 
 def test_a_changed_and_a_cancelled_server_show_what_they_change_of_the_price() -> None:
-    said = (
+    messages = (
         "db-1.x.org would be resized: +14.60 USD per month",
         "db-3.x.org would be cancelled: -36.50 USD per month",
         "db-4.x.org would be ordered: at an unknown price",
@@ -62,7 +62,7 @@ def test_a_changed_and_a_cancelled_server_show_what_they_change_of_the_price() -
         step("delete", GUEST, "db-3", guest(3)),
         step("create", GUEST, "db-4", new=guest(4)),
     )
-    assert shown(*steps, said=said) == [
+    assert shown(*steps, messages=messages) == [
         "+ server db-4 ordered, at an unknown price",
         "- server db-3 cancelled, -36.50 USD per month",
         "~ server db-1 reboots: memoryMb 4096 → 8192, +14.60 USD per month",
@@ -104,11 +104,11 @@ def test_a_changed_and_a_cancelled_server_show_what_they_change_of_the_price() -
         ),
     ],
 )
-def test_what_happens_is_said_in_the_users_words(change: dict[str, Any], line: str) -> None:
+def test_changes_are_described_in_the_users_terms(change: dict[str, Any], line: str) -> None:
     assert shown(change) == [line]
 
 
-def test_a_proof_that_only_has_more_managers_to_ask_restarts_nobody() -> None:
+def test_a_readiness_check_that_only_gains_managers_restarts_nothing() -> None:
     asked = step("update", SYNCED, "galera-1-synced", {"triggers": [1]}, {"triggers": [1], "managers": 5})
     assert shown(asked) == ["and 1 supporting resources; to list them: galera-swarm preview --raw"]
 

@@ -21,7 +21,7 @@ from tools.errors import ToolError
         (None, "hush", False, False),
     ],
 )
-def test_the_secrets_of_another_checkout_are_told(
+def test_the_secrets_of_another_checkout_are_refused(
     tmp_path: Path, template: str | None, ours: str | None, has_a_stack: bool, is_refused: bool
 ) -> None:
     used, project = tmp_path / "used", tmp_path / "project"

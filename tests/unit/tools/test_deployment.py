@@ -17,12 +17,12 @@ def resource(name: str, kind: str = NETWORK, **more: Any) -> dict[str, Any]:
 
 
 def file(name: str, kind: str = CONFIG, **more: Any) -> dict[str, Any]:
-    """The one config of the stack, with a content of which it has its name."""
+    """The stack's one config, whose name depends on its content."""
     return resource("cnf", kind, inputs={"name": name}, **more)
 
 
 def made(name: str, kind: str = CONFIG) -> dict[str, Any]:
-    """As it stands in the state once it was adopted."""
+    """The resource as the state has it after adoption."""
     return file(name, kind, id=f"id of {name}", outputs={"name": name, "id": f"id of {name}"})
 
 
@@ -92,7 +92,7 @@ INTERRUPTED: list[tuple[str, list[Any], list[Any], set[str], list[Any]]] = [
     [case[1:] for case in INTERRUPTED],
     ids=[c[0] for c in INTERRUPTED],
 )
-def test_what_was_made_is_adopted_and_the_rest_is_dropped(
+def test_created_objects_are_adopted_and_other_operations_dropped(
     resources: list[Any], pending: list[Any], exist: set[str], after: list[Any]
 ) -> None:
     def find(candidate: Mapping[str, Any], _provider: Mapping[str, Any]) -> str | None:
@@ -106,7 +106,7 @@ def test_what_was_made_is_adopted_and_the_rest_is_dropped(
     assert adopted == ([pending[0]["resource"]["urn"]] if after != before else [])
 
 
-def test_it_is_looked_up_where_its_provider_made_it() -> None:
+def test_an_object_is_looked_up_through_its_provider() -> None:
     provider = resource("first", "pulumi:providers:docker", id="p1", inputs={"host": "ssh://root@10.0.0.1"})
     pending = [file("a", provider=f"{provider['urn']}::p1"), resource("other", inputs={"name": "x"})]
     asked: list[tuple[str, Any]] = []
@@ -187,7 +187,7 @@ def test_an_unfinished_change(wanted: str | None, before: list[Any], after: list
     assert bool(restored) is changes
 
 
-def test_a_preview_tells_the_names_of_what_would_be_there() -> None:
+def test_a_preview_gives_the_names_of_wanted_objects() -> None:
     steps = [
         {"op": "replace", "urn": "u1", "newState": {"inputs": {"name": "a"}}},
         {"op": "delete-replaced", "urn": "u1", "oldState": {"inputs": {"name": "b"}}},

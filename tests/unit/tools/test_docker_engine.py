@@ -1,4 +1,4 @@
-"""Who is told what when there is no Docker engine to be had."""
+"""The advice that users get when no Docker daemon is available."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from tools.install import docker_engine
 
 
 @pytest.mark.parametrize(("absent", "words"), [(["dockerd"], "missing: dockerd"), ([], "none runs")])
-def test_a_user_without_rights_is_told_the_one_command_that_does_it_all(
+def test_an_unprivileged_user_gets_one_command_that_does_everything(
     monkeypatch: pytest.MonkeyPatch, absent: list[str], words: str
 ) -> None:
     monkeypatch.setattr(docker_engine, "answers", lambda: False)
@@ -31,7 +31,7 @@ def test_root_may_install_and_start_it(monkeypatch: pytest.MonkeyPatch, host: st
 
 @pytest.mark.parametrize("client", [None, "exit 1"])
 @pytest.mark.parametrize("host", ["tcp://127.0.0.1:1", "unix:///nowhere/docker.sock"])
-def test_an_engine_elsewhere_that_is_gone_is_told_before_one_is_installed_here(
+def test_an_unreachable_docker_host_is_reported_before_anything_is_installed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, client: str | None, host: str
 ) -> None:
     if client:
@@ -46,7 +46,7 @@ def test_an_engine_elsewhere_that_is_gone_is_told_before_one_is_installed_here(
 
 
 @pytest.mark.parametrize(("program", "stays"), [("dockerd", True), ("bash", False), (None, False)])
-def test_a_pid_file_that_a_killed_engine_left_is_removed(
+def test_a_pid_file_that_a_killed_daemon_left_is_removed(
     tmp_path: Path, program: str | None, stays: bool
 ) -> None:
     file = tmp_path / "docker.pid"

@@ -1,4 +1,4 @@
-"""How an object of a Docker engine is looked up."""
+"""How a Docker object is looked up."""
 
 import subprocess
 from typing import Any
@@ -28,7 +28,7 @@ SERVICE = "docker:index/service:Service"
         ),
     ],
 )
-def test_the_providers_own_way_is_taken(provider: dict[str, Any], command: list[str]) -> None:
+def test_the_providers_own_connection_is_used(provider: dict[str, Any], command: list[str]) -> None:
     assert docker_objects.inspect_command(("service", "inspect", "it's"), provider) == command
 
 
@@ -51,7 +51,7 @@ def test_only_named_objects_that_exist_have_an_id(
     assert docker_objects.find_id(resource, {}) == found
 
 
-def test_an_engine_that_does_not_answer_has_no_objects(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_daemon_that_does_not_answer_has_no_objects(monkeypatch: pytest.MonkeyPatch) -> None:
     def silent(*_words: Any, **_options: Any) -> None:
         raise subprocess.TimeoutExpired("ssh", 1)  # noqa: EM101
 
@@ -60,7 +60,7 @@ def test_an_engine_that_does_not_answer_has_no_objects(monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize(
-    ("status", "said", "gone"),
+    ("status", "output", "gone"),
     [
         (1, "Error response from daemon: config abc not found", True),
         (1, "Error: no such service: abc", True),
@@ -74,10 +74,10 @@ def test_an_engine_that_does_not_answer_has_no_objects(monkeypatch: pytest.Monke
         (255, "ssh: connect to host 10.0.0.1 port 22: Connection refused", False),
     ],
 )
-def test_an_object_is_gone_only_where_its_engine_says_so(
-    monkeypatch: pytest.MonkeyPatch, status: int, said: str, gone: bool
+def test_an_object_is_gone_only_if_its_daemon_confirms_it(
+    monkeypatch: pytest.MonkeyPatch, status: int, output: str, gone: bool
 ) -> None:
-    done = subprocess.CompletedProcess([], status, stdout="[]\n", stderr=said)
+    done = subprocess.CompletedProcess([], status, stdout="[]\n", stderr=output)
     monkeypatch.setattr(docker_objects.subprocess, "run", lambda *_words, **_options: done)
     assert docker_objects.is_gone({"type": SERVICE, "id": "abc"}, {}) is gone
     assert not docker_objects.is_gone({"type": "command:remote:Command", "id": "abc"}, {})

@@ -1,4 +1,4 @@
-"""The order of `make down`, on a fake engine."""
+"""The steps of `down`, with a fake Pulumi."""
 
 import io
 import json
@@ -23,7 +23,7 @@ HOLDING: dict[str, Any] = {"resources": [{"urn": "urn:pulumi:any::galera-swarm::
         ("directory", True, [], 0),
     ],
 )
-def test_the_password_of_backups_that_stay_is_not_forgotten_in_silence(
+def test_the_password_of_backups_that_stay_is_not_silently_lost(
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
@@ -37,11 +37,11 @@ def test_the_password_of_backups_that_stay_is_not_forgotten_in_silence(
     with playing(monkeypatch, tmp_path, outputs=outputs) as log:
         assert main(["down", *words]) == status
     assert ("destroy" in log) == (status == 0)
-    said = capsys.readouterr().err
-    assert ("backupPassword --show-secrets --stack dev" in said) == (status == 1)
+    output = capsys.readouterr().err
+    assert ("backupPassword --show-secrets --stack dev" in output) == (status == 1)
 
 
-def test_a_real_cloud_needs_no_stand_in(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_a_real_cloud_needs_no_sandbox(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     with playing(monkeypatch, tmp_path, local=False) as log:
         main(["up", "--stack", "prod"])
         main(["down", "--stack", "prod"])
@@ -49,7 +49,7 @@ def test_a_real_cloud_needs_no_stand_in(monkeypatch: pytest.MonkeyPatch, tmp_pat
     assert [entry for entry in log if entry in {"refresh", "destroy"}] == ["refresh", "destroy"]
 
 
-def test_down_refreshes_destroys_and_removes_the_stand_in(
+def test_down_refreshes_destroys_and_removes_the_sandbox(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     with playing(monkeypatch, tmp_path) as log:
@@ -64,7 +64,7 @@ def test_down_refreshes_destroys_and_removes_the_stand_in(
         ({"number": 0}, ["recover", "stack rm dev", "sandbox down"]),
     ],
 )
-def test_down_has_little_to_do_where_little_is(
+def test_down_skips_the_steps_that_an_empty_stack_does_not_need(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, facts: dict[str, Any], expected: list[str]
 ) -> None:
     with playing(monkeypatch, tmp_path, **facts) as log:
@@ -72,7 +72,7 @@ def test_down_has_little_to_do_where_little_is(
     assert log == expected
 
 
-def test_a_failed_destroy_keeps_the_stand_in_and_names_the_way_out(
+def test_a_failed_destroy_keeps_the_sandbox_and_names_the_remedy(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with playing(monkeypatch, tmp_path, failing="destroy") as log:
@@ -81,15 +81,15 @@ def test_a_failed_destroy_keeps_the_stand_in_and_names_the_way_out(
     assert "down --force --stack dev" in capsys.readouterr().err
 
 
-def test_protected_servers_are_named_with_the_way_out_and_nothing_is_touched(
+def test_protected_servers_are_named_with_the_remedy_and_nothing_is_touched(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with playing(monkeypatch, tmp_path, protected=["db-2", "db-1"]) as log:
         assert main(["down"]) == 1
     assert log == ["recover"]
-    said = capsys.readouterr().err
-    assert "servers.protect keeps db-1, db-2" in said
-    assert "set servers.protect to false, run galera-swarm up --stack dev, then down again" in said
+    output = capsys.readouterr().err
+    assert "servers.protect keeps db-1, db-2" in output
+    assert "set servers.protect to false, run galera-swarm up --stack dev, then down again" in output
 
 
 def write_state(root: Path, stack: str, **latest: Any) -> None:
@@ -111,7 +111,7 @@ def write_state(root: Path, stack: str, **latest: Any) -> None:
     ],
 )
 @pytest.mark.parametrize("words", [[], ["--force"]])
-def test_the_stand_in_stays_as_long_as_another_stack_is_in_it(
+def test_the_sandbox_stays_while_another_stack_uses_it(
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
@@ -125,11 +125,11 @@ def test_the_stand_in_stays_as_long_as_another_stack_is_in_it(
         assert main(["down", *words]) == 0
     assert "stack rm dev" in log
     assert ("sandbox down" in log) is (kept_for is None)
-    said = capsys.readouterr().out
-    assert (f"the sandbox stays up for {kept_for}" in said) is (kept_for is not None)
+    output = capsys.readouterr().out
+    assert (f"the sandbox stays up for {kept_for}" in output) is (kept_for is not None)
 
 
-def test_the_last_of_two_stacks_takes_the_stand_in_away(
+def test_the_last_of_two_stacks_removes_the_sandbox(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     for stack in ("dev", "dev-full"):
@@ -153,7 +153,7 @@ def test_a_state_that_cannot_be_read_counts_as_one_that_holds_something(
     assert "sandbox down" not in log
 
 
-def test_force_gives_the_stand_in_up_without_destroying(
+def test_force_abandons_the_sandbox_stack_without_destroying(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     with playing(monkeypatch, tmp_path, failing="destroy") as log:
@@ -171,7 +171,7 @@ def test_down_on_a_fresh_checkout_says_so(
     assert "nothing is up" in capsys.readouterr().out
 
 
-def test_down_does_not_say_of_servers_that_cost_money_that_nothing_is_up(
+def test_down_never_claims_that_nothing_is_up_if_billed_servers_may_exist(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with playing(monkeypatch, tmp_path, local=False, known=False) as log:

@@ -1,4 +1,4 @@
-"""A stack's state is looked for where it is, or not at all."""
+"""A stack uses its existing state, and never silently starts a second one."""
 
 import errno
 import json
@@ -35,14 +35,14 @@ def state(checkout: Path, resources: list[str]) -> None:
     (directory / "prod.json").write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
 
 
-def test_a_login_made_since_is_no_reason_to_begin_a_second_state(checkout: Path) -> None:
+def test_a_later_login_does_not_start_a_second_state(checkout: Path) -> None:
     state(checkout, ["a server"])
     with pytest.raises(ToolError, match=r"state of stack prod is in this checkout .* s3://bucket"):
         EngineStack.open("prod")
 
 
 @pytest.mark.parametrize(("override", "in_checkout"), [("file", True), ("login", False)])
-def test_whoever_says_which_one_is_meant_is_believed(
+def test_an_explicit_backend_is_trusted(
     checkout: Path, monkeypatch: pytest.MonkeyPatch, override: str, in_checkout: bool
 ) -> None:
     state(checkout, ["a server"])
@@ -50,7 +50,7 @@ def test_whoever_says_which_one_is_meant_is_believed(
     assert EngineStack.open("prod").in_checkout is in_checkout
 
 
-def test_what_root_has_made_is_told_to_other_users(
+def test_files_owned_by_root_are_explained_to_other_users(
     checkout: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def closed() -> Path:
@@ -64,7 +64,7 @@ def test_what_root_has_made_is_told_to_other_users(
     assert "run this as that user (with sudo, if it is root)" in capsys.readouterr().err
 
 
-def test_a_state_that_holds_nothing_is_nobodys(checkout: Path) -> None:
+def test_an_empty_state_does_not_pin_the_backend(checkout: Path) -> None:
     assert not EngineStack.open("prod").in_checkout
     state(checkout, [])
     assert not EngineStack.open("prod").in_checkout
@@ -72,7 +72,7 @@ def test_a_state_that_holds_nothing_is_nobodys(checkout: Path) -> None:
 
 @pytest.fixture
 def begun(checkout: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[str]]:
-    """What `ensure` does for a stack, by what the backend knows and what the account answers."""
+    """What `ensure` does for a stack, depending on the backend and the cloud account."""
     monkeypatch.setattr(engine_run, "effective_config", lambda stack: checkout / f"copy.{stack}.yaml")
     monkeypatch.setattr(engine_run, "project_directory", lambda: checkout)
 
@@ -100,17 +100,19 @@ def begun(checkout: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list
 ASKED = "operations.guests begin --stack prod"
 
 
-def test_a_stack_without_servers_begins(begun: Callable[..., list[str]]) -> None:
+def test_a_stack_without_servers_is_created(begun: Callable[..., list[str]]) -> None:
     assert begun() == [ASKED, "stack init prod"]
 
 
-def test_a_stack_that_the_backend_knows_is_not_asked_for(begun: Callable[..., list[str]]) -> None:
+def test_the_account_is_not_checked_for_a_stack_that_the_backend_knows(
+    begun: Callable[..., list[str]],
+) -> None:
     """As after an interrupted first run, whose servers are up and in no state."""
     assert begun(known=("prod",), answer=3) == []
 
 
 @pytest.mark.parametrize(
-    ("answer", "said"),
+    ("answer", "message"),
     [
         (3, r"s3://bucket knows no stack prod, but its servers exist, so its state is in another backend"),
         (1, r"s3://bucket knows no stack prod, and the account cannot be checked for its servers"),
@@ -118,14 +120,14 @@ def test_a_stack_that_the_backend_knows_is_not_asked_for(begun: Callable[..., li
     ],
 )
 def test_no_second_state_begins_beside_servers_that_may_be_up(
-    begun: Callable[..., list[str]], answer: int, said: str
+    begun: Callable[..., list[str]], answer: int, message: str
 ) -> None:
-    with pytest.raises(ToolError, match=said) as refused:
+    with pytest.raises(ToolError, match=message) as refused:
         begun(answer=answer)
     assert f"{NEW_STATE}=prod galera-swarm up --stack prod" in str(refused.value)
 
 
-def test_after_a_logout_the_checkout_is_no_second_place(
+def test_after_a_logout_the_checkout_gets_no_second_state(
     checkout: Path, begun: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("PULUMI_BACKEND_URL")
@@ -139,23 +141,23 @@ def test_after_a_logout_the_checkout_is_no_second_place(
 
 
 @pytest.mark.parametrize(("stack", "is_asked"), [("prod", False), ("other", True), ("", True)])
-def test_a_lost_state_is_begun_anew_for_the_stack_that_is_named(
+def test_a_lost_state_is_recreated_only_for_the_named_stack(
     begun: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch, stack: str, is_asked: bool
 ) -> None:
     monkeypatch.setenv(NEW_STATE, stack)
     assert begun() == ([ASKED] if is_asked else []) + ["stack init prod"]
 
 
-def test_the_stand_in_is_not_asked(checkout: Path, begun: Callable[..., list[str]]) -> None:
+def test_the_sandbox_is_not_checked_for_servers(checkout: Path, begun: Callable[..., list[str]]) -> None:
     (checkout / "Pulumi.mine.yaml").write_text("config: {cloud: {endpoint: 'http://127.0.0.1:8088/x'}}")
     assert begun("mine", answer=3) == ["stack init mine"]
 
 
 @pytest.mark.parametrize(
-    ("verb", "said"), [("destroy", silence.SILENT_ARE_GONE), ("up", None), ("refresh", None)]
+    ("verb", "message"), [("destroy", silence.SILENT_ARE_GONE), ("up", None), ("refresh", None)]
 )
-def test_only_who_takes_all_away_says_that_the_silent_are_gone(
-    checkout: Path, monkeypatch: pytest.MonkeyPatch, verb: str, said: str | None
+def test_only_destroy_treats_unreachable_servers_as_gone(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch, verb: str, message: str | None
 ) -> None:
     given: dict[str, str] = {}
 
@@ -165,7 +167,7 @@ def test_only_who_takes_all_away_says_that_the_silent_are_gone(
 
     monkeypatch.setattr(engine_run, "run_with_progress", supervise)
     EngineStack.open("prod").change(verb)
-    assert given.get(silence.SILENT_VARIABLE) == said
+    assert given.get(silence.SILENT_VARIABLE) == message
 
 
 @pytest.mark.parametrize(
@@ -180,10 +182,10 @@ def test_what_a_stack_needs_follows_from_what_it_runs(
     checkout: Path, monkeypatch: pytest.MonkeyPatch, known: tuple[str, ...], exported: str, state: str
 ) -> None:
     """The configuration is read with the state, and the state is where the backend has it."""
-    told: list[tuple[list[str], str]] = []
+    calls: list[tuple[list[str], str]] = []
 
     def run(command: list[str], **how: Any) -> subprocess.CompletedProcess[str]:
-        told.append((command[1:], how["input"]))
+        calls.append((command[1:], how["input"]))
         return subprocess.CompletedProcess(command, 0, stdout="image mariadb:10.11\nos DEBIAN_12_64\n")
 
     def ask(_stack: EngineStack, *words: str) -> str:
@@ -194,7 +196,7 @@ def test_what_a_stack_needs_follows_from_what_it_runs(
     monkeypatch.setattr(engine_run.subprocess, "run", run)
     assert EngineStack.open("prod").needs() == ["--image=mariadb:10.11", "--os=DEBIAN_12_64"]
     command = ["-m", "settings", "needs", "--stack", "prod", "--running", "-"]
-    assert told == [(command, state)]
+    assert calls == [(command, state)]
 
 
 def test_a_state_of_the_checkout_is_read_from_its_file(

@@ -40,7 +40,7 @@ def test_the_dev_stack_stays_in_the_checkout_whatever_the_user_is_logged_in_to(c
     assert (checkout / ".pulumi-state").is_dir()
 
 
-def test_the_engines_own_log_is_off_until_somebody_makes_its_directory(checkout: Path) -> None:
+def test_pulumis_debug_log_is_off_until_its_directory_is_created(checkout: Path) -> None:
     log = checkout / ".pulumi-home" / "logs"
     environment.engine_environment()
     environment.engine_environment()
@@ -66,7 +66,7 @@ def test_go_keeps_its_caches_in_the_checkout(monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize("name", ["GOMODCACHE", "GOCACHE", "GOFLAGS"])
-def test_what_the_user_tells_go_stays(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+def test_the_users_go_settings_are_kept(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     monkeypatch.setenv(name, "theirs")
     assert environment.stack_environment("dev")[name] == "theirs"
 
@@ -151,14 +151,14 @@ def test_the_endpoint_of_the_backups_does_not_select_the_backend(checkout, cloud
         ("http://localhost.example.com/x", False),
     ],
 )
-def test_only_a_loopback_endpoint_is_the_stand_in(checkout: Path, endpoint: str, local: bool) -> None:
+def test_only_a_loopback_endpoint_is_the_sandbox(checkout: Path, endpoint: str, local: bool) -> None:
     file = checkout / "other.yaml"
     file.write_text(f"config:\n  galera-swarm:cloud:\n    endpoint: {endpoint}\n")
     assert environment.is_local("any", file) is local
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "latin-1"])
-def test_the_stand_in_is_known_however_its_file_was_saved(checkout: Path, encoding: str) -> None:
+def test_the_sandbox_is_recognised_in_any_file_encoding(checkout: Path, encoding: str) -> None:
     text = "# für alle\rconfig:\r  galera-swarm:cloud:\r    endpoint: http://127.0.0.1:1/x\r"
     (checkout / "other.yaml").write_bytes(text.encode(encoding))
     assert environment.is_local("any", checkout / "other.yaml")
@@ -170,8 +170,8 @@ def test_without_a_config_only_dev_is_local(checkout: Path, stack: str, local: b
     assert environment.is_local(stack) is local
 
 
-def test_the_engine_hears_of_no_other_docker_engine_and_no_ssh_agent() -> None:
-    """Whatever is set: the plugins would go by it."""
+def test_pulumi_gets_no_other_docker_host_and_no_dead_ssh_agent() -> None:
+    """Its plugins would use whatever is set."""
     shell = {
         "DOCKER_CONTEXT": "elsewhere",
         "DOCKER_HOST": "ssh://elsewhere",
@@ -199,7 +199,7 @@ def test_the_engine_hears_of_no_other_docker_engine_and_no_ssh_agent() -> None:
         ({"DOCKER_CONTEXT": ""}, {"DOCKER_CONTEXT"}),
     ],
 )
-def test_the_sandbox_stays_on_the_users_own_engine(
+def test_the_sandbox_stays_on_the_users_own_docker_daemon(
     tmp_path: Path, shell: dict[str, str], kept: set[str]
 ) -> None:
     client = tmp_path / "docker"

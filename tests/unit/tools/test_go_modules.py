@@ -1,4 +1,4 @@
-"""Builds from Go modules, on a fake Go: what it is told, and what helps where there is none."""
+"""Builds from Go modules with a fake Go: its arguments, and the advice if Go is missing."""
 
 import errno
 import re
@@ -15,7 +15,7 @@ from tools.install.pruned_module import LeftOut
 
 #: The language host is part of an older SDK, and the plugin has the release that its bridge needs.
 THEIR_OWN = {"github.com/pulumi/pulumi/sdk/v3", "github.com/pulumi/pulumi/pkg/v3"}
-#: Writes down its words and what it is told by the environment; makes the file that `-o` names.
+#: Records its arguments and environment, and creates the file that `-o` names.
 RECORDING = """
 case "$1" in env) echo go1.25.11; exit ;; esac
 echo "$*" >>"{log}"
@@ -47,7 +47,7 @@ def bin_only(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def module(tmp_path: Path) -> Path:
-    """One of ours, with the files that Go asks for."""
+    """A module like ours, with the files that Go needs."""
     directory = tmp_path / "module"
     directory.mkdir()
     (directory / "go.mod").write_text("module example.com/ours\n")
@@ -57,7 +57,7 @@ def module(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def recording(bin_only: Path, tmp_path: Path) -> Path:
-    """A Go that writes down what it is told; the file. Each dependency has the same source."""
+    """Installs the recording Go, and returns its record file. Each dependency has the same source."""
     dependency = tmp_path / "modules" / "a"
     (dependency / "xds" / "googledirectpath").mkdir(parents=True)
     log = tmp_path / "log"
@@ -73,19 +73,19 @@ def test_go_releases_are_read(text: str, release: tuple[int, int]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("given", "told"),
+    ("given", "expected"),
     [
         ({}, "off|{root}/caches/modules|{root}/caches/build|"),
         ({"GOMODCACHE": "/m", "GOCACHE": "/c", "GOFLAGS": "-x"}, "off|/m|/c|-x"),
     ],
 )
-def test_go_works_inside_the_checkout_unless_the_user_has_said_where(
+def test_go_caches_in_the_checkout_unless_the_user_has_chosen_a_place(
     recording: Path,
     module: Path,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     given: dict[str, str],
-    told: str,
+    expected: str,
 ) -> None:
     for name, value in given.items():
         monkeypatch.setenv(name, value)
@@ -94,7 +94,7 @@ def test_go_works_inside_the_checkout_unless_the_user_has_said_where(
     assert go_modules.module_directory(module, "example.com/a") == tmp_path / "modules" / "a"
     lines = recording.read_text().splitlines()
     assert [words.split()[0] for words in lines[::2]] == ["mod", "list", "build", "mod", "list"]
-    assert set(lines[1::2]) == {told.format(root=tmp_path)}
+    assert set(lines[1::2]) == {expected.format(root=tmp_path)}
     assert all("-modcacherw" in words.split() for words in lines[::2])
 
 
@@ -119,7 +119,7 @@ def refused(*_: object) -> None:
     raise PermissionError
 
 
-def test_what_another_user_has_built_is_taken_without_a_note(
+def test_another_users_build_is_reused_without_marking_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
@@ -132,7 +132,7 @@ def test_what_another_user_has_built_is_taken_without_a_note(
     assert (tmp_path / "bin" / "pulumi").read_text() == "engine"
 
 
-def test_what_cannot_be_taken_is_built_and_leaves_no_half(
+def test_an_unusable_cache_entry_is_rebuilt_and_leaves_no_partial_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(_source: Path, target: Path) -> None:
@@ -187,7 +187,7 @@ def test_a_download_needs_its_program_first(bin_only: Path, monkeypatch: pytest.
 
 
 @pytest.mark.parametrize(("status", "remedy"), [(0, "apt-get install -y golang-go"), (1, "curl ")])
-def test_lists_that_were_never_fetched_are(
+def test_missing_package_lists_are_fetched(
     bin_only: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: int, remedy: str
 ) -> None:
     monkeypatch.setattr(packages.os, "geteuid", lambda: 0)

@@ -1,4 +1,4 @@
-"""Where engine and plugins come from: what is published first, ours only where it cannot be had."""
+"""Where Pulumi and its plugins come from: the published ones, and ours only if those are unreachable."""
 
 import platform
 import tarfile
@@ -14,7 +14,7 @@ from tools.install import engine_install, plugin_install
 
 
 class FakeWorld:
-    """What can be had from here, and what was done to get it."""
+    """Which sources are reachable, and what was done to install from them."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         self.on_path: Path | None = None
@@ -64,7 +64,7 @@ BROKEN = [tarfile.ReadError("no archive"), urllib.error.URLError("cut off"), Tim
         (None, False, None, ["built"]),
     ],
 )
-def test_the_engine(
+def test_the_source_of_pulumi(
     world: FakeWorld, on_path: Path | None, is_reachable: bool, trouble: Exception | None, done: list[str]
 ) -> None:
     world.on_path, world.is_reachable, world.trouble = on_path, is_reachable, trouble
@@ -76,7 +76,7 @@ def test_the_engine(
     ("on_path", "is_reachable", "asked"),
     [(None, False, True), (None, True, False), (Path("/opt/pulumi"), False, False)],
 )
-def test_go_is_asked_for_only_where_the_engine_has_to_be_built(
+def test_go_is_required_only_if_pulumi_has_to_be_built(
     world: FakeWorld, on_path: Path | None, is_reachable: bool, asked: bool
 ) -> None:
     world.on_path, world.is_reachable = on_path, is_reachable
@@ -94,12 +94,14 @@ def installed(words: list[tuple[str, ...]]) -> dict[str, Any]:
     ("is_reachable", "trouble", "ours"),
     [(True, None, False), (True, ToolError("rate limit"), True), (False, None, True)],
 )
-def test_the_plugins(world: FakeWorld, is_reachable: bool, trouble: Exception | None, ours: bool) -> None:
+def test_the_source_of_the_plugins(
+    world: FakeWorld, is_reachable: bool, trouble: Exception | None, ours: bool
+) -> None:
     world.is_reachable, world.trouble = is_reachable, trouble
-    said = plugin_install._install()
+    output = plugin_install._install()
     assert installed(world.engine_words) == {"command": ours, "docker": ours}
     assert world.done == (["built"] if ours else [])
-    assert ("tools/plugins" in said) is ours
+    assert ("tools/plugins" in output) is ours
 
 
 def test_our_command_plugin_is_started_by_name_and_place(world: FakeWorld, tmp_path: Path) -> None:
@@ -142,7 +144,7 @@ def test_the_release_is_downloaded_without_any_program(
     assert engine_install.step().present()
 
 
-def test_a_failed_download_says_why(world: FakeWorld, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_failed_download_reports_why(world: FakeWorld, capsys: pytest.CaptureFixture[str]) -> None:
     world.trouble = urllib.error.URLError("certificate verify failed")
     engine_install._install()
     assert "certificate verify failed" in "".join(capsys.readouterr())

@@ -1,4 +1,4 @@
-"""The versions of all Python packages are written down."""
+"""The versions of all Python packages are pinned."""
 
 import re
 from importlib.metadata import distributions
@@ -24,14 +24,14 @@ def pins(*files: Path) -> dict[str, str]:
     return {normal(pin.group(1)): pin.group(2) for pin in found if pin}
 
 
-def test_every_installed_package_has_its_version_written_down() -> None:
+def test_every_installed_package_is_pinned() -> None:
     pinned = pins(*REQUIREMENTS, CONSTRAINTS)
     installed = {normal(one.name): one.version for one in distributions()}
     floating = {name: version for name, version in installed.items() if pinned.get(name) != version}
     assert floating.keys() <= BROUGHT_BY_PYTHON
 
 
-def test_no_version_is_written_down_twice() -> None:
+def test_no_version_is_pinned_twice() -> None:
     assert not pins(*REQUIREMENTS).keys() & pins(CONSTRAINTS).keys()
 
 
@@ -53,7 +53,7 @@ def test_a_changed_constraint_makes_the_step_run_again(
 @pytest.mark.parametrize(
     ("machines", "is_there"), [("python3.11", True), ("python3.13", False), ("python3", True)]
 )
-def test_packages_of_the_python_before_an_upgrade_of_the_machine_do_not_count(
+def test_packages_of_the_python_before_a_system_upgrade_do_not_count(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, machines: str, is_there: bool
 ) -> None:
     venv = tmp_path / ".venv"
@@ -67,7 +67,7 @@ def test_packages_of_the_python_before_an_upgrade_of_the_machine_do_not_count(
 
 
 @pytest.mark.parametrize("there", ["nothing", "directory", "without activate", "link", "link to nothing"])
-def test_what_cannot_be_used_gives_way_to_an_environment_of_its_own(
+def test_an_unusable_environment_is_replaced(
     there: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     venv, others = tmp_path / "mine" / ".venv", tmp_path / "others"

@@ -25,7 +25,7 @@ def lock(directory: Path, **content: Any) -> Path:
 
 @pytest.fixture
 def engine(tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """A process that is called like the engine."""
+    """A process with Pulumi's name."""
     program = tmp_path / "pulumi"
     shutil.copy(shutil.which("sleep") or "/bin/sleep", program)
     process = subprocess.Popen([str(program), "60"])
@@ -37,7 +37,7 @@ def engine(tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
     process.wait()
 
 
-def test_the_lock_of_a_dead_process_goes(tmp_path: Path) -> None:
+def test_the_lock_of_a_dead_process_is_removed(tmp_path: Path) -> None:
     ended = subprocess.Popen([sys.executable, "-c", ""])
     ended.wait()
     file = lock(tmp_path, pid=ended.pid)
@@ -45,7 +45,7 @@ def test_the_lock_of_a_dead_process_goes(tmp_path: Path) -> None:
     assert not file.exists()
 
 
-def test_the_lock_of_a_process_number_that_is_another_program_now_goes(tmp_path: Path) -> None:
+def test_the_lock_of_a_reused_pid_is_removed(tmp_path: Path) -> None:
     file = lock(tmp_path, pid=os.getpid())
     recovery.release_lock(tmp_path, "dev")
     assert not file.exists()
@@ -98,7 +98,7 @@ def test_only_orphaned_helpers_of_this_checkout_end(tmp_path: Path, monkeypatch:
 
 
 @pytest.mark.skipif(not sys.platform.startswith("linux"), reason="helpers are found in /proc")
-def test_a_helper_of_a_living_engine_is_no_orphan(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_helper_of_a_running_pulumi_is_no_orphan(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(recovery, "PULUMI_HOME", tmp_path)
     pid = os.getpid()
     monkeypatch.setattr(recovery, "_is_engine", lambda candidate: candidate == pid)
@@ -133,7 +133,7 @@ def test_a_clean_stack_costs_nothing(tmp_path: Path) -> None:
 
 
 class FakeEngine:
-    """Answers engine commands for one stack, in whose place a config waits for its deletion."""
+    """Answers Pulumi commands for one stack, in which a superseded config awaits deletion."""
 
     def __init__(self, wanted: str | None) -> None:
         self.wanted, self.asked, self.imported = wanted, [], ""
@@ -158,7 +158,7 @@ def config(name: str, **more: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(("wanted", "is_changed"), [("old", True), ("new", False), (None, False)])
-def test_a_change_that_is_taken_back_takes_its_config_in_use_again(
+def test_a_reverted_change_reuses_its_old_config(
     monkeypatch: pytest.MonkeyPatch, wanted: str | None, is_changed: bool
 ) -> None:
     engine = FakeEngine(wanted)
@@ -179,7 +179,7 @@ def test_without_an_unfinished_change_no_preview_is_made(monkeypatch: pytest.Mon
     recovery.take_back("dev", {}, [], {})
 
 
-def test_what_a_killed_run_made_and_deleted_is_refreshed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_a_killed_run_created_and_deleted_is_refreshed(monkeypatch: pytest.MonkeyPatch) -> None:
     made, gone = config("new"), config("old", delete=True)
     exported = {
         "deployment": {

@@ -35,7 +35,7 @@ def test_the_stack_is_taken_from_the_command_line(command: list[str], stack: str
         (["slcli", "up"], ""),
     ],
 )
-def test_the_engines_verb(command: list[str], verb: str) -> None:
+def test_the_verb_of_a_pulumi_command(command: list[str], verb: str) -> None:
     assert engine_verb(command) == verb
 
 
@@ -52,27 +52,27 @@ def test_the_engines_verb(command: list[str], verb: str) -> None:
         (["slcli", "destroy"], False),
     ],
 )
-def test_a_stack_is_taken_away_whole_or_in_part(command: list[str], is_all: bool) -> None:
+def test_a_destroy_is_whole_or_targeted(command: list[str], is_all: bool) -> None:
     assert takes_all_away(command) is is_all
 
 
 @pytest.mark.parametrize(
-    ("command", "told"),
+    ("command", "expected"),
     [
         ("python", "packages are not installed here yet\n  to fix it:  galera-swarm setup\n"),
         ("slcli", "packages are not installed here yet\n  to fix it:  galera-swarm setup\n"),
         ("no-such-command", "there is no command no-such-command\n"),
     ],
 )
-def test_what_cannot_start_is_told_with_what_helps(
+def test_a_command_that_cannot_start_is_reported_with_a_remedy(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
     command: str,
-    told: str,
+    expected: str,
 ) -> None:
     monkeypatch.setattr(run_command, "VENV", tmp_path)
     monkeypatch.setattr(run_command, "stack_environment", lambda *_: {"PATH": str(tmp_path)})
     monkeypatch.setattr(importlib.util, "find_spec", lambda _: None)
     assert main([command, "-m", "status"]) != 0
-    assert capsys.readouterr().err.endswith(told)
+    assert capsys.readouterr().err.endswith(expected)

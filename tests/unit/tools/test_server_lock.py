@@ -18,7 +18,7 @@ from tools.errors import ToolError
 
 
 class FakeServers:
-    """failing: what SSH says about a server instead of logging in."""
+    """Fake servers. failing: the error that SSH prints for a server instead of logging in."""
 
     def __init__(self, root: Path) -> None:
         self.root, self.failing = root, dict[str, str]()
@@ -50,8 +50,8 @@ def break_sessions(lock: ServerLock) -> None:
 
 
 def test_a_refusal_names_holder_purpose_and_time(servers: FakeServers) -> None:
-    told = rf"locked by alice@\S+ \(process {os.getpid()}\) for `galera-swarm patch` since 20\d\d-.* UTC"
-    with servers.lock("patch"), pytest.raises(ToolError, match=told), servers.lock():
+    expected = rf"locked by alice@\S+ \(process {os.getpid()}\) for `galera-swarm patch` since 20\d\d-.* UTC"
+    with servers.lock("patch"), pytest.raises(ToolError, match=expected), servers.lock():
         pytest.fail("two holders")
     with servers.lock() as lock:
         assert len(lock.held) == 3

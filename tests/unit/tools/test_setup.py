@@ -1,4 +1,4 @@
-"""Setup's choices: which steps, which engine, which command helps."""
+"""Setup's choices: which steps run, which Pulumi is used, and which remedy is shown."""
 
 import subprocess
 import sys
@@ -24,7 +24,7 @@ from tools.progress import duration, expectation
         ("", "3.255.0", False),
     ],
 )
-def test_an_engine_is_new_enough(found: str, wanted: str, enough: bool) -> None:
+def test_a_pulumi_version_is_new_enough(found: str, wanted: str, enough: bool) -> None:
     assert engine_install.is_new_enough(found, wanted) is enough
 
 
@@ -34,7 +34,7 @@ def program(directory: Path, name: str, text: str = "true") -> None:
     (directory / name).chmod(0o755)
 
 
-def test_an_engine_on_path_counts_only_with_all_its_companions(
+def test_pulumi_on_path_counts_only_with_all_its_companions(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     old, lone, whole = tmp_path / "old", tmp_path / "lone", tmp_path / "whole"
@@ -62,7 +62,7 @@ def test_nothing_is_installed_that_is_there() -> None:
     assert packages.provide("sh", ["sh"]) == "already installed"
 
 
-def test_docker_is_set_up_only_for_the_stand_in_and_a_browser_only_by_name(
+def test_docker_is_set_up_only_for_the_sandbox_and_a_browser_only_by_name(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(setup, "is_local", lambda stack: stack == "dev")
@@ -122,5 +122,5 @@ def test_durations_read_well(seconds: float, text: str) -> None:
         (70, 60, "70 s, usually 60 s"),
     ],
 )
-def test_progress_tells_how_much_is_left(elapsed: float, usual: float | None, text: str) -> None:
+def test_progress_shows_how_much_is_left(elapsed: float, usual: float | None, text: str) -> None:
     assert expectation(elapsed, usual) == text

@@ -1,4 +1,4 @@
-"""The engine's own copy of a shared stack config."""
+"""Pulumi's own copy of a shared stack config."""
 
 from pathlib import Path
 
@@ -45,7 +45,7 @@ def test_the_copy_follows_the_shared_file_and_keeps_its_salt(checkout: Path) -> 
             "config: {}\n",
             "secretsprovider: p\nencryptedkey: k\nconfig: {}\n",
         ),
-        # Above the mark they would be a document of their own, and the only one that the engine reads.
+        # Above the `---` they would be a separate document, and the only one that Pulumi reads.
         (
             "encryptionsalt: a\n",
             "# x\n\n--- # y\nconfig: {}\n",
@@ -63,7 +63,7 @@ SECRET = "  galera-swarm:cloud:\n    apiKey:\n      secure: AAA\n"
 @pytest.mark.parametrize(
     ("is_known", "more", "is_kept"), [(False, "", False), (True, "", True), (False, SECRET, True)]
 )
-def test_a_salt_that_pulumi_new_has_left_is_in_nobodys_way(
+def test_a_salt_left_by_pulumi_new_is_removed(
     checkout: Path, is_known: bool, more: str, is_kept: bool
 ) -> None:
     shared = checkout / "Pulumi.dev.yaml"
@@ -93,7 +93,7 @@ def test_the_copy_is_plain_text_however_the_file_was_saved(checkout: Path, encod
     assert copy.read_bytes() == f"encryptionsalt: v1:abc\n{SHARED}# für\n".encode()
 
 
-def test_another_encoding_is_told_with_its_line(checkout: Path) -> None:
+def test_another_encoding_is_reported_with_its_line(checkout: Path) -> None:
     (checkout / "Pulumi.dev.yaml").write_bytes(f"{SHARED}# für\n".encode("latin-1"))
     with pytest.raises(ToolError, match=r"Pulumi\.dev\.yaml is not in UTF-8: line 5 "):
         stack_config.effective_config("dev")
@@ -105,8 +105,9 @@ def test_a_stack_without_a_config_is_named(checkout: Path) -> None:
 
 
 @pytest.mark.parametrize("shared", sorted(ROOT.glob("Pulumi.dev*.yaml")), ids=lambda file: file.name)
-def test_what_everybody_shares_belongs_to_nobodys_passphrase(shared: Path) -> None:
-    """An engine run past `tools/run` writes its salt there, and nobody else could make the stack any more."""
+def test_the_shared_file_has_no_salt(shared: Path) -> None:
+    """Pulumi writes its salt there if run without `tools/run`, and nobody else could then create the
+    stack."""
     assert stack_config.with_encryption_of("encryptionsalt: ours\n", shared.read_text()).startswith(
         "encryption"
     )

@@ -1,4 +1,4 @@
-"""Steps of setup: done once, again when what they depend on changed, never half."""
+"""Steps of setup run once, again when their inputs change, and are never recorded half done."""
 
 import errno
 import fcntl
@@ -20,7 +20,7 @@ def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 class Making:
-    """A step that makes a file and counts."""
+    """A step that creates a file and counts its runs."""
 
     def __init__(self, file: Path) -> None:
         self.file, self.runs, self.content, self.works = file, 0, "one", True
@@ -71,7 +71,7 @@ def test_a_step_that_makes_nothing_is_an_error_and_not_done(making: Making) -> N
     assert not making.step().is_done()
 
 
-def test_a_full_disk_is_told_in_a_sentence(making: Making, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_full_disk_is_reported_in_a_sentence(making: Making, monkeypatch: pytest.MonkeyPatch) -> None:
     def full() -> str:
         raise OSError(errno.ENOSPC, "No space left on device", "/full/log")
 
@@ -89,14 +89,14 @@ def test_progress_names_the_step_and_how(making: Making, capsys: pytest.CaptureF
     assert "made" in shown
 
 
-@pytest.mark.parametrize(("holder", "is_told"), [(os.getppid(), False), (1, True), ("", True)])
-def test_it_waits_for_another_setup_and_says_so_unless_that_one_started_it(
+@pytest.mark.parametrize(("holder", "is_reported"), [(os.getppid(), False), (1, True), ("", True)])
+def test_it_waits_for_another_setup_and_reports_that_unless_it_is_its_parent(
     making: Making,
     places: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
     holder: object,
-    is_told: bool,
+    is_reported: bool,
 ) -> None:
     real = fcntl.flock
     with (places / "making.lock").open("w") as other:
@@ -111,7 +111,7 @@ def test_it_waits_for_another_setup_and_says_so_unless_that_one_started_it(
 
         monkeypatch.setattr(fcntl, "flock", flock)
         assert perform([making.step()]) == 1
-    assert ("waiting for another setup" in capsys.readouterr().out) is is_told
+    assert ("waiting for another setup" in capsys.readouterr().out) is is_reported
 
 
 def test_the_output_of_a_command_goes_to_its_log(places: Path) -> None:
@@ -132,7 +132,7 @@ def test_a_missing_program_is_named() -> None:
         logged("name", "no-such-program")
 
 
-def test_fingerprints_tell_texts_files_and_borders_apart(tmp_path: Path) -> None:
+def test_fingerprints_distinguish_texts_files_and_boundaries(tmp_path: Path) -> None:
     file = tmp_path / "f"
     file.write_text("ab")
     prints = {fingerprint("a", "b"), fingerprint("ab"), fingerprint("", "ab"), fingerprint("b", "a")}
@@ -140,7 +140,7 @@ def test_fingerprints_tell_texts_files_and_borders_apart(tmp_path: Path) -> None
     assert fingerprint(file) == fingerprint("ab")
 
 
-def test_what_a_later_step_lacks_is_told_before_the_first_one_runs(making: Making) -> None:
+def test_a_later_steps_missing_prerequisite_fails_before_the_first_step_runs(making: Making) -> None:
     def lacking() -> None:
         message = "no Go"
         raise ToolError(message, "get Go")

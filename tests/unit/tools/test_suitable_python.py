@@ -45,7 +45,7 @@ def test_this_python_is_new_enough() -> None:
     [
         ({"python3.11": "exit 0"}, "python3.11"),
         ({"python3.11": "exit 0", "python3.13": "exit 0", "python3.9": "exit 0"}, "python3.13"),
-        # As the programs of a version manager that has not got the version.
+        # Like a version manager's shims for a version that is not installed.
         ({"python3.12": "exit 0", "python3.13": "exit 127"}, "python3.12"),
         ({"python3.10": "exit 0", "python3": "exit 0"}, ""),
         ({"python3.13": "exit 1"}, ""),
@@ -63,7 +63,7 @@ def test_an_old_one_finds_the_newest_that_works(
 
 
 @pytest.mark.parametrize("name", STARTERS)
-def test_a_starter_goes_on_in_the_newer_one(tmp_path: Path, name: str) -> None:
+def test_a_starter_continues_in_the_newer_python(tmp_path: Path, name: str) -> None:
     starter = str(ROOT / "tools" / name)
     python(tmp_path, "python3.12", f'[ "$1" = -c ] || echo "newer: $*"; exec "{sys.executable}" "$@"')
     done = started(tmp_path, starter, "--help")

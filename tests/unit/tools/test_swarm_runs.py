@@ -22,7 +22,7 @@ SERVICE = {
 
 
 @pytest.mark.parametrize(("words", "deleted"), [([], []), (["--delete-data"], ["delete galera-data"])])
-def test_existing_servers_keep_the_data_unless_told_and_no_cloud_is_asked(
+def test_existing_servers_keep_the_data_by_default_and_no_cloud_is_queried(
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
@@ -46,7 +46,7 @@ def test_down_warns_when_the_next_up_may_not_start_from_the_kept_data(
     host_key: str,
     warns: bool,
 ) -> None:
-    birth = {
+    bootstrap = {
         "urn": "urn::galera-birth",
         "type": "pulumi-python:dynamic/galera:ClusterBirth",
         "outputs": {"ssh_of_members": [{"ssh": {"hostKey": "first"}}]},
@@ -54,7 +54,7 @@ def test_down_warns_when_the_next_up_may_not_start_from_the_kept_data(
     further = [
         SERVER | {"outputs": {"ssh": {"hostKey": host_key}}},
         SERVICE,
-        birth,
+        bootstrap,
     ]
     with playing(monkeypatch, tmp_path, local=False, existing=True, further=further):
         assert main(["down", "--stack", "prod"]) == 0
@@ -120,7 +120,7 @@ def test_down_waits_for_a_leader(
 
 
 @pytest.mark.parametrize("is_gone", [True, False])
-def test_a_refresh_that_forgets_an_object_which_may_be_there_is_taken_back(
+def test_a_refresh_that_forgets_an_object_which_may_exist_is_undone(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str], is_gone: bool
 ) -> None:
     imported: list[Any] = []

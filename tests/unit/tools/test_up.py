@@ -1,4 +1,4 @@
-"""The order of `make up`, on a fake engine."""
+"""The steps of `up`, with a fake Pulumi."""
 
 from pathlib import Path
 
@@ -28,7 +28,7 @@ def test_up_goes_from_setup_to_the_report(
     assert "Starting the sandbox" in shown
 
 
-def test_up_tells_what_changed(
+def test_up_reports_what_changed(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with playing(monkeypatch, tmp_path, changed={"update": 2, "create": 1}):
@@ -37,15 +37,15 @@ def test_up_tells_what_changed(
 
 
 @pytest.mark.parametrize("in_checkout", [True, False])
-def test_the_stand_in_waits_for_the_engine_only_where_the_state_is_elsewhere(
+def test_the_sandbox_waits_for_pulumi_only_if_the_state_is_elsewhere(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, in_checkout: bool
 ) -> None:
     with playing(monkeypatch, tmp_path, in_checkout=in_checkout) as log:
         monkeypatch.setattr(up.BackgroundBuild, "is_busy", True)
         monkeypatch.setattr(up.BackgroundBuild, "finish", lambda _self: log.append("engine made"))
         assert main(["up"]) == 0
-    stand_in = next(at for at, entry in enumerate(log) if entry.startswith("sandbox up"))
-    assert ("engine made" in log[:stand_in]) is not in_checkout
+    sandbox_start = next(at for at, entry in enumerate(log) if entry.startswith("sandbox up"))
+    assert ("engine made" in log[:sandbox_start]) is not in_checkout
     assert log.index("engine made") < log.index("recover")
 
 

@@ -1,4 +1,4 @@
-"""The discovery agent for the tests that ask for it."""
+"""The discovery agent as a fixture."""
 
 from collections.abc import Iterator
 from types import ModuleType

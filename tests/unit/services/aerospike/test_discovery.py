@@ -20,14 +20,14 @@ from tests.unit.services.aerospike.agent import PROTOCOL, SCRIPT
 
 
 class FakeNodes:
-    """Nodes by address, as far as an agent sees them. `broken`: how many more times a line breaks."""
+    """Nodes by address, as an agent sees them. `broken`: how many more times a connection breaks."""
 
     def __init__(self, *addresses: str) -> None:
         self.seeds: dict[str, list[str]] = {address: [] for address in addresses}
         self.named = set(addresses)
         self.broken: dict[str, int] = {}
         self.refused: dict[str, str] = {}
-        self.said: list[tuple[str, str]] = []
+        self.commands: list[tuple[str, str]] = []
 
     def resolve(self, name: str) -> set[str]:
         assert name == "aerospike"
@@ -55,7 +55,7 @@ class FakeNodes:
             return ";".join(f"heartbeat.mesh-seed-address-port={one}:3002" for one in self.seeds[address])
         if verb == "status":
             return "ok"
-        self.said.append((address, command))
+        self.commands.append((address, command))
         if verb == "tip":
             self.seeds[address].append(command.split("=")[1].split(";")[0])
         if verb == "tip-clear":
@@ -73,34 +73,34 @@ def agent(discovery: ModuleType, nodes: FakeNodes) -> Any:
     return discovery.Agent("aerospike", resolve=nodes.resolve, talk=nodes.talk, wait=lambda _seconds: None)
 
 
-def test_each_node_is_told_of_each_other_once_and_never_of_itself(agent: Any, nodes: FakeNodes) -> None:
+def test_each_node_gets_every_other_address_once_and_never_its_own(agent: Any, nodes: FakeNodes) -> None:
     agent.round()
-    assert len(nodes.said) == 6
-    assert all(f"host={address};" not in command for address, command in nodes.said)
+    assert len(nodes.commands) == 6
+    assert all(f"host={address};" not in command for address, command in nodes.commands)
     agent.round()
-    assert len(nodes.said) == 6
+    assert len(nodes.commands) == 6
 
 
-def test_a_new_address_is_told_to_all_and_learns_of_all(agent: Any, nodes: FakeNodes) -> None:
+def test_a_new_node_is_introduced_to_all_others_and_they_to_it(agent: Any, nodes: FakeNodes) -> None:
     agent.round()
-    nodes.said.clear()
+    nodes.commands.clear()
     nodes.seeds["10.0.0.4"] = []
     nodes.named.add("10.0.0.4")
     agent.round()
-    assert {address for address, command in nodes.said if "10.0.0.4" in command} == {
+    assert {address for address, command in nodes.commands if "10.0.0.4" in command} == {
         "10.0.0.1",
         "10.0.0.2",
         "10.0.0.3",
     }
-    assert len([command for address, command in nodes.said if address == "10.0.0.4"]) == 3
+    assert len([command for address, command in nodes.commands if address == "10.0.0.4"]) == 3
 
 
-def test_a_broken_line_is_tried_again_within_the_round(agent: Any, nodes: FakeNodes) -> None:
+def test_a_broken_connection_is_retried_within_the_round(agent: Any, nodes: FakeNodes) -> None:
     nodes.broken["10.0.0.2"] = 2
     assert agent.round().is_whole
 
 
-def test_a_silent_node_is_named_and_holds_nobody_up(agent: Any, nodes: FakeNodes) -> None:
+def test_an_unreachable_node_is_reported_and_blocks_no_other(agent: Any, nodes: FakeNodes) -> None:
     nodes.broken["10.0.0.2"] = 99
     found = agent.round()
     assert set(found.silent) == {"10.0.0.2"}
@@ -109,21 +109,21 @@ def test_a_silent_node_is_named_and_holds_nobody_up(agent: Any, nodes: FakeNodes
     assert not found.is_whole
 
 
-def test_silence_alone_is_no_departure(agent: Any, nodes: FakeNodes) -> None:
+def test_an_unreachable_node_that_is_still_in_dns_is_not_cleared(agent: Any, nodes: FakeNodes) -> None:
     agent.round()
     nodes.broken["10.0.0.3"] = 9999
     for _ in range(5):
         assert agent.round().cleared == ()
 
 
-def test_a_node_that_left_the_name_but_answers_is_not_cleared(agent: Any, nodes: FakeNodes) -> None:
+def test_a_node_that_left_dns_but_answers_is_not_cleared(agent: Any, nodes: FakeNodes) -> None:
     agent.round()
     nodes.named.remove("10.0.0.3")
     for _ in range(5):
         assert agent.round().cleared == ()
 
 
-def test_one_answer_begins_the_count_again(agent: Any, nodes: FakeNodes) -> None:
+def test_one_answer_resets_the_count(agent: Any, nodes: FakeNodes) -> None:
     agent.round()
     nodes.named.remove("10.0.0.3")
     gone = nodes.seeds.pop("10.0.0.3")
@@ -141,7 +141,7 @@ def test_seeds_by_name_are_never_cleared(agent: Any, nodes: FakeNodes) -> None:
     assert "aerospike-2" in nodes.seeds["10.0.0.1"]
 
 
-def test_a_refusal_is_said_and_asked_again(agent: Any, nodes: FakeNodes, capsys: Any) -> None:
+def test_a_refusal_is_logged_and_retried(agent: Any, nodes: FakeNodes, capsys: Any) -> None:
     nodes.refused["tip"] = "ERROR::unknown"
     assert agent.round().tipped == ()
     assert "tip:host=10.0.0.2;port=3002 was refused: unknown" in capsys.readouterr().out
@@ -149,14 +149,14 @@ def test_a_refusal_is_said_and_asked_again(agent: Any, nodes: FakeNodes, capsys:
     assert len(agent.round().tipped) == 6
 
 
-def test_a_node_that_speaks_nonsense_is_silent(agent: Any, nodes: FakeNodes) -> None:
+def test_a_node_with_a_malformed_answer_counts_as_unreachable(agent: Any, nodes: FakeNodes) -> None:
     nodes.refused["statistics"] = "ERROR:80:not authenticated"
     found = agent.round()
     assert set(found.silent) == nodes.named
     assert "not authenticated" in str(found)
 
 
-def test_a_name_that_is_not_known_is_waited_for_ever_longer(
+def test_an_unresolved_name_is_retried_with_back_off(
     discovery: ModuleType, tmp_path: Path, capsys: Any
 ) -> None:
     nodes = FakeNodes()
@@ -201,7 +201,7 @@ def test_health_goes_by_the_age_of_the_last_round(
 
 @pytest.fixture
 def installed(tmp_path: Path) -> Iterator[Path]:
-    """The two files as secrets lie in the container, with nothing of the checkout in reach."""
+    """The two files as they are mounted in the container, without access to the checkout."""
     directory = tmp_path / "secrets"
     directory.mkdir()
     shutil.copy(SCRIPT, directory / "discovery")
@@ -212,7 +212,7 @@ def installed(tmp_path: Path) -> Iterator[Path]:
     assert sorted(path.name for path in directory.iterdir()) == ["discovery", "info_protocol.py"]
 
 
-def test_as_a_program_it_joins_nodes_answers_for_its_health_and_stops_at_once(
+def test_as_a_program_it_joins_nodes_reports_its_health_and_stops_at_once(
     tmp_path: Path, installed: Path
 ) -> None:
     state = tmp_path / "state.json"

@@ -1,1 +1,1 @@
-"""The backup agents' scripts."""
+"""Tests of the backup agent."""

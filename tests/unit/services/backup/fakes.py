@@ -37,7 +37,7 @@ class FakeClock:
 
 @dataclass
 class FakeMember:
-    """Numbers what any member writes, and keeps binary log files in its volume."""
+    """A member that numbers every cluster write, and keeps binary log files in its volume."""
 
     world: "World"
     name: str
@@ -72,7 +72,7 @@ class FakeMember:
         self._flush()
 
     def receive_data(self, *listed: Gtid) -> None:
-        """By SST: its log begins anew, and lists only the cluster's domain."""
+        """Simulates an SST: the log starts again, and lists only the cluster's domain."""
         self.files.clear()
         self.logged = {(one.domain, one.server): one for one in (*listed, Gtid(1, 1, self.number))}
         self.rotate()
@@ -143,7 +143,7 @@ class FakeCluster:
 
 @dataclass
 class FakeNotebook:
-    """Its writes are no transactions, so that tests can count those."""
+    """A notebook whose writes are not transactions, so that tests can count the others."""
 
     rows: Notes
     member: str = "galera-1"
@@ -251,7 +251,7 @@ class World:
 
 
 def config(volume: Path, member: str = "galera-1", **more: Any) -> Config:
-    """With all of its places in one directory."""
+    """A Config with all its paths in one directory."""
     (volume / "spool").mkdir(exist_ok=True)
     (volume / ".galera-swarm").mkdir(exist_ok=True)
     places: dict[str, Any] = {"data_dir": volume, "spool": volume / "spool", "secrets_dir": volume / "spool"}

@@ -26,7 +26,7 @@ def snapshot(identity: str, *tags: str, path: str = f"/{STREAM}", size: int = 5)
 
 
 def catalogue(text: str) -> Catalogue:
-    """From a line for each snapshot: its ID and its tags."""
+    """A catalogue from one line per snapshot: its ID and its tags."""
     return read_catalogue(json.dumps([snapshot(*line.split()) for line in text.splitlines()]))
 
 
@@ -55,12 +55,12 @@ def histories(draw: st.DrawFn) -> Catalogue:
 
 
 def event(kind: int, body: bytes = b"", time: int = 0, server: int = 1) -> bytes:
-    """With a checksum, which the agent copies and does not read."""
+    """A binary log event, with a checksum that the agent copies but does not read."""
     return binlog.HEADER.pack(time, kind, server, binlog.HEADER.size + len(body) + 4) + body + b"crc!"
 
 
 def transaction(gtid: str, rows: bytes = b"rows", *, time: int = 0, is_ddl: bool = False) -> bytes:
-    """As a member logs it."""
+    """A transaction as a member logs it."""
     ((domain, server, number),) = parse_gtids(gtid)
     start = event(binlog.GTID, struct.pack("<QIB6x", number, domain, is_ddl), time, server)
     return start + (event(binlog.QUERY, rows) if is_ddl else event(23, rows) + event(binlog.XID, bytes(8)))

@@ -1,4 +1,4 @@
-"""The archive of the binary log: where it goes on, and what becomes of gaps."""
+"""The archive of the binary log: where it continues, and how gaps are handled."""
 
 import itertools
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ from tests.unit.services.backup.fakes import FakeClock, World
 
 @pytest.fixture(autouse=True)
 def young_timeline(world: World, clock: FakeClock) -> None:
-    """So that the members' numbers are not compared."""
+    """Makes the timeline too young for the members' GTIDs to be compared."""
     world.notes["line"] = Note("galera-1", clock.now, "first")
 
 
@@ -85,7 +85,7 @@ def test_transactions_that_only_the_writer_has_logged_are_archived_by_its_agent(
 
 
 @pytest.mark.parametrize("is_backed_up_since", [False, True])
-def test_a_gap_that_nobody_can_fill_asks_for_a_backup_unless_there_is_one(
+def test_an_unfillable_gap_makes_a_backup_due_unless_one_follows_it(
     world: World, clock: FakeClock, is_backed_up_since: bool
 ) -> None:
     back_up(world, clock)
@@ -124,7 +124,7 @@ def test_a_long_backlog_goes_into_snapshots_of_bounded_size(world: World, clock:
     assert sorted(ranges(world)) == [(100, 200), (200, 300), (300, 331)]
 
 
-def test_a_member_that_cannot_archive_says_why_and_another_takes_over(
+def test_a_member_that_cannot_archive_reports_why_and_another_takes_over(
     world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def refuse(*_: object) -> str:
@@ -140,7 +140,7 @@ def test_a_member_that_cannot_archive_says_why_and_another_takes_over(
 
 
 @pytest.mark.parametrize(("percent", "archives"), [(7, True), (4, False)])
-def test_the_log_goes_on_for_longer_than_backups_on_a_filling_disk(
+def test_archiving_continues_longer_than_backups_on_a_filling_disk(
     world: World, clock: FakeClock, percent: int, archives: bool
 ) -> None:
     world.notes["room"] = Note("galera-1", clock.now, f"{percent} little is left")
@@ -158,7 +158,7 @@ def test_the_log_goes_on_for_longer_than_backups_on_a_filling_disk(
         ("1-1-5,7-3-1", "1-1-6", LogFile(name="f", before=5, foreign=(Gtid(7, 3, 1),))),
     ],
 )
-def test_what_the_start_of_a_file_says(before: str, first: str, found: LogFile) -> None:
+def test_a_file_is_described_by_its_first_events(before: str, first: str, found: LogFile) -> None:
     assert log_file("f", binlog.head(made.log(before, [made.transaction(first)]), 1), 1, 2) == found
 
 

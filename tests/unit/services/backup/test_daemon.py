@@ -1,4 +1,4 @@
-"""What an agent starts by itself, and what a backup leaves in the notebook. The stream is a fake."""
+"""What an agent starts by itself, and what a backup records in the notebook. The stream is a fake."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -38,7 +38,7 @@ def tested(world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> l
 
 
 def poll(world: World) -> list[str]:
-    """Every agent once. Returns the members that have been backed up."""
+    """Polls every agent once. Returns the members that have been backed up."""
     for n in (1, 2, 3):
         daemon.Scheduler(world.agent(n)).poll()
     return [one.member for one in world.repository.catalogue().backups]
@@ -75,7 +75,7 @@ def test_a_backup_has_the_position_of_the_binary_log_and_of_what_came_before_tha
     assert (backup.gtid, backup.foreign) == ((1, 44, 101), ((5, 70, 3), (0, 70, 20), (0, 71, 12)))
 
 
-def test_a_member_that_has_just_started_is_left_to_joiners(world: World, clock: FakeClock) -> None:
+def test_a_member_that_has_just_started_stays_free_for_joiners(world: World, clock: FakeClock) -> None:
     world.members[1].state, world.members[2].started = 1, clock.now - 20
     assert poll(world) == []
     clock.now += 101
@@ -111,7 +111,7 @@ def test_two_backups_never_run_at_once(world: World, clock: FakeClock) -> None:
     assert "failure" not in world.notes
 
 
-def test_a_disk_with_too_little_space_is_noted_until_that_changes(world: World) -> None:
+def test_low_disk_space_is_recorded_until_it_changes(world: World) -> None:
     agent = world.agent(1)
     for percent, is_noted in ((101, True), (0, False)):
         config = replace(agent.config, store_dir=world.root, free_percent=percent)

@@ -1,4 +1,4 @@
-"""What a partial restore says when it finds its copy finished."""
+"""What a partial restore reports when its copy is already finished."""
 
 import json
 from pathlib import Path
@@ -18,6 +18,6 @@ def test_a_repeated_restore_does_not_vouch_for_the_rows(
     monkeypatch.setattr(extract, "Loader", MagicMock())
     request = json.dumps({"into": "back", "database": "shop", "tables": []})
     extract.extract(MagicMock(), Path("unused"), "-", "1-1-5", request)
-    said = "".join(capsys.readouterr())
-    assert "nothing was restored: an earlier run has filled `back`, as of GTID 1-1-5." in said
-    assert "not checked again" in said
+    output = "".join(capsys.readouterr())
+    assert "nothing was restored: an earlier run has filled `back`, as of GTID 1-1-5." in output
+    assert "not checked again" in output

@@ -1,4 +1,4 @@
-"""What the repository holds, which backup a restore begins with, and by which logs it goes on."""
+"""The catalogue, and the choice of a backup and logs for a restore."""
 
 import json
 
@@ -13,7 +13,7 @@ from services.backup.backup_agent.plan import PlanError, Target, described, pars
 from services.backup.backup_agent.rebuild import alternative
 from tests.unit.services.backup.made import catalogue, histories, snapshot
 
-#: The logs of two members overlap; then there is a gap; then the cluster was restored, and counts again.
+#: The logs of two members overlap; then there is a gap; then the cluster was restored, and reuses GTIDs.
 STORE = """\
 aa full member=g3 line=x.1.s name=n1 at=1000 gtid=1-1-50 version=10.11
 bb full member=g3 line=x.1.s name=n2
@@ -27,7 +27,7 @@ cc full member=g3 line=y.1.s name=n3 at=3000 gtid=1-1-9
 55 logs line=y.1.s member=g3 first=0 last=9 at=3300
 ff full member=g3 line=y.1.s name=n4
 """
-#: While members numbered differently. The log of g2 was archived for a moment only.
+#: Members with differing GTIDs. The log of g2 was archived only briefly.
 APART = """\
 aa full member=g3 line=x.1.g3@7.s at=1000 gtid=1-1-50
 11 logs line=x.1.g3@7.s member=g3 first=0 last=90 at=3000
@@ -111,7 +111,7 @@ def way(store: str, wanted: str, target: str) -> str:
         (LATE, "-", "@1581", "the archived binary log ends at"),
     ],
 )
-def test_the_way_to_a_target(store: str, wanted: str, target: str, steps: str) -> None:
+def test_the_route_to_a_target(store: str, wanted: str, target: str, steps: str) -> None:
     assert way(store, wanted, target).startswith(steps)
     assert way("\n".join(reversed(store.splitlines())), wanted, target).startswith(steps)
 
@@ -146,7 +146,7 @@ def test_a_transaction_is_planned_for_exactly_if_a_backup_and_logs_hold_all_befo
     assert [log.last for log in route.logs] == sorted({log.last for log in route.logs})
 
 
-def test_snapshots_of_every_release_and_of_strangers_are_read() -> None:
+def test_snapshots_of_every_release_and_foreign_snapshots_are_read() -> None:
     listed = [
         snapshot("a" * 64, "full", "line=x.1.s", "at=5", "gtid=", path="/galera.xbstream", size=700),
         snapshot("b" * 64, "full", "line=x.1.s", "at=9", "gtid=1-1-4", "size=900", "whole", size=300),
@@ -162,12 +162,12 @@ def test_snapshots_of_every_release_and_of_strangers_are_read() -> None:
 
 
 @pytest.mark.parametrize("text", ["repo already locked", '[{"tags": ["logs", "at=1"], "id": "a"}]'])
-def test_a_list_that_cannot_be_read_is_not_taken_for_an_empty_one(text: str) -> None:
+def test_an_unreadable_list_is_not_mistaken_for_an_empty_one(text: str) -> None:
     with pytest.raises(BackupError, match="cannot be read"):
         read_catalogue(text)
 
 
-def test_for_a_damaged_backup_the_one_beside_it_is_named() -> None:
+def test_a_damaged_backup_names_its_neighbour_as_an_alternative() -> None:
     found, alone = catalogue(STORE), catalogue(LATE)
     assert [alternative(found, one).split()[4] for one in found.backups] == ["bb,", "aa,", "bb,"]
     assert alternative(alone, alone.backups[0]) == "there is no other one in the repository"

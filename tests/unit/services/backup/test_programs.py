@@ -1,4 +1,4 @@
-"""The agent with fake programs in the place of restic and of the image's."""
+"""The agent with fakes of restic and of the image's programs."""
 
 import json
 import os
@@ -54,7 +54,7 @@ def agent(tmp_path: Path) -> Agent:
 
 
 def locked_by(program: Program, host: str, age: int) -> None:
-    """As restic 0.18 behaves: `unlock` leaves the young lock of another host."""
+    """Fakes a lock. As in restic 0.18, `unlock` leaves a recent lock of another host."""
     lock = {
         "exclusive": True,
         "hostname": host,
@@ -134,12 +134,12 @@ def test_an_archive_that_lacks_a_file_is_not_kept(agent: Agent, program: Program
     assert (tmp_path / "forgotten").read_text() == "abc\n"
 
 
-def test_restic_is_told_the_region_the_ca_and_the_containers_memory(agent: Agent, program: Program) -> None:
+def test_restic_gets_the_region_the_ca_and_the_containers_memory(agent: Agent, program: Program) -> None:
     program("restic", 'echo "$GOMEMLIMIT $*"')
     agent.config.secret("s3_authority").write_text("pem")
-    said = Restic(replace(agent.config, s3_region="eu-1")).run("version")[0].split()
+    output = Restic(replace(agent.config, s3_region="eu-1")).run("version")[0].split()
     assert {"256MiB", "--option=s3.region=eu-1", f"--cacert={agent.config.secret('s3_authority')}"} <= set(
-        said
+        output
     )
 
 
@@ -149,7 +149,7 @@ def test_an_error_shows_no_password(agent: Agent, program: Program) -> None:
         agent.repository.catalogue()
 
 
-def test_a_backup_begins_when_the_clients_have_left_and_is_of_the_moment_of_its_end(
+def test_a_backup_starts_after_the_drain_and_is_dated_by_its_end(
     agent: Agent, program: Program, tmp_path: Path
 ) -> None:
     program("restic", "touch opened; cat >stored")
@@ -207,7 +207,7 @@ def test_a_backup_is_unpacked_in_the_form_in_which_it_was_stored(
         stream.unpack(agent, backup, tmp_path, lambda _: None)
 
 
-def test_a_job_is_found_again_and_one_with_other_words_takes_its_place(
+def test_a_running_job_is_reused_and_one_with_other_arguments_replaces_it(
     program: Program, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     program("do", 'echo "$3" | tee -a started; until [ -e over ]; do sleep 0.05; done')
@@ -230,9 +230,7 @@ def test_nothing_is_pruned_under_a_reader(agent: Agent, program: Program, tmp_pa
     assert not (tmp_path / "ran").exists()
 
 
-def test_restic_is_given_up_for_a_lack_of_progress_and_not_for_its_time(
-    agent: Agent, program: Program
-) -> None:
+def test_restic_times_out_on_lack_of_progress_not_on_total_time(agent: Agent, program: Program) -> None:
     program("restic", "for _ in {1..20}; do head -c 100000 /dev/zero >/dev/null; sleep 0.2; done; echo all")
     assert agent.repository.read("snapshots", seconds=3) == "all\n"
     program("restic", "exec sleep 60")

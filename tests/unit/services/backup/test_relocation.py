@@ -54,7 +54,7 @@ SCOPE = Scope(
         ("SELECT DATABASE(), `execute` FROM information_schema.tables", "", None),
     ],
 )
-def test_what_names_the_source_names_the_copy(text: str, mode: str, wanted: str | None) -> None:
+def test_references_to_the_source_are_rewritten_to_the_copy(text: str, mode: str, wanted: str | None) -> None:
     assert relocate(text, mode, SCOPE) == (wanted or text)
 
 

@@ -38,7 +38,7 @@ STEPS = [
 
 
 class History:
-    """order: what all members have committed. The first member never loses its log unless it is told to."""
+    """order: what all members have committed. The first member keeps its log unless a test drops it."""
 
     def __init__(self, root: Path, clock: FakeClock) -> None:
         self.world, self.clock, self.order = World(root), clock, list[Gtid]()
@@ -54,7 +54,7 @@ class History:
             world.commit()
         elif what == "local":
             youngest.log(Gtid(LOCAL, 1, len(self.order) + 1))
-        elif what.isdecimal():  # with holes, and out of order after a failover of the source
+        elif what.isdecimal():  # with gaps, and out of order after a failover of the source
             self._numbers[int(what), self._server] += 3
             self.order.append(Gtid(int(what), self._server, self._numbers[int(what), self._server]))
             for member in world.members:
@@ -101,7 +101,7 @@ class History:
 
 
 def lived(root: str, patched: pytest.MonkeyPatch, steps: list[str], rounds: int = 20) -> History:
-    """rounds: of archiving afterwards. An SST of a member that seems idle is noticed after five minutes."""
+    """Plays the steps, then `rounds` of archiving. An idle member's SST is noticed after five minutes."""
     patched.setattr(archive, "_MOST_FILES", 3)
     history = History(Path(root), FakeClock(patched))
     for step in ["backup", *steps, *["archive"] * rounds]:

@@ -25,7 +25,7 @@ l logs at=400 first=0 last=40 line=x.1.s
 
 
 class FakeRestores:
-    """Runs restore tests without a server, and collects their proofs in `store`."""
+    """Runs restore tests without a server, and collects their results in `store`."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.store, self.opened, self.needs_backup = STORE, "", False
@@ -51,7 +51,7 @@ class FakeRestores:
         self.store += f"p{len(self.store)} {' '.join(tags)}\n"
 
     def run(self, **faults: BackupError) -> None:
-        """faults: by the backup that has it."""
+        """faults: the error to raise for each backup."""
         agent, found = MagicMock(), catalogue(self.store)
         agent.notebook.read, agent.repository.save_text = Notes, self._save
         self._faults, self.opened = faults, ""

@@ -34,7 +34,7 @@ def is_restorable(found: Catalogue, moment: int) -> bool:
 
 
 @given(histories(), KEEPS)
-def test_every_moment_of_the_window_stays_restorable_through_daily_tidying(
+def test_every_moment_of_the_window_stays_restorable_through_daily_cleanup(
     found: Catalogue, keep: Keep
 ) -> None:
     entries = sorted([*found.backups, *found.logs], key=lambda one: one.at)
@@ -90,7 +90,7 @@ def test_a_new_stack_does_not_shorten_the_history_of_the_one_it_restores(tags: s
     )
 
 
-def test_parts_go_with_their_backup_and_one_that_may_be_running_stays() -> None:
+def test_parts_expire_with_their_backup_and_a_possibly_running_backup_stays() -> None:
     found = catalogue(daily(3) + "r1 rows of=n1\ne1 end of=n1\nr3 rows of=n3\nu full name=n9")
     keep = Keep(1, 0, 0, 0)
     assert gone(found, keep, 9 * DAY) >= {"r1", "e1"}
@@ -102,7 +102,7 @@ PRUNED = "to repack:  {} blobs / 1 MiB\nunused size after prune: 3 MiB ({}% of r
 
 
 @pytest.mark.parametrize(
-    ("said", "more"),
+    ("output", "more"),
     [
         (PRUNED.format(9, 31.5), True),
         (PRUNED.format(9, 4.99), False),
@@ -110,12 +110,12 @@ PRUNED = "to repack:  {} blobs / 1 MiB\nunused size after prune: 3 MiB ({}% of r
         ("", False),
     ],
 )
-def test_there_is_more_to_prune_as_long_as_restic_would(said: str, more: bool) -> None:
-    assert tidy.has_more_to_prune(said) == more
+def test_there_is_more_to_prune_as_long_as_restic_would(output: str, more: bool) -> None:
+    assert tidy.has_more_to_prune(output) == more
 
 
 @pytest.mark.parametrize(("must_yield", "portions"), [(False, [256, 512, 1024]), (True, [256])])
-def test_a_long_prune_goes_in_portions_and_gives_way_to_a_backup(
+def test_a_long_prune_runs_in_portions_and_yields_to_a_backup(
     world: World, monkeypatch: pytest.MonkeyPatch, must_yield: bool, portions: list[int]
 ) -> None:
     monkeypatch.setattr(tidy.time, "sleep", lambda _: None)
@@ -124,7 +124,7 @@ def test_a_long_prune_goes_in_portions_and_gives_way_to_a_backup(
     assert world.repository.commands == [("prune", f"--max-repack-size={mib}M") for mib in portions]
 
 
-def test_before_a_backup_what_failed_ones_left_goes_without_repacking(world: World) -> None:
+def test_before_a_backup_failed_uploads_are_pruned_without_repacking(world: World) -> None:
     unfinished = world.repository.add("full", "name=n")
     agent = world.agent(1)
     tidy.tidy(agent, before_backup=True)

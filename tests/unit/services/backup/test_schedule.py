@@ -86,7 +86,7 @@ def test_when_a_backup_is_due(case: str) -> None:
 
 
 @pytest.mark.parametrize(("count", "pause"), [(1, 30), (2, 60), (5, 300), (999, 300)])
-def test_failed_backups_are_repeated_ever_less_often(count: int, pause: int) -> None:
+def test_failed_backups_are_retried_with_back_off(count: int, pause: int) -> None:
     failed = notes(failure=(1000, f"{count} why"))
     assert [may_retry(failed, 1000 + seconds) for seconds in (pause - 1, pause)] == [False, True]
 

@@ -14,7 +14,8 @@ from tests.unit.services.backup.made import snapshot
 
 
 def source(directory: Path, clusters: str, wanted: str = "") -> Repository:
-    """With a fake restic, which notes its arguments and lists a backup of each cluster."""
+    """A source repository with a fake restic, which records its arguments and lists one backup per
+    cluster."""
     listed = [{**snapshot(name, "full", "at=5"), "hostname": name} for name in clusters.split()]
     restic = directory / "restic"
     restic.write_text(f"#!/bin/sh\necho \"$@\" >>{directory}/calls\necho '{json.dumps(listed)}'\n")

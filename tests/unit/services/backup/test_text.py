@@ -28,7 +28,7 @@ def test_an_option_that_could_change_a_replay_is_dropped(option: str) -> None:
     assert option_file([option], {}) == "[mysqld]\n"
 
 
-def test_what_describes_the_data_stays_and_ours_comes_last() -> None:
+def test_options_about_the_data_stay_and_ours_come_last() -> None:
     members = [
         "--innodb_page_size=32k",
         "--lower_case_table_names=1",

@@ -1,4 +1,4 @@
-"""Whether what is in the repository belongs to the database as it is now."""
+"""GTID timelines: whether the repository's content belongs to the cluster's current history."""
 
 import pytest
 
@@ -41,11 +41,11 @@ def check(world: World) -> str:
         *(("80/ef", True), ("-", False), ("100/ab,120/0,900/cd", True)),
     ],
 )
-def test_a_database_that_went_on_from_before_what_is_stored_has_left_it(lineage: str, left: bool) -> None:
+def test_a_bootstrap_from_before_a_snapshot_leaves_the_timeline(lineage: str, left: bool) -> None:
     assert timeline.has_left(catalogue(STORE), "x.1.s", lineage) == left
 
 
-def test_it_then_begins_a_new_timeline_once(world: World) -> None:
+def test_leaving_the_timeline_starts_a_new_one_once(world: World) -> None:
     before = check(world)
     world.repository.add("logs", f"line={before}", "first=0", "last=60", "at=1", "seqno=90", "point=-")
     assert check(world) == before
@@ -56,7 +56,7 @@ def test_it_then_begins_a_new_timeline_once(world: World) -> None:
     assert "went on from before" in world.notes["gap"].text
 
 
-def test_a_repository_that_cannot_be_read_is_not_taken_for_one_that_fits(
+def test_an_unreadable_repository_is_not_assumed_to_match(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(world.repository, "snapshots", [{"tags": ["logs", "at=1"]}])
@@ -71,7 +71,7 @@ def test_backups_that_were_switched_off_and_on_are_another_timeline(world: World
 
 
 @pytest.mark.parametrize("offset", [-1, 1, 55])
-def test_members_that_number_differently_go_on_from_one_unused_number(world: World, offset: int) -> None:
+def test_members_with_differing_gtids_continue_from_one_unused_number(world: World, offset: int) -> None:
     world.members[0].number += offset
     assert check(world).count(".") == 2
     assert world.jumps[0] >= 1_000_100 + offset
@@ -80,7 +80,7 @@ def test_members_that_number_differently_go_on_from_one_unused_number(world: Wor
     assert "apart" not in world.notes
 
 
-def test_nothing_is_written_while_members_agree_or_are_silent(world: World) -> None:
+def test_nothing_is_written_while_members_agree_or_are_unreachable(world: World) -> None:
     world.members[0].state, world.members[0].number = 0, 7
     assert check(world).startswith("first.")
     assert world.writers == set()
@@ -97,7 +97,7 @@ def test_a_log_that_is_only_late_is_no_difference(world: World, monkeypatch: pyt
     assert world.jumps == []
 
 
-def test_where_a_number_does_not_reach_the_others_it_is_tried_once_with_each_version(
+def test_an_alignment_that_fails_is_tried_once_per_mariadb_version(
     world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     world.passes_numbers, world.members[0].number = False, 155
@@ -120,19 +120,17 @@ def test_where_a_number_does_not_reach_the_others_it_is_tried_once_with_each_ver
     assert check(world).count(".") == 2
 
 
-def test_members_that_keep_drifting_cost_a_backup_after_twice_as_long_each_time(
-    world: World, clock: FakeClock
-) -> None:
-    hours, told = [], ""
+def test_repeated_alignments_back_off(world: World, clock: FakeClock) -> None:
+    hours, warning = [], ""
     for hour in range(7):
         was = world.notes["line"]
         world.members[0].number += 7
         check(world)
         hours += [hour] if world.notes["line"] != was else []
-        told = world.notes["apart"].text or told
+        warning = world.notes["apart"].text or warning
         clock.now += 3601
     assert hours == [0, 2, 6]
-    assert "costs a backup, so that is not done again before 20" in told
+    assert "costs a backup, so that is not done again before 20" in warning
 
 
 def test_a_timeline_is_begun_only_through_synced_members(world: World) -> None:

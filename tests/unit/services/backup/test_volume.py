@@ -31,7 +31,7 @@ def lay(root: Path, *names: str) -> None:
 
 
 @pytest.mark.parametrize("steps", range(6))
-def test_a_swap_that_breaks_off_anywhere_is_finished_by_the_next(
+def test_a_swap_interrupted_at_any_point_is_finished_by_the_next(
     config: Config, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, steps: int
 ) -> None:
     shutil.rmtree(config.spool)
@@ -59,7 +59,7 @@ def test_the_data_of_a_running_member_is_not_touched(config: Config) -> None:
         restore.swap(config, "other", "uuid")
 
 
-def test_restored_data_on_its_way_to_its_place_is_known(config: Config) -> None:
+def test_a_swap_in_progress_is_reported(config: Config) -> None:
     lay(config.keep_dir, "restore/aside", "newborn/ibdata1")
     assert restore.state(config)["swapped"] == "begun"
 
@@ -68,7 +68,7 @@ def test_restored_data_on_its_way_to_its_place_is_known(config: Config) -> None:
     ("backup", "is_restoring", "stays"),
     [(1060, False, True), (1001 + DAY, True, True), (1001 + DAY, False, False)],
 )
-def test_old_data_goes_with_a_backup_from_a_day_later(
+def test_old_data_is_removed_after_a_backup_from_a_day_later(
     config: Config, backup: int, is_restoring: bool, stays: bool
 ) -> None:
     lay(config.keep_dir, "before-restore/1000/ibdata1", *(["restore/aside"] if is_restoring else []))
@@ -77,7 +77,7 @@ def test_old_data_goes_with_a_backup_from_a_day_later(
 
 
 @pytest.mark.parametrize(("age", "stays"), [(DAY - 9, True), (DAY + 9, False)])
-def test_data_of_a_restore_that_nobody_finishes_goes_after_a_day(
+def test_data_of_an_abandoned_restore_is_removed_after_a_day(
     config: Config, clock: FakeClock, age: int, stays: bool
 ) -> None:
     lay(config.keep_dir, "restore/data/ibdata1", "restore/from")
@@ -93,7 +93,7 @@ def test_data_of_a_restore_that_nobody_finishes_goes_after_a_day(
         (f"size={1 << 50}", "MiB in the volume of galera-1"),
     ],
 )
-def test_a_restore_that_cannot_be_made_says_why_and_leaves_nothing(
+def test_an_impossible_restore_reports_why_and_leaves_nothing(
     world: World, config: Config, tags: str, words: str
 ) -> None:
     world.repository.add("full", "line=x.1.s", "at=5", "gtid=1-1-5", tags)
@@ -102,9 +102,7 @@ def test_a_restore_that_cannot_be_made_says_why_and_leaves_nothing(
     assert not (config.keep_dir / "restore").exists()
 
 
-def test_data_that_was_made_before_is_taken_only_if_it_is_still_what_is_wanted(
-    world: World, config: Config
-) -> None:
+def test_prepared_data_is_reused_only_for_the_same_target(world: World, config: Config) -> None:
     backup = world.repository.add("full", "line=x.1.s", "at=5", "gtid=1-1-5", "version=10.6.1")
     lay(config.keep_dir, "restore/data/ibdata1")
     note(config.keep_dir / "restore" / "from", f"uuid {backup} 1-1-5")
@@ -139,7 +137,7 @@ def fake_prover(config: Config, status: str | None, *, until_given_up: bool = Fa
 
 
 @pytest.mark.parametrize("status", ["0", "1"])
-def test_the_agent_tells_what_the_prover_says_and_how_it_ended(
+def test_the_agent_relays_the_provers_output_and_status(
     world: World, config: Config, capsys: pytest.CaptureFixture[str], status: str
 ) -> None:
     fake_prover(config, status)

@@ -1,4 +1,4 @@
-"""Which windows of the log await a restore test, and what `backups` says about each."""
+"""Which windows of the log await a restore test, and what `backups` shows for each."""
 
 import pytest
 
@@ -21,7 +21,7 @@ BROKEN = "pf proof of=b until=250 gtid=1-1-25 failed=it%2C%20stops\n"
 
 
 @pytest.mark.parametrize(
-    ("proofs", "still_open", "restorable", "proven"),
+    ("results", "still_open", "restorable", "proven"),
     [
         ("", "abc", [400, 400, 400], [0, 0, 0]),
         ("p proof of=a until=190 gtid=1-1-21", "abc", [400, 400, 400], [190, 0, 0]),
@@ -34,29 +34,29 @@ BROKEN = "pf proof of=b until=250 gtid=1-1-25 failed=it%2C%20stops\n"
     ],
 )
 def test_how_far_each_backup_leads(
-    proofs: str, still_open: str, restorable: list[int], proven: list[int]
+    results: str, still_open: str, restorable: list[int], proven: list[int]
 ) -> None:
-    found = catalogue(STORE + proofs)
+    found = catalogue(STORE + results)
     reaches = [windows.reaches(found)[name] for name in "abc"]
     assert "".join(one.id for one in found.backups if windows.is_open(found, one)) == still_open
     assert [one[:3] for one in reaches] == list(zip([400] * 3, restorable, proven, strict=True))
 
 
-@pytest.mark.parametrize("proof", [B, BROKEN])
-def test_a_proof_promises_nothing_beyond_the_logs_that_are_left(proof: str) -> None:
+@pytest.mark.parametrize("result", [B, BROKEN])
+def test_a_test_result_covers_nothing_beyond_the_remaining_logs(result: str) -> None:
     without_logs = STORE.partition("l logs")[0]
-    assert windows.reaches(catalogue(without_logs + proof))["b"][:3] == (200, 200, 200)
+    assert windows.reaches(catalogue(without_logs + result))["b"][:3] == (200, 200, 200)
 
 
-def test_retention_keeps_the_latest_proof_and_snapshots_that_are_not_ours() -> None:
+def test_retention_keeps_the_latest_test_result_and_foreign_snapshots() -> None:
     found = catalogue(STORE + B + BROKEN + "s state")
     assert expired(found, Keep(3, 7, 0, 0), now=500, since=0, running_from=0) == {"pb"}
     assert windows.reaches(found)["b"].failed == "it, stops"
 
 
-@pytest.mark.parametrize(("proofs", "gone"), [(B, {"b", "c"}), (BROKEN, set())])
-def test_retention_keeps_a_failed_window_and_the_backup_after_it(proofs: str, gone: set[str]) -> None:
-    found = catalogue(f"{STORE}{proofs}d full name=d at=350 gtid=1-1-35 line=x.1.s")
+@pytest.mark.parametrize(("results", "gone"), [(B, {"b", "c"}), (BROKEN, set())])
+def test_retention_keeps_a_failed_window_and_the_backup_after_it(results: str, gone: set[str]) -> None:
+    found = catalogue(f"{STORE}{results}d full name=d at=350 gtid=1-1-35 line=x.1.s")
     assert expired(found, Keep(1, 1, 0, 0), now=500, since=0, running_from=0) & set("abcd") == gone
 
 

@@ -1,4 +1,4 @@
-"""The resolver's script on files of its own, and what the entrypoint makes of them."""
+"""The resolver script on temporary files, and how the entrypoint uses them."""
 
 import os
 import signal
@@ -37,19 +37,19 @@ def name_servers(resolv: Path) -> list[str]:
     return [line.split()[1] for line in resolv.read_text().splitlines() if line.startswith("nameserver")]
 
 
-def test_the_agent_is_asked_first_and_the_others_stay_behind_it(resolv: Path) -> None:
+def test_the_agent_becomes_the_first_name_server(resolv: Path) -> None:
     assert resolver(resolv, "set", "10.141.0.10", "consul").returncode == 0
     assert name_servers(resolv) == ["10.141.0.10", "10.0.80.11", "10.0.80.12"]
     assert "search example.com" in resolv.read_text()
 
 
-def test_set_again_it_is_there_once_with_the_new_address(resolv: Path) -> None:
+def test_setting_it_again_replaces_the_address(resolv: Path) -> None:
     resolver(resolv, "set", "10.141.0.10", "consul")
     resolver(resolv, "set", "10.141.0.99", "consul")
     assert name_servers(resolv) == ["10.141.0.99", "10.0.80.11", "10.0.80.12"]
 
 
-def test_taken_back_everything_is_as_it_was(resolv: Path) -> None:
+def test_removing_it_restores_the_original_file(resolv: Path) -> None:
     resolver(resolv, "set", "10.141.0.10", "consul")
     assert resolver(resolv, "look").returncode == 0
     for _ in range(2):
@@ -66,7 +66,7 @@ def test_a_link_stays_a_link(resolv: Path, tmp_path: Path) -> None:
     assert name_servers(resolv)[0] == "10.141.0.10"
 
 
-def test_an_unknown_word_is_refused_and_touches_nothing(resolv: Path) -> None:
+def test_an_unknown_verb_is_refused_and_touches_nothing(resolv: Path) -> None:
     assert resolver(resolv, "unset").returncode != 0
     assert resolv.read_text() == BEFORE
 
@@ -117,7 +117,7 @@ def data(tmp_path: Path) -> Path:
     return made
 
 
-def test_an_agent_joins_all_its_peers_and_asks_whom_its_server_asks(data: Path) -> None:
+def test_an_agent_joins_all_its_peers_and_uses_its_servers_name_servers(data: Path) -> None:
     command = started(data.parent, "server")
     assert "-retry-join=10.141.0.10:8301" in command
     assert "-retry-join=10.141.0.11:8301" in command
@@ -126,7 +126,7 @@ def test_an_agent_joins_all_its_peers_and_asks_whom_its_server_asks(data: Path) 
     assert (data / "raft").exists()
 
 
-def test_it_never_asks_itself_and_takes_the_recursors_it_is_told(data: Path) -> None:
+def test_an_agent_never_recurses_to_itself_and_uses_configured_recursors(data: Path) -> None:
     command = started(data.parent, "server", recursors="1.1.1.1 10.141.0.11 9.9.9.9")
     assert [word for word in command if word.startswith("-recursor")] == [
         "-recursor=1.1.1.1",
@@ -141,7 +141,7 @@ def test_a_client_forgets_what_it_knew_as_a_server(data: Path) -> None:
     assert not (data / "galera-swarm-left").exists()
 
 
-def test_who_has_left_waits_in_the_same_role(data: Path) -> None:
+def test_an_agent_that_has_left_waits_in_the_same_role(data: Path) -> None:
     (data / "galera-swarm-left").write_text("server\n")
     room = data.parent
     # The third wait is its last.

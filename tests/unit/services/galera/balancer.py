@@ -1,4 +1,4 @@
-"""A load balancer's question to a member."""
+"""A load balancer's health check of a member."""
 
 import subprocess
 import time
@@ -8,7 +8,7 @@ from tests.unit.services.galera.tables import SERVICE
 
 
 def answer(shell: Shell, path: str, **notes: str) -> str:
-    """What the health answer says where SQL has just been asked."""
+    """The health check's response, given a fresh cached SQL result."""
     for name, text in ({"phase": "joining", "status": "synced yes u", "was_primary": "yes"} | notes).items():
         (shell.run_dir / name).write_text(f"{text}\n")
     serves = notes.get("serves", "yes Synced")

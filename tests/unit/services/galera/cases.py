@@ -1,4 +1,4 @@
-"""The form of decide.sh's table cases, and the members that most of them begin with."""
+"""The structure of decide.sh's table cases, and the members that most of them use."""
 
 import re
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ class Case:
 
 
 def crashed(member: str, seqno: int, **more: object) -> Answer:
-    """A member of the view of all three at seqno 10, dead since."""
+    """A member that crashed after the view of all three at seqno 10."""
     return Answer(member=member, seqno=seqno, view=ALL, view_seqno=10).but(**more)
 
 
@@ -42,7 +42,7 @@ def primary(member: str, **more: object) -> Answer:
 
 
 def check(decider: Decider, case: Case) -> None:
-    """The verdict is the case's, and says what it has to."""
+    """Asserts that the verdict is the case's, and has the required fields."""
     verdict = decider.decide(case.me, case.answers, case.absent, case.waited)
     assert verdict.verdict == case.verdict, verdict
     assert re.fullmatch("[a-z]+(-[a-z]+)*", verdict.words["code"]), verdict

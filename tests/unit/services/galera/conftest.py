@@ -1,4 +1,4 @@
-"""One bash with decide.sh for all the tests that ask it."""
+"""One bash running decide.sh, shared by all tests."""
 
 from collections.abc import Iterator
 from pathlib import Path

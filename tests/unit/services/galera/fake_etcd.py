@@ -29,7 +29,7 @@ def _text(data: str) -> str:
 
 @dataclass
 class FakeEtcd:
-    """Keys with their leases; `body` and `status`, where set, are said in place of any true answer."""
+    """Keys with their leases. `body` and `status`, if set, replace every real response."""
 
     keys: dict[str, tuple[str, str]] = field(default_factory=dict)
     leases: set[str] = field(default_factory=set)
@@ -38,10 +38,10 @@ class FakeEtcd:
     status: int = 200
     asked: list[str] = field(default_factory=list)
     mute: set[str] = field(default_factory=set)
-    door: str = ""
+    endpoint: str = ""
 
     def expire(self, lease: str) -> None:
-        """What etcd does when nobody keeps the lease."""
+        """Expires a lease, as etcd does when nobody renews it."""
         self.leases.discard(lease)
         self.keys = {key: value for key, value in self.keys.items() if value[1] != lease}
 
@@ -50,11 +50,11 @@ class FakeEtcd:
         if path in self.mute:
             return ""
         head = {"cluster_id": "14841639068965178418", "member_id": "1", "revision": str(self.revision)}
-        said = getattr(self, "_" + path.strip("/").replace("/", "_"))(body)
-        said = {"header": head, **said}
+        response = getattr(self, "_" + path.strip("/").replace("/", "_"))(body)
+        response = {"header": head, **response}
         if path.endswith("keepalive"):
-            said = {"result": said}
-        return json.dumps(said, separators=(",", ":"))
+            response = {"result": response}
+        return json.dumps(response, separators=(",", ":"))
 
     def _v3_kv_range(self, body: dict[str, Any]) -> dict[str, Any]:
         first, end = _text(body["key"]), _text(body.get("range_end", ""))
@@ -107,7 +107,7 @@ class FakeEtcd:
 
 @contextmanager
 def serving(etcd: FakeEtcd) -> Iterator[FakeEtcd]:
-    """The gateway on a port of this machine, which is in `door`."""
+    """Serves the gateway on a local port."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -118,12 +118,12 @@ def serving(etcd: FakeEtcd) -> Iterator[FakeEtcd]:
             self.wfile.write(body.encode())
 
         def log_message(self, *_: object) -> None:
-            """Nothing is written down."""
+            """Requests are not logged."""
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
     thread.start()
-    etcd.door = f"127.0.0.1:{server.server_address[1]}"
+    etcd.endpoint = f"127.0.0.1:{server.server_address[1]}"
     try:
         yield etcd
     finally:

@@ -1,4 +1,5 @@
-"""A member's parts in a bash of the host: its own directories, and fakes of what only the image has."""
+"""Runs a member's scripts in the host's bash, with temporary directories and fakes of the image's
+programs."""
 
 import subprocess
 import zlib
@@ -16,7 +17,7 @@ PARTS = (
     *("read_only", "slow_log", "balancers"),
 )
 
-#: For the plain shell, which starts in half the time.
+#: Written for /bin/sh, which starts in half the time.
 _FAKES = {
     "gosu": 'shift; exec "$@"',
     "chown": "exit 0",
@@ -32,7 +33,7 @@ exec "$program_dir/answer"
     "hostname": 'echo "${run_dir##*/run-}"',
 }
 
-# Without a file it would wait for the disks of everybody on this machine.
+# Without an argument, sync would wait for all disks of this machine.
 _SYNC = 'sync() { (($# == 0)) || command sync "$@"; }\n'
 
 
@@ -69,13 +70,13 @@ class FakePeers:
 
 @dataclass
 class Shell:
-    """One member: `run` has the functions of every part of the service and does as it is told."""
+    """One member. `run` executes a script with the functions of all parts of the service."""
 
     peers: FakePeers
     name: str
     address: str
     flavor: str = "flavor"
-    """The file that says what is the flavor's own."""
+    """The flavor's flavor.sh."""
 
     def __post_init__(self) -> None:
         for directory in (self.data, self.keep / "peers", self.run_dir, self.peers.root / "secrets"):

@@ -1,4 +1,4 @@
-"""Tables of answers as decide.sh reads them, and one bash that decides many of them."""
+"""Tables of answers as decide.sh reads them, and one bash that evaluates many of them."""
 
 import subprocess
 from collections.abc import Iterable
@@ -91,7 +91,7 @@ class Verdict:
 
 
 class Decider:
-    """decide.sh in one bash; a context manager. It is pure: what was asked once is not asked again."""
+    """decide.sh in one bash; a context manager. Verdicts are cached, since the function is pure."""
 
     def __enter__(self) -> Self:
         self._known: dict[str, Verdict] = {}

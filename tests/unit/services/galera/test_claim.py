@@ -1,4 +1,4 @@
-"""How a member comes to take the writes, and gives them back."""
+"""How a member claims the writer role, and gives it back."""
 
 import os
 import signal
@@ -16,11 +16,11 @@ from tests.unit.settings.config import WAN_ENVIRONMENT
 
 def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
     """Whether one older member counts as serving, after each of these answers of its port."""
-    told = " ".join(f"'{answer}'" for answer in answers)
+    quoted = " ".join(f"'{answer}'" for answer in answers)
     return shell.run(
         f"{': >$claim_file; ' if claims else ''}"
         'older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { printf %s "$said"; }; '
-        f"for said in {told}; do an_older_one_serves && echo serves || echo not; done"
+        f"for said in {quoted}; do an_older_one_serves && echo serves || echo not; done"
     ).splitlines()
 
 
@@ -37,7 +37,7 @@ def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
         (["", "200", "503", "200"], ["serves", "serves", "not", "serves"]),
     ],
 )
-def test_an_older_member_serves_until_it_says_no_or_is_not_reached_twice(
+def test_an_older_member_serves_until_it_declines_or_is_unreachable_twice(
     shell: Shell, answers: list[str], serves: list[str]
 ) -> None:
     assert contends(shell, *answers) == serves
@@ -46,13 +46,13 @@ def test_an_older_member_serves_until_it_says_no_or_is_not_reached_twice(
 @pytest.mark.parametrize(
     ("answer", "serves"), [("200", "serves"), ("", "not"), ("000", "not"), ("404", "not"), ("503", "not")]
 )
-def test_who_has_the_claim_gives_it_back_only_on_the_word_of_an_older_one(
+def test_the_writer_yields_only_when_an_older_member_answers_200(
     shell: Shell, answer: str, serves: str
 ) -> None:
     assert contends(shell, answer, claims=True) == [serves]
 
 
-def test_an_older_member_that_is_silent_for_long_does_not_serve(shell: Shell) -> None:
+def test_an_older_member_that_hangs_for_long_does_not_serve(shell: Shell) -> None:
     asked = "older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { :; }; SECONDS=10; "
     asked += "an_older_one_serves && echo serves || echo not; SECONDS=20; "
     asked += "an_older_one_serves && echo serves || echo not"
@@ -60,7 +60,7 @@ def test_an_older_member_that_is_silent_for_long_does_not_serve(shell: Shell) ->
 
 
 @pytest.mark.parametrize(("environment", "serves"), [({}, "not"), (WAN_ENVIRONMENT, "serves")])
-def test_across_datacenters_a_silent_writer_is_waited_for_as_long_as_galera_waits(
+def test_across_datacenters_a_hanging_writer_is_waited_for_as_long_as_galera_waits(
     shell: Shell, environment: dict[str, str], serves: str
 ) -> None:
     asked = "older=a; declare -A silent_since=([a]=0) refusals=(); status_of() { :; }; unset SECONDS; "
@@ -68,13 +68,13 @@ def test_across_datacenters_a_silent_writer_is_waited_for_as_long_as_galera_wait
     assert shell.run(asked, **environment) == serves
 
 
-def test_without_perl_older_members_are_asked_all_the_same(shell: Shell) -> None:
+def test_older_members_are_polled_without_perl_too(shell: Shell) -> None:
     shell.peers.program("perl", "exit 127")
-    said = shell.run(
+    output = shell.run(
         "status_of() { printf 503; }; contend 10.0.0.9 & contender=$!; "
         'until [[ -e $claim_file ]]; do sleep 0.02; done; kill "$contender"'
     )
-    assert said == "galera-swarm: This member is now the writer of the load balancers"
+    assert output == "galera-swarm: This member is now the writer of the load balancers"
 
 
 @pytest.mark.parametrize(
@@ -82,10 +82,8 @@ def test_without_perl_older_members_are_asked_all_the_same(shell: Shell) -> None
     [(":", 0), ('rm "$claim_file"', 0), (":", 2)],
     ids=["as always", "its claim went in a moment without quorum", "its server refuses at first"],
 )
-def test_who_gives_the_writes_back_sends_their_clients_away(
-    shell: Shell, meanwhile: str, refusals: int
-) -> None:
-    """Once the load balancers have heard of it, and send no more."""
+def test_a_writer_that_yields_closes_its_sessions(shell: Shell, meanwhile: str, refusals: int) -> None:
+    """It does so once the load balancers have noticed, and send no new ones."""
     for name in ("leavers", "asked"):
         (shell.run_dir / name).mkdir()
     for path in ("/", "/writer"):
@@ -116,13 +114,13 @@ keep_claim
 
 @pytest.fixture
 def keeper(shell: Shell) -> Iterator[Shell]:
-    """A member whose keep_claim would not look by itself for as long as the test lasts."""
+    """A member whose keep_claim wakes only on a notification during the test."""
     for name in ("leavers", "asked"):
         (shell.run_dir / name).mkdir()
     (shell.run_dir / "done").touch()
     (shell.run_dir / "view_now").write_text(f"{UUID_A} {UUID_A}/{shell.name}/10.0.0.1:0\n")
     os.mkfifo(shell.run_dir / "news")
-    kept = os.open(shell.run_dir / "news", os.O_RDWR)  # so that news waits for a shell that starts slowly
+    kept = os.open(shell.run_dir / "news", os.O_RDWR)  # keeps notifications for a slow shell
     environment = shell.environment() | {"patience_news": "600"}
     with subprocess.Popen(shell.command(_KEEPS_CLAIM), env=environment, start_new_session=True) as running:
         try:
@@ -142,7 +140,7 @@ def await_claim(shell: Shell, *done: str, claims: bool = True) -> None:
         time.sleep(0.02)
 
 
-def test_a_first_question_and_a_load_balancer_that_leaves_are_news(keeper: Shell) -> None:
+def test_a_first_poll_and_a_leaving_load_balancer_wake_the_claim_loop(keeper: Shell) -> None:
     answer(keeper, "/writer")
     await_claim(keeper, "contends with []")
     answer(keeper, "/leaving")
@@ -150,18 +148,18 @@ def test_a_first_question_and_a_load_balancer_that_leaves_are_news(keeper: Shell
 
 
 @pytest.mark.parametrize("news", [f"{SERVICE / 'notify'} --status disconnecting", "set_phase stopping"])
-def test_what_the_server_tells_and_another_phase_are_news(keeper: Shell, news: str) -> None:
+def test_a_status_or_phase_change_wakes_the_claim_loop(keeper: Shell, news: str) -> None:
     answer(keeper, "/writer")
     await_claim(keeper, "contends with []")
     keeper.run(news)
     await_claim(keeper, "contends with []", claims=False)
 
 
-def test_news_that_nobody_reads_does_not_pile_up(shell: Shell) -> None:
-    """A full pipe would hold up notify, and the server with it."""
+def test_unread_notifications_do_not_pile_up(shell: Shell) -> None:
+    """A full pipe would block notify, and with it the server."""
     os.mkfifo(shell.run_dir / "news")
-    said = shell.run(
+    output = shell.run(
         'tell_news; exec {held}<>"$run_dir/news"; for _ in {1..50}; do tell_news; done; '
         'while read -r -t 0 -u "$held"; do read -r -u "$held"; echo news; done'
     )
-    assert said == "news"
+    assert output == "news"

@@ -27,7 +27,7 @@ def query_event(sql: bytes) -> bytes:
 
 
 def buffer(seqno: int, sql: bytes) -> bytes:
-    """As in Galera's ring buffer."""
+    """A write set as it lies in Galera's ring buffer."""
     write_set = b"G" + bytes(63) + query_event(sql)
     write_set += bytes(-len(write_set) % 8)
     return struct.pack("<qQIHbb", seqno, 1, 24 + len(write_set), 1, 1, 0) + write_set
@@ -58,8 +58,8 @@ def test_a_lost_vote_is_recorded_once(shell: Shell, ending: str) -> None:
 
 
 def test_its_own_success_counts_although_the_others_had_decided(shell: Shell) -> None:
-    said = shell.run(f"votes_on {UUID}:1022", stdin=VOTES.replace("galera-1", "galera-2") + LOST)
-    assert said.startswith("galera-1: success, galera-2: success, galera-3: error")
+    output = shell.run(f"votes_on {UUID}:1022", stdin=VOTES.replace("galera-1", "galera-2") + LOST)
+    assert output.startswith("galera-1: success, galera-2: success, galera-3: error")
 
 
 def test_a_vote_that_was_won_is_no_incident(shell: Shell) -> None:
@@ -84,7 +84,7 @@ def test_a_vote_that_was_won_is_no_incident(shell: Shell) -> None:
     ],
     ids=range(5),
 )
-def test_no_secret_leaves_with_the_statement(shell: Shell, sql: bytes, shown: str | None) -> None:
+def test_the_recorded_statement_has_no_secret(shell: Shell, sql: bytes, shown: str | None) -> None:
     vote_out(shell, sql)
     (incident,) = incidents(shell)
     assert "secret" not in incident.statement

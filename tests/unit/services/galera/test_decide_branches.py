@@ -1,8 +1,8 @@
-"""Random lives of a cluster whose operator declares members absent, rightly or not: one history may then go
-on in several branches. Whoever joins holds nothing that the Primary does not, whatever has happened.
+"""Random histories in which the operator declares members absent, rightly or not, so that a cluster may fork.
+Whatever happens, a member that joins holds nothing that the Primary component lacks.
 
-The model: data is a list of what was done, in order. A member's data is always the beginning of a branch.
-A view is a negative number.
+The model: data is a list of events, in order. A member's data is always a prefix of a branch. A view is a
+negative number.
 """
 
 import itertools
@@ -25,7 +25,7 @@ class Member:
 
 
 def quiet(data: list[int]) -> str:
-    """The place of the first of the views that the data ends with."""
+    """The position of the first view in the run of views that ends the data."""
     views = list(itertools.takewhile(lambda event: event < 0, reversed(data)))
     return str(len(data) - len(views) + 1) if views else "-"
 
@@ -122,15 +122,17 @@ events: st.SearchStrategy[tuple[object, ...]] = st.one_of(
 
 @settings(max_examples=80, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(steps=st.lists(events, max_size=40))
-def test_who_joins_holds_nothing_of_its_own(decider: Decider, steps: list[tuple[object, ...]]) -> None:
+def test_a_joiner_holds_no_transaction_that_the_primary_lacks(
+    decider: Decider, steps: list[tuple[object, ...]]
+) -> None:
     cluster = Cluster(decider)
     for kind, *rest in steps:
         getattr(cluster, str(kind))(*rest)
     assert all(member.data[0] == 0 for member in cluster.members.values()), UUID_A
 
 
-def test_what_the_operator_promoted_is_not_undone_while_it_is_away(decider: Decider) -> None:
-    """A member that parked beside it has written down who was in it: `ahead`."""
+def test_a_promotion_is_not_undone_while_the_promoted_side_is_down(decider: Decider) -> None:
+    """A member that parked beside that side has recorded its members in `ahead`."""
     promoted = Answer(
         member="g1", phase="primary", data="unknown", view=("g1", "g-4"), view_seqno=13, lineage="12/aa"
     )
@@ -146,9 +148,9 @@ def test_what_the_operator_promoted_is_not_undone_while_it_is_away(decider: Deci
     mate = back.but(member="g-4")
     for both in ([left, back, mate], [left, back, mate, left.but(member="g2", seqno=99, view_seqno=99)]):
         assert decider.decide("g-4", both).verdict == "bootstrap"
-        said = decider.decide("g3", both)
-        assert (said.verdict, said.words["winner"]) == ("park", "g-4")
-        assert said.words["code"] == "diverged"
+        verdict = decider.decide("g3", both)
+        assert (verdict.verdict, verdict.words["winner"]) == ("park", "g-4")
+        assert verdict.words["code"] == "diverged"
     alone = decider.decide("g1", [left, back])
     assert alone.verdict == "park"
     assert "g-4 did not answer" in alone.reason

@@ -1,6 +1,6 @@
-"""Every combination of what three members may be, with nobody Primary: who bootstraps, if anybody does.
+"""Every combination of states of three members, with none Primary: which one bootstraps, if any.
 
-Which of them is which does not matter (tests of the order are beside this file).
+The members' order does not matter; other tests check that.
 """
 
 import itertools
@@ -8,7 +8,7 @@ import itertools
 from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
 
 NAMES = ("g1", "g2", "g3")
-#: What a member may be. `stale`: its last Primary view is an older one than the others'.
+#: A member's possible states. `stale`: its last Primary view is older than the others'.
 STATES = ("silent", "none", "null", "A3", "A5", "A5 stale", "B4")
 EVERY = tuple(itertools.combinations_with_replacement(STATES, len(NAMES)))
 
@@ -28,7 +28,7 @@ def answer(member: str, state: str) -> Answer | None:
 
 
 def bootstrapping(decider: Decider, states: tuple[str, ...], absent: tuple[str, ...] = ()) -> set[str]:
-    """Who would bootstrap, each by its own decision."""
+    """The members that would bootstrap, each by its own verdict."""
     answers = [one for one in map(answer, NAMES, states) if one is not None]
     verdicts = {one.member: decider.decide(one.member, answers, absent).verdict for one in answers}
     assert "birth" not in verdicts.values(), "nobody has a permit"
@@ -36,7 +36,7 @@ def bootstrapping(decider: Decider, states: tuple[str, ...], absent: tuple[str, 
     return {member for member, verdict in verdicts.items() if verdict == "bootstrap"}
 
 
-def test_whoever_bootstraps_has_heard_everybody_and_holds_the_most(decider: Decider) -> None:
+def test_the_winner_has_reached_every_member_and_has_the_highest_position(decider: Decider) -> None:
     started = 0
     for states in EVERY:
         winners = bootstrapping(decider, states)
@@ -53,18 +53,18 @@ def test_whoever_bootstraps_has_heard_everybody_and_holds_the_most(decider: Deci
     assert started > 15, "the rules let a cluster come back"
 
 
-def test_three_that_are_heard_with_one_history_always_come_back(decider: Decider) -> None:
+def test_three_reachable_members_with_one_uuid_always_recover(decider: Decider) -> None:
     for states in itertools.product(("A3", "A5", "A5 stale"), repeat=len(NAMES)):
         assert len(bootstrapping(decider, states)) == 1, states
 
 
-def test_two_histories_never_come_back_by_themselves(decider: Decider) -> None:
+def test_two_uuids_never_recover_by_themselves(decider: Decider) -> None:
     for states in EVERY:
         if {state[0] for state in states if state[0] in "AB"} == {"A", "B"}:
             assert bootstrapping(decider, states) == set(), states
 
 
-def test_one_that_is_silent_holds_everybody_up_until_it_is_declared_absent(decider: Decider) -> None:
+def test_an_unreachable_member_blocks_the_bootstrap_until_it_is_declared_absent(decider: Decider) -> None:
     for states in itertools.product(("A3", "A5", "A5 stale"), repeat=2):
         assert bootstrapping(decider, (*states, "silent")) == set(), states
         assert len(bootstrapping(decider, (*states, "silent"), absent=("g3",))) == 1, states

@@ -1,4 +1,4 @@
-"""decide.sh, rule 4: all that count answer, and the highest position bootstraps."""
+"""decide.sh when all required members answer: the highest position bootstraps."""
 
 import pytest
 

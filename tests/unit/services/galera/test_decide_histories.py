@@ -1,4 +1,4 @@
-"""Random lives of a cluster, then its restart by decide.sh: who may bootstrap holds every acknowledged write.
+"""Random histories, then a restart by decide.sh: a member that may bootstrap holds every acknowledged write.
 
 The model is Galera as far as it matters here: a write takes the next seqno and is acknowledged once it is
 durable where it was made; other members of the view have received it, and apply it later. A view takes a
@@ -26,7 +26,7 @@ class Member:
 
 @dataclass
 class Cluster:
-    """One history, from birth on. Only members of the Primary component run."""
+    """One history from the initial bootstrap on. Only members of the Primary component run."""
 
     members: dict[str, Member] = field(default_factory=lambda: {name: Member() for name in NAMES})
     seqno: int = 0
@@ -67,7 +67,7 @@ class Cluster:
                 self.new_view(rest)
 
     def crash(self, names: frozenset[str]) -> None:
-        """Some die at once; the rest forms a new view if it has the quorum, else it is dead too."""
+        """Kills some members at once. The rest form a new view if they have quorum, and otherwise die too."""
         before = self.running()
         dead = names & frozenset(before)
         for name in dead:
@@ -141,10 +141,10 @@ def test_a_cluster_whose_members_all_come_back_always_starts(
 @given(
     steps=events, first=st.frozensets(st.sampled_from(NAMES)), second=st.frozensets(st.sampled_from(NAMES))
 )
-def test_two_members_that_heard_different_ones_share_a_voter(
+def test_two_candidates_that_reached_different_peers_share_a_voter(
     decider: Decider, steps: list[tuple[object, ...]], first: frozenset[str], second: frozenset[str]
 ) -> None:
-    """What makes the vote exclusive: two that may bootstrap each need the vote of one and the same member."""
+    """This makes the election exclusive: any two candidates need the vote of the same member."""
     cluster = live(steps)
     needed: dict[str, set[str]] = {}
     for heard in (first, second):

@@ -1,4 +1,4 @@
-"""decide.sh, rule 1: a Primary answers, so join it, unless that throws data away."""
+"""decide.sh when a member is Primary: join it, unless that would discard data."""
 
 import pytest
 

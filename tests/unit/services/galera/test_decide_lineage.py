@@ -1,5 +1,4 @@
-"""decide.sh where two members' lineages of one history part: it is looked up from both sides, whatever points
-either has left out."""
+"""decide.sh when two members' lineages fork: both are searched, whichever points either has omitted."""
 
 import pytest
 
@@ -11,7 +10,7 @@ def points(*numbers: int) -> str:
     return ",".join(f"{number}/{number:x}a" for number in numbers)
 
 
-#: Sixty bootstraps, as a member that was there at all of them remembers them.
+#: Sixty bootstraps, as recorded by a member that took part in all of them.
 LONG = ",".join([points(*range(1, 25)), "25/0", points(*range(37, 61))])
 
 JOIN = [
@@ -134,8 +133,8 @@ def test_case(decider: Decider, case: Case) -> None:
     check(decider, case)
 
 
-def test_who_decides_does_not_matter(decider: Decider) -> None:
-    """Two of the view that parted park both, whichever of them lists the point."""
+def test_both_members_reach_the_same_verdict(decider: Decider) -> None:
+    """Two diverged members of the view both park, whichever of them lists the point."""
     for table in (
         (crashed("g1", 40, lineage="12/ab"), crashed("g2", 20), crashed("g3", 10)),
         (crashed("g1", 20), crashed("g2", 40, lineage="12/ab"), crashed("g3", 10)),

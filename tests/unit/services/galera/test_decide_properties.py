@@ -1,4 +1,4 @@
-"""What decide.sh promises whatever the table says."""
+"""Properties of decide.sh that hold for every table."""
 
 from collections.abc import Sequence
 
@@ -12,7 +12,7 @@ names = st.sampled_from(NAMES)
 views = st.lists(names, max_size=4, unique=True).map(tuple)
 aheads = st.sampled_from(["-", "-", "-", "g1", "g2,g3"])
 lineages = st.sampled_from(["-", "-", "-", "3/a", "3/a,6/b", "6/c"])
-# Made once: what is drawn from is looked through whenever it is made.
+# Built once, since hypothesis validates a strategy each time that it is built.
 company = st.lists(names, min_size=1, max_size=4, unique=True)
 contents = st.sampled_from(["position", "position", "position", "null", "none", "foreign", "unknown"])
 positions, view_positions, bits = st.integers(0, 9), st.integers(-1, 5), st.integers(0, 1)
@@ -57,7 +57,7 @@ absents = st.lists(names, max_size=2, unique=True)
 
 
 def left_behind(one: Answer, table: Sequence[Answer]) -> bool:
-    """Somebody of the Primary that it parked beside is here, with its data."""
+    """Whether a member of the Primary component that continued without it has answered, with data."""
     return any(
         other.data == "position" and other.uuid == one.uuid
         for other in table
@@ -66,7 +66,7 @@ def left_behind(one: Answer, table: Sequence[Answer]) -> bool:
 
 
 def forked(one: Answer, other: Answer) -> bool:
-    """The other's lineage has a point, unknown to this one, that this one's data is beyond."""
+    """Whether this member's data goes beyond a point that only the other's lineage has."""
     entries = {entry for entry in other.lineage.split(",") if entry != "-"} - set(one.lineage.split(","))
     return any(int(entry.partition("/")[0]) < one.seqno for entry in entries)
 
@@ -91,7 +91,7 @@ def test_the_order_of_the_answers_does_not_matter(
 
 
 @given(table=anything, absent=absents)
-def test_who_bootstraps_has_heard_all_that_count_and_holds_the_most(
+def test_the_winner_has_reached_all_required_members_and_has_the_highest_position(
     decider: Decider, table: list[Answer], absent: list[str]
 ) -> None:
     heard = {one.member: one for one in table}
@@ -120,7 +120,9 @@ def test_who_bootstraps_has_heard_all_that_count_and_holds_the_most(
 
 
 @given(table=resting, data=st.data())
-def test_silence_never_helps(decider: Decider, table: list[Answer], data: st.DataObject) -> None:
+def test_a_missing_answer_never_allows_a_bootstrap(
+    decider: Decider, table: list[Answer], data: st.DataObject
+) -> None:
     """Without the answer of a member of its own newest view, nobody bootstraps."""
     one = data.draw(st.sampled_from(table))
     top = one.but(view=tuple({*one.view, "g9"}), view_seqno=8, ahead="-")
@@ -145,7 +147,7 @@ def test_safe_to_bootstrap_changes_nothing(decider: Decider, table: list[Answer]
 
 
 @given(table=answers(phases=st.sampled_from(["parked", "primary"]), uuids=st.sampled_from([UUID_A, UUID_B])))
-def test_data_of_another_history_is_never_joined_away(decider: Decider, table: list[Answer]) -> None:
+def test_data_of_another_cluster_is_never_discarded_by_a_join(decider: Decider, table: list[Answer]) -> None:
     primaries = {one.uuid for one in table if one.phase == "primary"}
     for one in table:
         if one.phase == "parked" and decider.decide(one.member, table).verdict == "join":

@@ -1,4 +1,4 @@
-"""decide.sh on what it reads: its own answer, malformed ones, later versions' ones."""
+"""decide.sh's input: its own answer, malformed answers, and those of later versions."""
 
 import pytest
 
@@ -45,13 +45,13 @@ HEAD = "answer member=g3 epoch=0123456789abcdef phase=parked"
         f"{HEAD} data=none lineage=5",
     ],
 )
-def test_a_malformed_answer_is_silence(decider: Decider, line: str) -> None:
+def test_a_malformed_answer_counts_as_none(decider: Decider, line: str) -> None:
     verdict = decider.decide("g1", (crashed("g1", 50), crashed("g2", 50), line))
     assert verdict.verdict == "park"
     assert "g3 did not answer" in verdict.reason
 
 
-def test_words_of_a_later_version_are_passed_over(decider: Decider) -> None:
+def test_fields_of_a_later_version_are_ignored(decider: Decider) -> None:
     newer = crashed("g2", 40).line() + " mood=good"
     assert decider.decide("g1", (crashed("g1", 50), newer, crashed("g3", 50))).verdict == "bootstrap"
 

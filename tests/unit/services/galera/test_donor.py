@@ -1,4 +1,4 @@
-"""Which state transfers a donor ends: those to a joiner that has left the view, and no other."""
+"""Which state transfers a donor aborts: only those to a joiner that has left the view."""
 
 import pytest
 
@@ -21,11 +21,11 @@ OTHER = "eeeeeeee/galera-30/10.0.0.30:3306"
         ([], ""),
     ],
 )
-def test_who_holds_the_joiners_address(shell: Shell, views: list[str], holder: str) -> None:
+def test_the_member_at_the_joiners_address(shell: Shell, views: list[str], holder: str) -> None:
     assert shell.run("holder_of 10.0.0.3", stdin="".join(f"{view}\n" for view in views)) == holder
 
 
-#: A look each second; the transfer with the number 7 lasts until it is ended for good.
+#: One check per second; the transfer with PID 7 lasts until it is killed.
 LOOKS = """
 gives_to="" told=""
 declare -A joiner_of=() gone_since=() asked_to_end=()
@@ -54,9 +54,9 @@ HERE, LEFT, AGAIN = f"{US},{JOINER}\\n", f"{US}\\n{US},{JOINER}\\n", f"{US},{BAC
         ([HERE] * 5 + [LEFT] * 8, ["TERM after 8 s", "KILL after 11 s", "KILL after 12 s"]),
     ],
 )
-def test_when_a_transfer_is_ended(shell: Shell, looks: list[str], ends: list[str]) -> None:
-    said = shell.run(LOOKS.format(address="10.0.0.3"), stdin="".join(f"{look}\n" for look in looks))
-    assert [line for line in said.splitlines() if " after " in line] == ends
+def test_when_a_transfer_is_aborted(shell: Shell, looks: list[str], ends: list[str]) -> None:
+    output = shell.run(LOOKS.format(address="10.0.0.3"), stdin="".join(f"{look}\n" for look in looks))
+    assert [line for line in output.splitlines() if " after " in line] == ends
 
 
 def test_an_address_that_no_member_ever_had_proves_nothing(shell: Shell) -> None:
@@ -91,7 +91,7 @@ GIVES = "exec sh -c \"wsrep_sst_any --role 'donor' --address '{address}' --gtid 
         ("xtrabackup-v2", "CN:word@10.0.0.3:4444/xtrabackup_sst//1"),
     ],
 )
-def test_a_transfer_is_ended_and_its_script_cleans_up(shell: Shell, method: str, address: str) -> None:
+def test_an_aborted_transfers_script_cleans_up(shell: Shell, method: str, address: str) -> None:
     script = (
         SERVERS.format(start=GIVES.format(address=address)).replace("wsrep_sst_any", f"wsrep_sst_{method}")
         + """
@@ -122,8 +122,8 @@ kill -KILL $(with_descendants <<<"$!")
     assert shell.run(f"{{ {script} }} 2>/dev/null") == ""
 
 
-def says(member: int, gives: str = "-", phase: str = "primary", line: str = "") -> str:
-    """An answer; who has no word on what it gives, or on its server, runs older scripts."""
+def peer_answer(member: int, gives: str = "-", phase: str = "primary", line: str = "") -> str:
+    """A peer's answer. One without `gives` or `line` runs older scripts."""
     word = (f"gives={gives} " if gives else "") + (f"line={line} " if line else "")
     return f"answer member=galera-{member} epoch=00 phase={phase} {word}address=10.0.0.{member}\n"
 
@@ -131,26 +131,26 @@ def says(member: int, gives: str = "-", phase: str = "primary", line: str = "") 
 @pytest.mark.parametrize(
     ("answers", "donors"),
     [
-        ([says(1)], "galera-1,"),
-        ([says(1), says(2)], "galera-2,,galera-2"),
-        ([says(2), says(1)], "galera-2,,galera-2"),
-        ([says(1, ""), says(2, "")], "galera-2,,galera-2"),
-        ([says(1), says(2), says(3)], "galera-2,galera-3,,galera-2"),
-        ([says(1, "10.0.0.4"), says(2)], "galera-1,,galera-1"),
-        ([says(1), says(2, "10.0.0.4")], "galera-2,,galera-2"),
-        ([says(1, "10.0.0.4"), says(2), says(3)], "galera-3,galera-1,,galera-3"),
-        ([says(1), says(2, "nothing")], "galera-1,galera-2,"),
-        ([says(1), says(2, "nothing"), says(3)], "galera-3,,galera-3"),
-        ([says(1, "10.0.0.4"), says(2, "10.0.0.5")], "galera-2,,galera-2"),
-        ([says(1), says(2, phase="joining")], "galera-1,"),
+        ([peer_answer(1)], "galera-1,"),
+        ([peer_answer(1), peer_answer(2)], "galera-2,,galera-2"),
+        ([peer_answer(2), peer_answer(1)], "galera-2,,galera-2"),
+        ([peer_answer(1, ""), peer_answer(2, "")], "galera-2,,galera-2"),
+        ([peer_answer(1), peer_answer(2), peer_answer(3)], "galera-2,galera-3,,galera-2"),
+        ([peer_answer(1, "10.0.0.4"), peer_answer(2)], "galera-1,,galera-1"),
+        ([peer_answer(1), peer_answer(2, "10.0.0.4")], "galera-2,,galera-2"),
+        ([peer_answer(1, "10.0.0.4"), peer_answer(2), peer_answer(3)], "galera-3,galera-1,,galera-3"),
+        ([peer_answer(1), peer_answer(2, "nothing")], "galera-1,galera-2,"),
+        ([peer_answer(1), peer_answer(2, "nothing"), peer_answer(3)], "galera-3,,galera-3"),
+        ([peer_answer(1, "10.0.0.4"), peer_answer(2, "10.0.0.5")], "galera-2,,galera-2"),
+        ([peer_answer(1), peer_answer(2, phase="joining")], "galera-1,"),
     ],
 )
-def test_one_of_those_who_are_free_is_never_asked(shell: Shell, answers: list[str], donors: str) -> None:
+def test_one_free_member_is_kept_as_a_spare(shell: Shell, answers: list[str], donors: str) -> None:
     assert shell.run("donor_list", stdin="".join(answers)) == donors
 
 
 @pytest.mark.parametrize(
-    ("status", "gives", "told"),
+    ("status", "gives", "expected"),
     [
         ("synced yes u", "-", "-"),
         ("synced yes u", "10.0.0.3", "-"),
@@ -159,15 +159,17 @@ def test_one_of_those_who_are_free_is_never_asked(shell: Shell, answers: list[st
         ("donor yes u", "", "nothing"),
     ],
 )
-def test_what_a_member_tells_of_its_transfer(shell: Shell, status: str, gives: str, told: str) -> None:
+def test_a_member_reports_the_transfer_that_it_gives(
+    shell: Shell, status: str, gives: str, expected: str
+) -> None:
     (shell.run_dir / "phase").write_text("joining\n")
     (shell.run_dir / "status").write_text(f"{status}\n")
     if gives:
         (shell.run_dir / "gives").write_text(f"{gives}\n")
-    assert f" gives={told}" in shell.run("own_answer")
+    assert f" gives={expected}" in shell.run("own_answer")
 
 
-#: Looks at a server that Galera takes for a donor, each second where something may be due.
+#: Checks a server that Galera considers a donor, at each second at which something may be due.
 STRANDED = """
 stranded_since=0
 program() { echo fake_client; }
@@ -206,13 +208,13 @@ RESUMED = "WSREP: resuming provider at 12\n"
         ({"status": "joined no u"}, ""),
         ({"log": PAUSED}, ""),
         ({"log": PAUSED + RESUMED + PAUSED}, ""),
-        ({"sql_says": "2 1"}, ""),  # by hand
+        ({"sql_says": "2 1"}, ""),  # desynced manually
         ({"sql_says": "3 0"}, ""),  # it catches up
         ({"others_say": "503"}, ""),
         ({"view": VIEW.partition(",")[2]}, ""),
     ],
 )
-def test_when_a_donor_for_nobody_starts_its_server_again(
+def test_when_a_donor_without_a_joiner_restarts_its_server(
     shell: Shell, differs: dict[str, str], ends: str
 ) -> None:
     case = {"status": "donor yes u", "gives": "-", "log": "", "view": VIEW, "member": "m1"} | differs
@@ -231,17 +233,32 @@ def at(segment: int, answer: str) -> str:
 @pytest.mark.parametrize(
     ("answers", "donors"),
     [
-        ([at(8, says(1)), at(77, says(2)), at(7, says(3))], "galera-3,,galera-3"),
-        ([at(7, says(1)), at(8, says(2))], "galera-1,,galera-1"),
-        ([at(7, says(1)), at(8, says(2)), at(7, says(3))], "galera-1,galera-3,,galera-1"),
+        ([at(8, peer_answer(1)), at(77, peer_answer(2)), at(7, peer_answer(3))], "galera-3,,galera-3"),
+        ([at(7, peer_answer(1)), at(8, peer_answer(2))], "galera-1,,galera-1"),
+        (
+            [at(7, peer_answer(1)), at(8, peer_answer(2)), at(7, peer_answer(3))],
+            "galera-1,galera-3,,galera-1",
+        ),
         # No free member nearby: as in one datacenter.
-        ([at(8, says(1)), at(9, says(2))], "galera-2,,galera-2"),
-        ([says(1), says(2)], "galera-2,,galera-2"),
-        ([at(8, says(1)), at(9, says(2)), at(7, says(3, "nothing"))], "galera-2,,galera-2"),
-        ([at(8, says(1)), at(9, says(2)), at(7, says(3, "10.0.0.9"))], "galera-2,galera-3,,galera-2"),
+        ([at(8, peer_answer(1)), at(9, peer_answer(2))], "galera-2,,galera-2"),
+        ([peer_answer(1), peer_answer(2)], "galera-2,,galera-2"),
+        (
+            [at(8, peer_answer(1)), at(9, peer_answer(2)), at(7, peer_answer(3, "nothing"))],
+            "galera-2,,galera-2",
+        ),
+        (
+            [at(8, peer_answer(1)), at(9, peer_answer(2)), at(7, peer_answer(3, "10.0.0.9"))],
+            "galera-2,galera-3,,galera-2",
+        ),
         # Two joiners could occupy both members.
-        ([at(7, says(1)), at(8, says(2)), at(8, says(3, phase="parked"))], "galera-2,,galera-2"),
-        ([at(8, says(1)), at(7, says(2)), at(8, says(3, phase="parked"))], "galera-2,,galera-2"),
+        (
+            [at(7, peer_answer(1)), at(8, peer_answer(2)), at(8, peer_answer(3, phase="parked"))],
+            "galera-2,,galera-2",
+        ),
+        (
+            [at(8, peer_answer(1)), at(7, peer_answer(2)), at(8, peer_answer(3, phase="parked"))],
+            "galera-2,,galera-2",
+        ),
     ],
 )
 def test_free_members_of_the_same_segment_are_asked(shell: Shell, answers: list[str], donors: str) -> None:
@@ -250,7 +267,7 @@ def test_free_members_of_the_same_segment_are_asked(shell: Shell, answers: list[
 
 def test_a_nearby_member_with_a_newer_server_is_not_asked(shell: Shell) -> None:
     (shell.run_dir / "server").write_text("10.11.14\n")
-    answers = at(7, says(1, line="1108")) + at(8, says(2, line="1011"))
+    answers = at(7, peer_answer(1, line="1108")) + at(8, peer_answer(2, line="1011"))
     assert shell.run("donor_list", stdin=answers, GALERA_SEGMENT="7") == "galera-2"
 
 
@@ -260,17 +277,25 @@ OLD, NEW = "1011", "1108"
 @pytest.mark.parametrize(
     ("own", "answers", "donors"),
     [
-        # An older one is the one left out: the new one is of its kind, and may have less to do.
-        ("11.8.6", [says(1, line=OLD), says(2, line=NEW)], "galera-2,,galera-2"),
-        ("11.8.6", [says(1, line=NEW), says(2, line=OLD), says(3, line=OLD)], "galera-1,galera-3,,galera-1"),
-        ("11.8.6", [says(1, line=OLD), says(2, line=OLD)], "galera-2,,galera-2"),
-        # Nobody takes the data of a newer server, whoever else is gone.
-        ("10.11.14", [says(1, line=NEW), says(2, line=OLD)], "galera-2"),
-        ("10.11.14", [says(1, line=NEW), says(2, line=OLD), says(3, line=OLD)], "galera-3"),
-        ("10.11.14", [says(1, "10.0.0.4", line=OLD), says(2, line=NEW)], "galera-1"),
+        # The older member is the spare: the newer one matches the joiner, and may need no upgrade.
+        ("11.8.6", [peer_answer(1, line=OLD), peer_answer(2, line=NEW)], "galera-2,,galera-2"),
+        (
+            "11.8.6",
+            [peer_answer(1, line=NEW), peer_answer(2, line=OLD), peer_answer(3, line=OLD)],
+            "galera-1,galera-3,,galera-1",
+        ),
+        ("11.8.6", [peer_answer(1, line=OLD), peer_answer(2, line=OLD)], "galera-2,,galera-2"),
+        # A newer server is never a donor, even if all others are gone.
+        ("10.11.14", [peer_answer(1, line=NEW), peer_answer(2, line=OLD)], "galera-2"),
+        (
+            "10.11.14",
+            [peer_answer(1, line=NEW), peer_answer(2, line=OLD), peer_answer(3, line=OLD)],
+            "galera-3",
+        ),
+        ("10.11.14", [peer_answer(1, "10.0.0.4", line=OLD), peer_answer(2, line=NEW)], "galera-1"),
     ],
 )
-def test_in_an_upgrade_who_has_the_same_server_is_asked_first(
+def test_during_an_upgrade_donors_of_the_same_series_are_preferred(
     shell: Shell, own: str, answers: list[str], donors: str
 ) -> None:
     (shell.run_dir / "server").write_text(f"{own}\n")

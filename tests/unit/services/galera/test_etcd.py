@@ -1,4 +1,4 @@
-"""The member's etcd client: what it understands, and that it takes nothing else for an answer."""
+"""The member's etcd client: the responses that it accepts, and that it rejects everything else."""
 
 from collections.abc import Iterator
 
@@ -28,11 +28,11 @@ def client(peers: FakePeers, etcd: FakeEtcd) -> Shell:
 
 def ask(client: Shell, etcd: FakeEtcd, script: str, **more: str) -> str:
     """What the script prints, and `fails` if it fails."""
-    return client.run(f"{SOURCE}{{ {script}; }} || printf fails", **{"GALERA_ETCD": etcd.door, **more})
+    return client.run(f"{SOURCE}{{ {script}; }} || printf fails", **{"GALERA_ETCD": etcd.endpoint, **more})
 
 
 @pytest.mark.parametrize(
-    ("clients", "files", "told"),
+    ("clients", "files", "expected"),
     [
         ("optional", ["tls/etcd.pem"], "cafile=tls/etcd-authority.pem,cert=tls/etcd.pem,key=tls/etcd.pem"),
         ("optional", [], "cafile=tls/etcd-authority.pem,cert=tls/etcd.pem,key=tls/etcd.pem"),
@@ -44,17 +44,17 @@ def ask(client: Shell, etcd: FakeEtcd, script: str, **more: str) -> str:
     ],
     ids=["renewed in place", "not laid yet", "secret"],
 )
-def test_what_it_shows_etcd_follows_from_its_settings(
-    client: Shell, clients: str, files: list[str], told: str
+def test_its_client_certificate_follows_its_settings(
+    client: Shell, clients: str, files: list[str], expected: str
 ) -> None:
-    """A missing file does not have it speak clear text, and one that was left behind does not count."""
+    """A missing file causes no fallback to plain text, and a leftover file is ignored."""
     root = client.peers.root
     (root / "tls").mkdir()
     for name in files:
         (root / name).touch()
     more = {"GALERA_TLS_CLIENTS": clients, "tls_dir": str(root / "tls"), "etcd_authority": "authority"}
-    said = client.run(f"{SOURCE}_etcd_door etcd-1:2379", **more).replace(f"{root}/", "")
-    assert said == f"OPENSSL:etcd-1:2379,connect-timeout=2,verify=1,{told}"
+    output = client.run(f"{SOURCE}_etcd_door etcd-1:2379", **more).replace(f"{root}/", "")
+    assert output == f"OPENSSL:etcd-1:2379,connect-timeout=2,verify=1,{expected}"
 
 
 def test_values_of_a_prefix(client: Shell, etcd: FakeEtcd) -> None:
@@ -63,11 +63,11 @@ def test_values_of_a_prefix(client: Shell, etcd: FakeEtcd) -> None:
     assert ask(client, etcd, "etcd_value /a/c") == "two"
 
 
-def test_nothing_there_is_an_answer(client: Shell, etcd: FakeEtcd) -> None:
+def test_a_missing_key_is_a_valid_response(client: Shell, etcd: FakeEtcd) -> None:
     assert ask(client, etcd, "etcd_value /a/c && printf nothing") == "nothing"
 
 
-def test_a_write_happens_only_if_what_it_compares_holds(client: Shell, etcd: FakeEtcd) -> None:
+def test_a_write_happens_only_if_its_comparisons_hold(client: Shell, etcd: FakeEtcd) -> None:
     create = 'etcd_write "$(absent /k)" "$(put /k "a value")"'
     assert ask(client, etcd, create) == "yes"
     assert ask(client, etcd, create) == "no"
@@ -88,16 +88,16 @@ def test_a_lease_is_granted_kept_and_revoked(client: Shell, etcd: FakeEtcd) -> N
 
 
 def test_the_next_endpoint_is_asked_and_remembered(client: Shell, etcd: FakeEtcd) -> None:
-    doors = f"127.0.0.1:1,{etcd.door}"
-    assert ask(client, etcd, "etcd_grant 10", GALERA_ETCD=doors) in etcd.leases
-    assert (client.run_dir / "etcd_endpoint").read_text().strip() == etcd.door
+    endpoints = f"127.0.0.1:1,{etcd.endpoint}"
+    assert ask(client, etcd, "etcd_grant 10", GALERA_ETCD=endpoints) in etcd.leases
+    assert (client.run_dir / "etcd_endpoint").read_text().strip() == etcd.endpoint
 
 
 def test_no_endpoint_answers(client: Shell, etcd: FakeEtcd) -> None:
     assert ask(client, etcd, "etcd_values /a/", GALERA_ETCD="127.0.0.1:1") == "fails"
 
 
-def test_white_space_between_the_parts_is_none(client: Shell, etcd: FakeEtcd) -> None:
+def test_white_space_between_tokens_is_ignored(client: Shell, etcd: FakeEtcd) -> None:
     etcd.body = '{ "header":{"revision":"7"}, "kvs":[\n' + ITEM.replace(",", ", ") + '],\t"count":"1"}\n'
     assert ask(client, etcd, "etcd_values /a/") == b64("one")
 
@@ -125,38 +125,38 @@ def test_white_space_between_the_parts_is_none(client: Shell, etcd: FakeEtcd) ->
         f'{{{HEAD},"kvs":[' + ",".join([ITEM] * 4000) + '],"count":"4000"}',
     ],
 )
-def test_anything_else_is_no_answer(client: Shell, etcd: FakeEtcd, body: str) -> None:
+def test_any_other_response_is_rejected(client: Shell, etcd: FakeEtcd, body: str) -> None:
     etcd.body = body
-    said = client.run(
+    output = client.run(
         f"""{SOURCE}
         for call in "etcd_values /a/" 'etcd_write "" "$(put /k v)"' "etcd_grant 10" "etcd_keep 7"; do
             eval "$call"; echo "$?"
         done""",
-        GALERA_ETCD=etcd.door,
+        GALERA_ETCD=etcd.endpoint,
     )
-    assert said.split() == ["1", "1", "1", "2"]
+    assert output.split() == ["1", "1", "1", "2"]
 
 
-def test_an_error_is_no_answer_whatever_it_says(client: Shell, etcd: FakeEtcd) -> None:
+def test_an_error_status_is_rejected_whatever_its_body(client: Shell, etcd: FakeEtcd) -> None:
     etcd.body, etcd.status = f'{{{HEAD},"succeeded":true}}', 503
     assert ask(client, etcd, 'etcd_write "" "$(put /k v)"') == "fails"
 
 
-def test_success_is_said_in_so_many_words(client: Shell, etcd: FakeEtcd) -> None:
+def test_a_transaction_succeeds_only_if_etcd_confirms_it(client: Shell, etcd: FakeEtcd) -> None:
     write = 'etcd_write "" "$(put /k v)"'
-    for said, understood in {
+    for output, understood in {
         f'{{{HEAD},"succeeded":true,"responses":[{{"response_put":{{{HEAD}}}}}]}}': "yes",
         f"{{{HEAD}}}": "no",
         f'{{{HEAD},"succeeded":false}}': "no",
         f'{{{HEAD},"succeeded":"true"}}': "fails",
         f'{{{HEAD},"x":"succeeded","succeeded":true}}': "fails",
     }.items():
-        etcd.body = said
-        assert ask(client, etcd, write) == understood, said
+        etcd.body = output
+        assert ask(client, etcd, write) == understood, output
 
 
 @given(body=st.text(alphabet="{}[]\":,=+/aZ09 \n$`\\'-", max_size=200))
 @settings(max_examples=15, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
-def test_noise_is_no_answer(client: Shell, etcd: FakeEtcd, body: str) -> None:
+def test_noise_is_rejected(client: Shell, etcd: FakeEtcd, body: str) -> None:
     etcd.body = body
     assert ask(client, etcd, "etcd_values /a/") == "fails"

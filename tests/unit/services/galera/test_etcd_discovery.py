@@ -1,4 +1,4 @@
-"""How members find one another through etcd, and what etcd lets happen once only."""
+"""Peer discovery through etcd, and the claims that etcd grants only once."""
 
 import json
 from collections.abc import Iterator
@@ -30,11 +30,11 @@ def member(peers: FakePeers, etcd: FakeEtcd) -> Shell:
 
 
 def do(member: Shell, etcd: FakeEtcd, script: str, **more: str) -> str:
-    return member.run(SOURCE + script, **{"GALERA_ETCD": etcd.door, **more})
+    return member.run(SOURCE + script, **{"GALERA_ETCD": etcd.endpoint, **more})
 
 
 def claim(member: Shell, etcd: FakeEtcd, what: str, data: str = "none", uuid: str = "-") -> str:
-    """A registered member, whose lease lives, asks for something."""
+    """Makes a claim as a registered member with a live lease."""
     etcd.leases.add("77")
     (member.run_dir / "lease").write_text("77\n")
     return do(member, etcd, CLAIM.format(claim=what, data=data, uuid=uuid))
@@ -45,9 +45,9 @@ def entry(etcd: FakeEtcd, name: str = "galera-db-1") -> dict[str, object]:
 
 
 class TestRegister:
-    """What a member tells about itself."""
+    """What a member registers about itself."""
 
-    def test_a_parked_member_tells_where_and_how_far_it_is(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_a_parked_member_registers_its_address_and_position(self, member: Shell, etcd: FakeEtcd) -> None:
         do(member, etcd, "register")
         assert entry(etcd) == {
             "member": "galera-db-1",
@@ -58,7 +58,7 @@ class TestRegister:
             "sst_bytes": 0,
         }
 
-    def test_the_entry_goes_with_its_lease(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_the_entry_expires_with_its_lease(self, member: Shell, etcd: FakeEtcd) -> None:
         do(member, etcd, "register")
         lease = etcd.keys[f"{ROOT}/nodes/galera-db-1"][1]
         etcd.expire(lease)
@@ -66,18 +66,18 @@ class TestRegister:
         do(member, etcd, "register")
         assert etcd.keys[f"{ROOT}/nodes/galera-db-1"][1] not in ("", lease)
 
-    def test_a_second_turn_writes_nothing_new(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_an_unchanged_entry_is_not_written_again(self, member: Shell, etcd: FakeEtcd) -> None:
         do(member, etcd, "register; register")
         assert etcd.asked.count("/v3/kv/txn") == 1
         assert len(etcd.leases) == 1
 
-    def test_an_entry_that_somebody_took_away_comes_back(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_a_deleted_entry_comes_back(self, member: Shell, etcd: FakeEtcd) -> None:
         do(member, etcd, "register")
         etcd.keys.clear()
         do(member, etcd, "register")
         assert entry(etcd)["state"] == "parked"
 
-    def test_leaving_takes_the_entry_away(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_stopping_removes_the_entry(self, member: Shell, etcd: FakeEtcd) -> None:
         do(member, etcd, "register; end_discovery")
         assert etcd.keys == {}
 
@@ -91,7 +91,7 @@ class TestRegister:
         do(member, etcd, "set_phase joining; register")
         assert int(str(entry(etcd)["sst_bytes"])) >= 70000
 
-    def test_a_running_member_tells_what_its_server_says(
+    def test_a_running_member_registers_its_servers_state(
         self, peers: FakePeers, member: Shell, etcd: FakeEtcd
     ) -> None:
         peers.program("mariadb", r"printf 'wsrep_local_state_comment\tSynced\nwsrep_last_committed\t77\n'")
@@ -102,7 +102,7 @@ class TestRegister:
 
 
 class TestPeers:
-    """Whose addresses are asked."""
+    """Which addresses are queried."""
 
     def test_registered_and_resolved_without_its_own(
         self, peers: FakePeers, member: Shell, etcd: FakeEtcd
@@ -116,7 +116,7 @@ class TestPeers:
             etcd.keys[f"{ROOT}/nodes/galera-db-{number}"] = (text, "")
         assert do(member, etcd, "register; register; peer_addresses").split() == ["10.0.0.2", "10.0.0.3"]
 
-    def test_hostile_entries_are_nobody(self, peers: FakePeers, member: Shell, etcd: FakeEtcd) -> None:
+    def test_malformed_entries_are_ignored(self, peers: FakePeers, member: Shell, etcd: FakeEtcd) -> None:
         peers.program("getent", "exit 2")
         for number, text in enumerate(
             (
@@ -130,30 +130,30 @@ class TestPeers:
             etcd.keys[f"{ROOT}/nodes/x{number}"] = (text, "")
         assert do(member, etcd, "register; peer_addresses") == ""
 
-    def test_a_silent_etcd_leaves_the_dns(self, peers: FakePeers, member: Shell, etcd: FakeEtcd) -> None:
+    def test_without_etcd_dns_is_still_used(self, peers: FakePeers, member: Shell, etcd: FakeEtcd) -> None:
         peers.program("getent", "printf '10.0.0.3 STREAM\n'")
         do(member, etcd, "register")
         etcd.status = 503
-        said = do(member, etcd, "register; peer_addresses")
-        assert "until it does, this member can join but not bootstrap" in said
-        assert said.splitlines()[-1] == "10.0.0.3"
+        output = do(member, etcd, "register; peer_addresses")
+        assert "until it does, this member can join but not bootstrap" in output
+        assert output.splitlines()[-1] == "10.0.0.3"
 
 
 class TestOnce:
-    """Births and bootstraps, by compare-and-swap."""
+    """Initial and later bootstraps, by compare-and-swap."""
 
-    def test_the_first_birth_is_written_down(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_the_initial_bootstrap_is_recorded(self, member: Shell, etcd: FakeEtcd) -> None:
         assert claim(member, etcd, "claim_birth permit-1") == "granted"
         assert etcd.keys[f"{ROOT}/initialized"] == ("permit-1", "")
         assert etcd.keys[f"{ROOT}/bootstrap"][0].startswith("galera-db-1 ")
         assert etcd.keys[f"{ROOT}/bootstrap"][1] in etcd.leases
 
-    def test_another_permit_bears_no_second_cluster(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_another_permit_creates_no_second_cluster(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/initialized"] = ("permit-1", "")
         assert "with the permit permit-1" in claim(member, etcd, "claim_birth permit-2")
         assert f"{ROOT}/bootstrap" not in etcd.keys
 
-    def test_the_same_permit_goes_on_until_there_is_a_history(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_the_same_permit_may_resume_until_there_is_a_uuid(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/initialized"] = ("permit-1", "")
         assert claim(member, etcd, "claim_birth permit-1") == "granted"
 
@@ -161,13 +161,13 @@ class TestOnce:
         ("data", "uuid", "granted"),
         [("none", "-", False), ("position", UUID_B, False), ("position", UUID_A, True)],
     )
-    def test_a_cluster_with_a_history_is_not_born_again(
+    def test_a_cluster_with_a_uuid_is_not_created_again(
         self, member: Shell, etcd: FakeEtcd, data: str, uuid: str, granted: bool
     ) -> None:
         etcd.keys = {f"{ROOT}/initialized": ("permit-1", ""), f"{ROOT}/uuid": (UUID_A, "")}
-        said = claim(member, etcd, "claim_birth permit-1", data=data, uuid=uuid)
-        assert (said == "granted") == granted
-        assert granted or UUID_A in said
+        output = claim(member, etcd, "claim_birth permit-1", data=data, uuid=uuid)
+        assert (output == "granted") == granted
+        assert granted or UUID_A in output
 
     def test_only_one_bootstraps_at_a_time(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/bootstrap"] = ("galera-db-2 epoch id", "5")
@@ -177,36 +177,36 @@ class TestOnce:
         etcd.expire("5")
         assert claim(member, etcd, f"claim_bootstrap {UUID_A}") == "granted"
 
-    @pytest.mark.parametrize(("born", "granted"), [("", True), (UUID_A, True), (UUID_B, False)])
-    def test_only_the_history_of_the_birth_goes_on(
-        self, member: Shell, etcd: FakeEtcd, born: str, granted: bool
+    @pytest.mark.parametrize(("recorded_uuid", "granted"), [("", True), (UUID_A, True), (UUID_B, False)])
+    def test_only_the_recorded_uuid_may_bootstrap(
+        self, member: Shell, etcd: FakeEtcd, recorded_uuid: str, granted: bool
     ) -> None:
-        if born:
-            etcd.keys[f"{ROOT}/uuid"] = (born, "")
-        said = claim(member, etcd, f"claim_bootstrap {UUID_A}")
-        assert (said == "granted") == granted
-        assert granted or "but this cluster was created with" in said
+        if recorded_uuid:
+            etcd.keys[f"{ROOT}/uuid"] = (recorded_uuid, "")
+        output = claim(member, etcd, f"claim_bootstrap {UUID_A}")
+        assert (output == "granted") == granted
+        assert granted or "but this cluster was created with" in output
 
     @pytest.mark.parametrize("what", [f"claim_bootstrap {UUID_A}", "claim_birth permit-1"])
     @pytest.mark.parametrize("mute", ["/v3/kv/range", "/v3/kv/txn", "/v3/lease/grant"])
-    def test_without_an_answer_nobody_begins(
+    def test_without_etcd_no_member_bootstraps(
         self, member: Shell, etcd: FakeEtcd, what: str, mute: str
     ) -> None:
         etcd.mute.add(mute)
-        said = do(member, etcd, "register; " + CLAIM.format(claim=what, data="none", uuid="-"))
-        assert "granted" not in said
+        output = do(member, etcd, "register; " + CLAIM.format(claim=what, data="none", uuid="-"))
+        assert "granted" not in output
         assert f"{ROOT}/initialized" not in etcd.keys
 
-    def test_without_an_answer_a_primary_is_joined(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_without_etcd_a_primary_is_joined(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.mute.add("/v3/kv/range")
         assert claim(member, etcd, f"claim_join {UUID_A}").endswith("granted")
 
-    @pytest.mark.parametrize(("born", "granted"), [("", True), (UUID_A, True), (UUID_B, False)])
-    def test_only_the_cluster_that_was_born_is_joined(
-        self, member: Shell, etcd: FakeEtcd, born: str, granted: bool
+    @pytest.mark.parametrize(("recorded_uuid", "granted"), [("", True), (UUID_A, True), (UUID_B, False)])
+    def test_only_a_cluster_with_the_recorded_uuid_is_joined(
+        self, member: Shell, etcd: FakeEtcd, recorded_uuid: str, granted: bool
     ) -> None:
-        if born:
-            etcd.keys[f"{ROOT}/uuid"] = (born, "")
+        if recorded_uuid:
+            etcd.keys[f"{ROOT}/uuid"] = (recorded_uuid, "")
         assert (claim(member, etcd, f"claim_join {UUID_A}") == "granted") == granted
 
     def test_a_claim_ends_with_the_bootstrap(self, member: Shell, etcd: FakeEtcd) -> None:
@@ -216,12 +216,12 @@ class TestOnce:
         assert f"{ROOT}/bootstrap" not in etcd.keys
         assert etcd.keys[f"{ROOT}/uuid"][0] == UUID_A
 
-    def test_a_bootstrap_that_came_to_nothing_is_given_up(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_a_failed_bootstrap_releases_its_claim(self, member: Shell, etcd: FakeEtcd) -> None:
         bootstrap = f"set_phase bootstrapping; register; claim_bootstrap {UUID_A}"
         do(member, etcd, f"{bootstrap}; set_phase parked; register")
         assert f"{ROOT}/bootstrap" not in etcd.keys
 
-    def test_the_uuid_of_the_birth_is_never_written_over(self, member: Shell, etcd: FakeEtcd) -> None:
+    def test_the_recorded_uuid_is_never_overwritten(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/uuid"] = (UUID_B, "")
         do(member, etcd, f'set_phase joining; note "$run_dir/status" "synced yes {UUID_A}"; register')
         assert etcd.keys[f"{ROOT}/uuid"][0] == UUID_B

@@ -12,7 +12,7 @@ from tests.unit.services.galera.test_writer import FIRST, SECOND, answer
 @pytest.mark.parametrize(
     ("runner", "wanted", "view", "turn"),
     [
-        # m2 asks itself.
+        # The deciding member is m2.
         ("m2", "-", "m1 m2 m3", "run"),
         ("m2", "m3", "m1 m2 m3", "run"),  # a younger one has to wait
         ("m2", "m1", "m1 m2 m3", "give m1"),
@@ -23,14 +23,14 @@ from tests.unit.services.galera.test_writer import FIRST, SECOND, answer
         ("m3", "m2", "m1 m2 m3", "others"),
         ("-", "-", "m2 m3", "claim 0"),
         ("-", "-", "m1 m2 m3", "claim 2"),
-        ("m1", "-", "m2 m3", "claim 0"),  # whoever ran them is gone
+        ("m1", "-", "m2 m3", "claim 0"),  # the runner is gone
         ("m1", "m1", "m3 m2", "claim 2"),
         ("-", "m2", "m1 m2 m3", "claim 0"),  # m1 leaves, and has named it
         ("m1", "-", "", "others"),
         ("m2", "-", "m1 m3", "others"),  # this one is not in the view
     ],
 )
-def test_whose_turn_it_is(shell: Shell, runner: str, wanted: str, view: str, turn: str) -> None:
+def test_which_member_runs_the_events(shell: Shell, runner: str, wanted: str, view: str, turn: str) -> None:
     assert shell.run(f"events_turn {runner} {wanted} '{view}'; echo \"$turn\"", GALERA_MEMBER="m2") == turn
 
 
@@ -62,7 +62,7 @@ def test_a_server_begins_with_the_scheduler_off_where_it_would_be_on(
     assert (shell.run_dir / "scheduler").read_text() == f"{noted}\n"
 
 
-def test_members_tell_each_other_that_they_know_of_events(shell: Shell) -> None:
+def test_members_advertise_their_support_for_events(shell: Shell) -> None:
     assert answer(shell, "/events").startswith("202 ")
     assert answer(shell, "/events", phase="parked").startswith("202 ")
 
@@ -73,7 +73,7 @@ def test_members_tell_each_other_that_they_know_of_events(shell: Shell) -> None:
         ("", "joining", ""),  # a new member follows the others
         ("ON", "joining", ""),
         ("OFF", "joining", "ON"),  # my.cnf was changed
-        ("ON", "bootstrapping", "ON"),  # a whole cluster starts: what was set by hand is past
+        ("ON", "bootstrapping", "ON"),  # a whole cluster starts, which resets a manual setting
     ],
 )
 def test_the_configuration_counts_when_it_changed_and_when_the_cluster_starts(
@@ -88,15 +88,15 @@ def test_the_configuration_counts_when_it_changed_and_when_the_cluster_starts(
 
 
 def test_perconas_statements_hold_any_name(shell: Shell) -> None:
-    """As bytes, so that neither the shell nor the client's own words come between."""
+    """Names are passed as bytes, so that neither the shell nor the client interprets them."""
     shell.flavor = "percona/flavor"
     statement = "ALTER DEFINER = `a`@`%` EVENT `d`.`x``\\n\n%s$(id) ä` ENABLE"
-    said = shell.run(
+    output = shell.run(
         "ask_server() { answer=$'alter\\t1700000000\\tutf8mb4\\tutf8mb4_general_ci\\t'"
         f"{statement.encode().hex().upper()}$'\\n'; }}; alter_events as-registered"
     )
-    assert f"\n{statement};\n" in said
-    assert "timestamp = 1700000000;" in said
+    assert f"\n{statement};\n" in output
+    assert "timestamp = 1700000000;" in output
 
 
 def test_a_member_that_runs_no_events_leaves_at_once(shell: Shell) -> None:
@@ -104,7 +104,7 @@ def test_a_member_that_runs_no_events_leaves_at_once(shell: Shell) -> None:
 
 
 def test_both_flavors_have_the_same_functions() -> None:
-    """One takes the other's place."""
+    """One flavor's file replaces the other's."""
     root = Path(__file__).parents[4] / "services" / "galera"
     names = [
         subprocess.run(
@@ -119,7 +119,7 @@ def test_both_flavors_have_the_same_functions() -> None:
 
 
 @pytest.mark.parametrize(
-    ("switch", "others_say", "said"),
+    ("switch", "others_say", "output"),
     [
         (
             "ON",
@@ -131,8 +131,8 @@ def test_both_flavors_have_the_same_functions() -> None:
         ("DISABLED", "202", []),
     ],
 )
-def test_events_are_shared_out_once_all_members_know_how(
-    shell: Shell, switch: str, others_say: str, said: list[str]
+def test_events_are_coordinated_once_all_members_support_it(
+    shell: Shell, switch: str, others_say: str, output: list[str]
 ) -> None:
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {SECOND},{FIRST}\n")
     shell.peers.program("mariadb", "echo OFF")
@@ -141,4 +141,4 @@ def test_events_are_shared_out_once_all_members_know_how(
         "follow_register() { echo register; }; ask_server() { echo $1; }; look_after_events",
         GALERA_MEMBER="m1",
     )
-    assert [line[: len(begin)] for line, begin in zip(done.splitlines(), said, strict=True)] == said
+    assert [line[: len(begin)] for line, begin in zip(done.splitlines(), output, strict=True)] == output

@@ -1,4 +1,4 @@
-"""Asking, answering and voting between members, over fake connections."""
+"""The peer protocol and voting, over fake connections."""
 
 import subprocess
 
@@ -28,7 +28,7 @@ def asked(shell: Shell) -> dict[str, dict[str, str]]:
     return answers
 
 
-def test_everybody_is_heard(peers: FakePeers) -> None:
+def test_every_peer_answers(peers: FakePeers) -> None:
     one, _, three_ = three(peers)
     three_.rest(seqno=51, uuid=UUID_A)
     answers = asked(one)
@@ -38,18 +38,18 @@ def test_everybody_is_heard(peers: FakePeers) -> None:
     assert answers["galera-2"]["view"] == VIEW
 
 
-def test_who_is_gone_is_silent(peers: FakePeers) -> None:
+def test_a_dead_peer_gives_no_answer(peers: FakePeers) -> None:
     one, *_ = three(peers)
     peers.cut("10.0.0.2")
     assert set(asked(one)) == {"galera-3"}
 
 
-def test_who_is_slow_is_heard_by_who_waits(peers: FakePeers) -> None:
-    """No answer on a busy machine takes less than the first limit: it grows until one is heard."""
+def test_a_slow_peer_is_reached_with_a_longer_timeout(peers: FakePeers) -> None:
+    """On a busy machine every answer exceeds the first timeout, so it grows until one arrives."""
     one, two, _ = three(peers)
     peers.cut("10.0.0.3")
     (two.run_dir / "phase").write_text("failed\n")
-    # Who answers seals twice: what was asked, and what it says.
+    # The answering peer computes two seals: the request's and its reply's.
     with (peers.root / "peers" / two.address / "environment").open("a") as environment:
         environment.write("export busy=0.6\n")
     peers.program("sha256sum", 'sleep "${busy:-0}"; exec /usr/bin/sha256sum')
@@ -83,17 +83,17 @@ def test_without_the_token_nobody_learns_anything(peers: FakePeers) -> None:
         "\x00\xff",
     ],
 )
-def test_an_unsealed_request_gets_silence(shell: Shell, request_: str) -> None:
+def test_an_unsealed_request_gets_no_reply(shell: Shell, request_: str) -> None:
     assert shell.run("serve_request", stdin=request_ + "\n") == ""
 
 
-def test_a_request_of_another_cluster_gets_silence(shell: Shell) -> None:
+def test_a_request_of_another_cluster_gets_no_reply(shell: Shell) -> None:
     script = 'r="ask other galera-2 e - - n"; seal "request $r"; serve_request <<<"$r $sealed"'
     assert shell.run(script) == ""
     assert shell.run(script.replace("other", "test")).startswith("answer member=galera-1 ")
 
 
-def test_an_old_reply_is_no_answer(peers: FakePeers) -> None:
+def test_a_replayed_reply_is_rejected(peers: FakePeers) -> None:
     one, two, _ = three(peers)
     script = 'r="ask test galera-1 e - - old"; seal "request $r"; serve_request <<<"$r $sealed"'
     reply = two.run(script)
@@ -109,7 +109,7 @@ def test_votes_of_all_are_won_and_shown(peers: FakePeers) -> None:
 
 
 def test_a_slow_disk_does_not_cost_a_vote(peers: FakePeers) -> None:
-    """Who asks for votes has more patience than who asks around."""
+    """A vote request has a longer timeout than a plain query."""
     one, _, _ = three(peers)
     ask = 'ask_peer() { echo "$2: $ask_limit" >&2; }'
     script = f'{ask}; ask_limit=2; {{ _ask_vote "member=galera-2 epoch=2" 1; ask_peer - ask; }} 2>&1'
@@ -124,7 +124,7 @@ def test_a_promised_vote_is_not_given_twice(peers: FakePeers) -> None:
     assert (two.keep / "vote").read_text().startswith("galera-1/")
 
 
-def test_who_does_not_win_all_keeps_none(peers: FakePeers) -> None:
+def test_a_candidate_that_loses_one_vote_releases_all(peers: FakePeers) -> None:
     one, two, three_ = three(peers)
     (three_.keep / "vote").write_text("galera-9/aa/bb\n")
     assert one.run(WIN, VOTERS="galera-2,galera-3") == ""
@@ -133,7 +133,7 @@ def test_who_does_not_win_all_keeps_none(peers: FakePeers) -> None:
 
 
 @pytest.mark.parametrize("phase", ["recovering", "joining", "bootstrapping", "stopping"])
-def test_a_member_that_moves_gives_no_vote(peers: FakePeers, phase: str) -> None:
+def test_a_member_that_is_not_parked_gives_no_vote(peers: FakePeers, phase: str) -> None:
     one, two, _ = three(peers)
     (two.run_dir / "phase").write_text(phase + "\n")
     assert one.run(WIN, VOTERS="galera-2,galera-3") == ""
@@ -150,14 +150,14 @@ def test_a_member_that_moves_gives_no_vote(peers: FakePeers, phase: str) -> None
         (': >"$run_dir/full"', "galera-2 refused its vote: it cannot write"),
     ],
 )
-def test_a_refused_vote_tells_why(peers: FakePeers, make: str, reason: str) -> None:
+def test_a_refused_vote_has_a_reason(peers: FakePeers, make: str, reason: str) -> None:
     one, two, _ = three(peers)
     peers.program("sync", "[[ ! -e $run_dir/full ]]")
     two.run(make)
     assert reason in one.run(WIN + ' || printf "%s" "$vote_refused"', VOTERS="galera-2,galera-3")
 
 
-def test_a_vote_is_for_the_start_that_was_heard(peers: FakePeers) -> None:
+def test_a_vote_is_bound_to_the_voters_epoch(peers: FakePeers) -> None:
     one, two, _ = three(peers)
     script = WIN.replace("win_votes", f'printf "ffffffffffffffff\\n" >"{two.run_dir}/epoch"; win_votes')
     assert one.run(script, VOTERS="galera-2,galera-3") == ""
@@ -218,12 +218,12 @@ def test_a_promise_given_again_in_the_meantime_stays(peers: FakePeers) -> None:
 
 
 def stepping_down(shell: Shell, answers: list[Answer], alone: int, absent: str = "") -> str:
-    """What galera-1, without quorum since so many seconds, does about that."""
+    """What galera-1 does after that many seconds without quorum."""
     me = Answer(
         member="galera-1", phase="nonprimary", data="unknown", view=tuple(VIEW.split(",")), view_seqno=10
     )
     lines = [one.line() for one in (me, *answers)]
-    # A server that runs names the history it is in.
+    # A running server reports its cluster UUID.
     lines = [line.replace("data=unknown uuid=-", f"data=unknown uuid={UUID_A}") for line in lines]
     table = "\n".join(["self galera-1", f"absent {absent}", *lines]) + "\n"
     return shell.run(f"stepping_down {alone}", stdin=table)
@@ -246,7 +246,7 @@ def stepping_down(shell: Shell, answers: list[Answer], alone: int, absent: str =
         ({2: "joining", 3: "parked"}, 100, "no"),
     ],
 )
-def test_when_a_member_without_quorum_gives_up_its_server(
+def test_when_a_member_without_quorum_stops_its_server(
     shell: Shell, others: dict[int, str], alone: int, answer: str
 ) -> None:
     runs = {"nonprimary", "primary", "recovering", "failed"}
@@ -263,13 +263,13 @@ def test_an_absent_member_is_not_waited_for(shell: Shell) -> None:
     assert stepping_down(shell, [parked], 3, absent="galera-3").startswith("yes")
 
 
-def test_a_newer_view_decides_who_counts_for_one_without_quorum(shell: Shell) -> None:
-    """The others went on without it, and without the third; then they stopped."""
+def test_a_newer_view_decides_whom_a_member_without_quorum_waits_for(shell: Shell) -> None:
+    """The others continued without it and without the third member; then they stopped."""
     later = Answer(member="galera-2", seqno=90, view=("galera-2",), view_seqno=80)
     assert stepping_down(shell, [later], 3).startswith("yes")
 
 
-def test_an_answer_never_mixes_two_starts(shell: Shell) -> None:
+def test_an_answer_never_mixes_two_epochs(shell: Shell) -> None:
     shell.rest(seqno=50, uuid=UUID_A)
     assert " seqno=50 " in shell.run("own_answer")
     (shell.run_dir / "epoch").write_text("ffffffffffffffff\n")
@@ -278,7 +278,7 @@ def test_an_answer_never_mixes_two_starts(shell: Shell) -> None:
     assert "seqno=50" not in answer
 
 
-def test_a_running_member_does_not_show_where_it_once_started(shell: Shell) -> None:
+def test_a_running_member_does_not_report_its_start_position(shell: Shell) -> None:
     shell.rest(seqno=50, uuid=UUID_A)
     (shell.run_dir / "phase").write_text("joining\n")
     (shell.run_dir / "status").write_text(f"synced yes {UUID_A}\n")
@@ -286,7 +286,7 @@ def test_a_running_member_does_not_show_where_it_once_started(shell: Shell) -> N
 
 
 def test_the_answering_side_waits_for_its_own_answer(peers: FakePeers) -> None:
-    """A peer closes its side as soon as it has asked; socat on its own would end half a second later."""
+    """A peer half-closes right after its request; by default socat would exit half a second later."""
     shell = peers.member("galera-1", "10.0.0.1")
     peers.program("socat", 'printf "%s\\n" "$@" >>"$run_dir/listened"; kill "$PPID"')
     shell.run("exec 2>/dev/null; (keep_listening 4569 answer) || true")

@@ -1,4 +1,4 @@
-"""What a member remembers of where its history was bootstrapped again."""
+"""A member's lineage: the points at which its cluster was bootstrapped again."""
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -12,12 +12,12 @@ KEPT = 24
 
 @pytest.fixture(autouse=True)
 def client(peers: FakePeers) -> None:
-    """A member that becomes Primary asks its server for time zones, beside what is looked at here."""
+    """A fake client: a member that becomes Primary also queries its server for time zones."""
     peers.program("mariadb", "exit 0")
 
 
 def bootstraps(shell: Shell, *seqnos: int) -> list[str]:
-    """The lineage after bootstraps at these positions, each with a first view behind it."""
+    """The lineage after bootstraps at these positions, each followed by a first view."""
     script = f"""
         for seqno in {" ".join(map(str, seqnos))}; do
             extend_lineage {UUID_A} $seqno
@@ -42,7 +42,7 @@ def test_the_oldest_and_the_newest_are_kept(shell: Shell) -> None:
 
 
 def test_a_point_that_the_data_never_reached_is_forgotten(shell: Shell) -> None:
-    """It was to join a Primary that had been bootstrapped at 12, and did not."""
+    """The member was about to join a Primary component that had been bootstrapped at 12, and did not."""
     (shell.keep / "lineage").write_text("7/aa,12/bb\n")
     assert [point.partition("/")[0] for point in bootstraps(shell, 10)] == ["7", "10"]
 
@@ -52,7 +52,7 @@ def own(shell: Shell, phase: str, seqno: int) -> str:
 
 
 def test_bootstraps_that_never_got_a_view_leave_nothing(shell: Shell) -> None:
-    """A server that does not start is tried again and again, and must not push out what others remember."""
+    """A server that fails to start is retried often, which must not push out points that peers have."""
     (shell.keep / "lineage").write_text("7/aa,9/bb\n")
     (shell.keep / "view").write_text(f"{UUID_A} 11 galera-1,galera-2\n")
     lineage = shell.run(f"for n in 1 2 3 4 5; do extend_lineage {UUID_A} 12; done; noted $keep_dir/lineage")
@@ -73,14 +73,14 @@ def test_bootstraps_that_never_got_a_view_leave_nothing(shell: Shell) -> None:
         ("", 12),
     ],
 )
-def test_whatever_may_have_been_seen_is_kept(shell: Shell, view: str, seqno: int) -> None:
+def test_a_point_that_a_peer_may_have_seen_is_kept(shell: Shell, view: str, seqno: int) -> None:
     (shell.keep / "view").write_text(f"{UUID_A} 11 galera-1,galera-2\n")
     shell.run(f"extend_lineage {UUID_A} 12")
     (shell.keep / "view").write_text(view)
     assert own(shell, "parked", seqno).startswith("12/")
 
 
-def test_peers_are_told_the_lineage_that_counts(shell: Shell) -> None:
+def test_peers_get_the_effective_lineage(shell: Shell) -> None:
     shell.rest(seqno=12, uuid=UUID_A, view="galera-1,galera-2", view_seqno=11)
     shell.run(f"extend_lineage {UUID_A} 12")
     assert " lineage=- " in shell.run("own_answer")
@@ -112,15 +112,15 @@ def test_a_joiner_learns_the_last_point_it_missed(
     assert shell.run('noted "$keep_dir/lineage"') == learnt
 
 
-def test_only_a_primary_of_this_history_teaches(shell: Shell) -> None:
+def test_a_lineage_is_learnt_only_from_a_primary_with_the_same_uuid(shell: Shell) -> None:
     (shell.keep / "lineage").write_text("5/aa\n")
     answers = f"{PRIMARY}5/aa,12/bb\n".replace("primary", "parked") + f"{PRIMARY}5/aa,12/bb\n"
     shell.run(f"learn_lineage {UUID_B}", stdin=answers)
     assert shell.run('noted "$keep_dir/lineage"') == "5/aa"
 
 
-def test_who_gave_a_vote_meanwhile_does_not_join(peers: FakePeers) -> None:
-    """Its answers are older than the vote; who got it may bootstrap by now."""
+def test_a_member_that_has_voted_meanwhile_does_not_join(peers: FakePeers) -> None:
+    """Its answers predate the vote, whose candidate may be bootstrapping by now."""
     shell = peers.member("galera-1", "10.0.0.1")
     grant = "grant_vote galera-2 ee aa $(noted $run_dir/epoch); "
     refused = shell.run(f"seen=$(promised); {grant} vote_to_join $seen || printf ' stays'; phase")
@@ -134,12 +134,9 @@ lives = st.lists(st.integers(0, 3), min_size=1, max_size=130)
 
 @settings(max_examples=15, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(steps=lives, away=st.integers(0, 129))
-def test_who_was_away_is_never_taken_to_be_beyond_what_it_left(
-    shell: Shell, steps: list[int], away: int
-) -> None:
-    """A member leaves after some bootstraps, at their last position. Its data is a part of what goes on:
-    nobody may say that it holds more, unless the points that would tell are left out.
-    """
+def test_a_member_that_was_away_never_counts_as_diverged(shell: Shell, steps: list[int], away: int) -> None:
+    """A member leaves after some bootstraps, at their last position, so its data is a prefix of the history.
+    It must not count as diverged, unless the deciding points have been omitted."""
     script = "lineage=- seqno=0 left=- at=0 n=0\n"
     for number, step in enumerate(steps):
         script += f"seqno=$((seqno + {step})); lineage=$(lineage_with $lineage $seqno {number + 1:x}a)\n"
@@ -195,17 +192,17 @@ def test_a_component_learns_the_point_of_its_promotion(
     [("galera-1,galera-2", "5/aa,12/bb"), ("galera-2,galera-3", "5/aa"), ("galera-2", "5/aa")],
     ids=["its Primary", "another component", "promoted alone"],
 )
-def test_who_becomes_primary_learns_of_its_own_component_only(
+def test_a_new_primary_member_learns_only_from_its_own_component(
     peers: FakePeers, view: str, learnt: str
 ) -> None:
-    """Two thawed members that are Primary once more hear the promoted one: its point is not theirs."""
+    """Two resumed members are Primary again and reach the promoted one, whose point is not theirs."""
     own = primary(peers, 1, "5/aa")
     primary(peers, 2, "5/aa,12/bb", view=view)
     own.run("renew_tables() { :; }; action=join taught=-1; watch_change primary")
     assert own.run('noted "$keep_dir/lineage"') == learnt
 
 
-def test_who_is_too_slow_to_teach_is_asked_again_now_and_then(peers: FakePeers) -> None:
+def test_a_slow_peer_is_asked_for_its_lineage_again_periodically(peers: FakePeers) -> None:
     own = primary(peers, 1, "5/aa")
     primary(peers, 2, "5/aa,12/bb")
     asked = own.run("""
@@ -241,17 +238,22 @@ BEYOND = "5/aa,12/bb"
         (BEYOND, "", "5/aa", False),  # it was galera-1 that had lost the quorum
         (BEYOND, 'note "$run_dir/lost" 11', "5/aa", False),  # long ago
         ("5/aa,13/bb", 'note "$run_dir/lost" 13', "5/aa", False),  # from where this member stands
-        ("5/aa,12/bb", 'note "$run_dir/lost" 13', "5/aa,12/bb", False),  # which it had learnt from its mate
+        (
+            "5/aa,12/bb",
+            'note "$run_dir/lost" 13',
+            "5/aa,12/bb",
+            False,
+        ),  # learnt from its peer
         (BEYOND, 'note "$run_dir/lost" 13', None, False),  # it may have been there, and not have learnt of it
     ],
 )
-def test_who_was_left_behind_and_merges_again_settles(
+def test_a_member_that_was_left_behind_and_merges_again_stops_its_server(
     peers: FakePeers, theirs: str, lost: str, mate: str | None, stops: bool
 ) -> None:
     own = primary(peers, 2, "5/aa", view="galera-2,galera-3")
     primary(peers, 1, theirs, view_seqno=20)
     if mate is not None:
         primary(peers, 3, mate, view="galera-2,galera-3")
-    said = own.run(MERGED.replace("LOST", lost).replace("UUID", UUID_A))
-    assert ("left" in said.splitlines()) == stops
+    output = own.run(MERGED.replace("LOST", lost).replace("UUID", UUID_A))
+    assert ("left" in output.splitlines()) == stops
     assert own.run('noted "$keep_dir/lineage"') == ("5/aa" if stops else theirs)

@@ -1,4 +1,4 @@
-"""Members that ask each other although the DNS has lost their names."""
+"""Members that reach each other although DNS has lost their names."""
 
 import os
 import time
@@ -9,7 +9,7 @@ from tests.unit.services.galera.test_exchange import asked, three
 
 
 def acquainted(peers: FakePeers) -> list[Shell]:
-    """Three members that have heard each other, and then lost the DNS."""
+    """Three members that have reached each other, and then lost DNS."""
     members = three(peers)
     for member in members[:2]:
         asked(member)
@@ -25,7 +25,7 @@ def moved(peers: FakePeers, member: Shell, address: str) -> Shell:
     return again
 
 
-def test_whoever_asked_or_answered_is_found_again(peers: FakePeers) -> None:
+def test_a_peer_is_remembered_as_client_or_server(peers: FakePeers) -> None:
     one, _, only_answered = acquainted(peers)
     assert set(asked(one)) == {"galera-2", "galera-3"}
     assert set(asked(only_answered)) == {"galera-1", "galera-2"}
@@ -49,7 +49,7 @@ def test_a_remembered_address_counts_for_whoever_answers_there(peers: FakePeers)
     assert set(asked(one)) == {"galera-3"}
 
 
-def test_an_asker_without_the_token_is_not_remembered(peers: FakePeers) -> None:
+def test_a_client_without_the_token_is_not_remembered(peers: FakePeers) -> None:
     one, two, _ = three(peers)
     (one.run_dir / "exchange_token").write_text("another\n")
     asked(one)

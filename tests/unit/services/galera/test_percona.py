@@ -1,6 +1,6 @@
-"""The parts of a member that are Percona XtraDB Cluster's own: its command lines, its paths, its words.
+"""The parts of a member that are specific to Percona XtraDB Cluster: command lines, paths and log lines.
 
-The lines of its log are as its servers print them (PXC-3475 for the position, the forum's logs for the rest).
+The log lines are as its servers print them (PXC-3475 for the position, the forum's logs for the rest).
 """
 
 from collections.abc import Iterator
@@ -27,7 +27,7 @@ View:
 =================================================
 """
 
-# Stands in for the server: it keeps its command line, and writes what it is told into the log it is named.
+# A fake server, which records its command line and writes a given text into its log file.
 MYSQLD = """
 printf '%s\\n' "$@" >>'{run}/mysqld.args'; printf -- '--\\n' >>'{run}/mysqld.args'
 for word; do
@@ -45,7 +45,7 @@ case " $* " in
 esac
 """
 
-# The client reaches no server that has not written down its process yet, as in the image.
+# As in the image, the client cannot connect until the server has written its pid file.
 MYSQL = "[[ -s '{run}/newborn/mysqld.pid' ]] || exit 1\n"
 
 
@@ -69,7 +69,7 @@ def percona(peers: FakePeers) -> Iterator[Shell]:
 
 
 def client(shell: Shell, body: str) -> None:
-    """What the image's client does with a server that runs."""
+    """Defines what the fake client does while the server runs."""
     shell.peers.program("mysql", MYSQL.format(run=shell.run_dir) + body)
 
 
@@ -91,7 +91,7 @@ class TestConfiguration:
         )
         return (shell.run_dir / "my.cnf").read_text().splitlines()
 
-    def test_what_the_product_owns_comes_after_the_users(self, percona: Shell) -> None:
+    def test_our_options_follow_the_users(self, percona: Shell) -> None:
         conf = percona.run_dir / "conf.d"
         conf.mkdir()
         lines = self.lines(percona)
@@ -112,7 +112,7 @@ class TestConfiguration:
         ):
             assert lines.index(owned) > user
 
-    def test_nothing_of_mariadb_is_in_it(self, percona: Shell) -> None:
+    def test_no_mariadb_option_is_set(self, percona: Shell) -> None:
         """mysqld ends at start when it meets an option that it does not know."""
         names = {line.partition("=")[0] for line in self.lines(percona)}
         assert not names & {
@@ -120,7 +120,7 @@ class TestConfiguration:
             *("aria_pagecache_buffer_size", "[client-server]", "[mariadbd]"),
         }
 
-    def test_an_sst_leaves_the_members_notes_alone(self, percona: Shell) -> None:
+    def test_an_sst_leaves_the_members_state_files_alone(self, percona: Shell) -> None:
         pattern = next(line for line in self.lines(percona) if line.startswith("cpat=")).partition("=")[2]
         for name in (
             "ibdata1",
@@ -142,7 +142,7 @@ class TestConfiguration:
 
 
 class TestPosition:
-    def test_it_is_read_from_the_servers_own_log(self, percona: Shell) -> None:
+    def test_the_position_is_read_from_the_servers_own_log(self, percona: Shell) -> None:
         with_data(percona, grastate(UUID_A, -1))
         says(percona, f"{STAMP} [WSREP] Recovered position: {UUID_A}:1234")
         assert percona.run(FIND) == f"position {UUID_A} 1234 0"
@@ -152,12 +152,12 @@ class TestPosition:
         assert "--log-error-verbosity=3" in call
         assert not {"--wsrep-on=ON", "--disable-log-error"} & set(call), "these are MariaDB's"
 
-    def test_an_older_runs_log_says_nothing(self, percona: Shell) -> None:
+    def test_the_log_of_an_earlier_run_is_ignored(self, percona: Shell) -> None:
         with_data(percona, grastate(UUID_A, -1))
         (percona.run_dir / "recovery.err").write_text(f"{STAMP} [WSREP] Recovered position: {UUID_A}:9\n")
         assert percona.run(FIND).startswith("unknown")
 
-    def test_data_of_a_birth_has_none_yet(self, percona: Shell) -> None:
+    def test_newly_created_data_has_no_position_yet(self, percona: Shell) -> None:
         with_data(percona)
         (percona.data / "galera-swarm-birth").write_text("permit-1\n")
         says(percona, f"{STAMP} [WSREP] Recovered position: {NULL}:-1")
@@ -198,11 +198,11 @@ class TestBirth:
         assert "CREATE USER galera_swarm_monitor@'127.0.0.1' IDENTIFIED BY 'm';" in sql
         assert not {"unix_socket", "global_priv", "BINLOG MONITOR"} & set(sql.split()), "these are MariaDB's"
 
-    def test_a_statement_that_fails_fails_the_birth(self, percona: Shell) -> None:
+    def test_a_failed_statement_fails_the_initial_bootstrap(self, percona: Shell) -> None:
         client(percona, '[[ " $* " == *" -e "* ]] || { cat >/dev/null; exit 1; }')
         assert percona.run('mkdir "$data_dir/new"; install_data "$data_dir/new"; echo "$?"') == "1"
 
-    def test_accounts_are_renewed_by_a_server_that_refuses_nobody(self, percona: Shell) -> None:
+    def test_accounts_are_renewed_without_grant_tables(self, percona: Shell) -> None:
         client(percona, f"cat >>'{percona.run_dir}/sql'")
         (percona.keep / "birth").mkdir()
         (percona.keep / "birth" / "accounts").write_text("shop 10.%\n")
@@ -238,7 +238,7 @@ class TestWhatTheLogSays:
             (f"{STAMP} [Galera] Shifting CLOSED -> OPEN (TO: 0)", "no"),
         ],
     )
-    def test_a_primary_that_was_met(self, percona: Shell, line: str, met: str) -> None:
+    def test_reaching_a_primary_component_is_detected(self, percona: Shell, line: str, met: str) -> None:
         percona.log.write_text(f"{line}\n")
         assert percona.run("met_primary && printf yes || printf no") == met
 
@@ -254,7 +254,7 @@ class TestWithoutTheProgramsOfOtherImages:
         assert percona.run("as_mysql printf '%s' there") == "there"
 
     def test_a_lock_without_flock(self, percona: Shell) -> None:
-        """By socat, which is what this image has; here it only has to be asked in the right way."""
+        """This image has only socat; the test checks just its arguments."""
         percona.peers.program("socat", f"printf '%s ' \"$@\" >>'{percona.run_dir}/socat.args'")
         script = 'command() { [[ $2 != flock ]] && builtin command "$@"; }; take_lock 9; take_lock 8 now'
         percona.run(script)
@@ -263,7 +263,7 @@ class TestWithoutTheProgramsOfOtherImages:
 
 
 class TestHealth:
-    def test_a_load_balancer_is_told_by_mysql(self, percona: Shell) -> None:
+    def test_the_health_check_uses_the_mysql_client(self, percona: Shell) -> None:
         for name, text in (("phase", "joining"), ("status", "synced yes u"), ("was_primary", "yes")):
             (percona.run_dir / name).write_text(f"{text}\n")
         lines = "wsrep_cluster_status\\tPrimary\\nwsrep_ready\\tON\\nwsrep_local_state\\t4\\n"
@@ -272,7 +272,7 @@ class TestHealth:
 
 
 class TestSessionsThatAreEnded:
-    # A session of the client: two idle sessions at the first look, one of which is gone by itself.
+    # A fake client session: two idle sessions at the first poll, one of which closes by itself.
     CLIENT = """
 look=0
 while IFS= read -r line; do
@@ -284,7 +284,7 @@ while IFS= read -r line; do
 done
 """
 
-    def test_idle_ones_are_ended_until_none_is_left(self, percona: Shell) -> None:
+    def test_idle_sessions_are_closed_until_none_is_left(self, percona: Shell) -> None:
         percona.peers.program("mysql", self.CLIENT.format(run=percona.run_dir))
         assert percona.run("end_idle login %:% 5 100") == "0"
         sql = (percona.run_dir / "sql").read_text()
@@ -292,6 +292,6 @@ done
         assert "p.time_ms >= 100 AND t.trx_id IS NULL" in sql
         assert "NOT ATOMIC" not in sql, "MySQL has no such block"
 
-    def test_a_server_that_does_not_answer_is_told_as_such(self, percona: Shell) -> None:
+    def test_a_server_that_does_not_answer_is_reported(self, percona: Shell) -> None:
         percona.peers.program("mysql", "cat >/dev/null")
         assert percona.run("end_idle login %:% 0 100 2>/dev/null") == ""

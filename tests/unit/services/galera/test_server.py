@@ -51,7 +51,7 @@ def test_our_address_is_the_one_peers_can_reach(
     assert shell.run(body) == address
 
 
-def test_what_the_product_owns_comes_last(shell: Shell) -> None:
+def test_our_options_come_last(shell: Shell) -> None:
     conf = shell.run_dir / "conf.d"
     conf.mkdir()
     shell.run(
@@ -71,7 +71,7 @@ def test_what_the_product_owns_comes_last(shell: Shell) -> None:
 
 
 def test_each_key_for_the_server_sets_an_option(shell: Shell) -> None:
-    """Its value in the table of tried keys is not the default. A user's option never loses without a word."""
+    """Each key's test value differs from the default. A user's option is never overridden silently."""
     tried = sizing.environment(StackConfig.model_validate({"database": REACHING["database"]}))
     plain = dict.fromkeys(tried, "7")
     conf = shell.run_dir / "conf.d"
@@ -119,7 +119,7 @@ def test_logs_outside_the_volume_are_kept_in_it(shell: Shell, option: str, there
 
 
 def test_an_sst_clears_the_data_and_nothing_else(shell: Shell) -> None:
-    """By the pattern as find reads it. lost+found is root's: to clear it would fail every SST."""
+    """Checks the pattern as find reads it. lost+found is root's, so clearing it would fail every SST."""
     data = {"ibdata1", "mysql", "storm"}
     kept = {"lost+found", "galera.cache", "grastate.dat", "a.err", ".sst", "sst-xb-tmpdir"}
     for name in data | kept:
@@ -160,7 +160,7 @@ def test_passwords_are_quoted_for_sql_and_for_clients(shell: Shell) -> None:
         ([], (1, "no answer")),
     ],
 )
-def test_what_a_load_balancer_is_told(shell: Shell, lines: list[str], expected: tuple[int, str]) -> None:
+def test_the_health_check_response(shell: Shell, lines: list[str], expected: tuple[int, str]) -> None:
     (shell.run_dir / "phase").write_text("joining\n")
     (shell.run_dir / "status").write_text("synced yes u\n")
     text = "\n".join(lines)
@@ -172,7 +172,7 @@ def test_what_a_load_balancer_is_told(shell: Shell, lines: list[str], expected: 
     assert expected[1] in body
 
 
-def test_what_a_process_has_started_is_found_down_to_the_last(shell: Shell) -> None:
+def test_all_descendants_of_a_process_are_found(shell: Shell) -> None:
     script = """
 (sleep 30 & (sleep 30 & echo $! >"$run_dir/last"; wait) & wait) & first=$!
 sleep 30 & other=$!

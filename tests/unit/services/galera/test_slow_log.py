@@ -14,6 +14,6 @@ def test_a_server_that_missed_the_flush_is_asked_until_it_has_reopened_the_log(s
         turns=0; keep_slow_log; cat "$keep_dir/slow-log.1" "$run_dir/asked"
         """
     )
-    said, *rest = done.splitlines()
-    assert "Cannot reopen the slow log" in said
+    output, *rest = done.splitlines()
+    assert "Cannot reopen the slow log" in output
     assert rest == ["large", "mysql", "root", "mysql", "root", "mysql"]

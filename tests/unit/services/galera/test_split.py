@@ -1,4 +1,4 @@
-"""Two components of one history that are Primary side by side: who notices, and who gives way."""
+"""Split brain: which of two Primary components notices it, and which one stops."""
 
 import pytest
 
@@ -13,37 +13,37 @@ LEFT_TOO = primary("g3", view=TWO, lineage="7/aa")
 
 
 def judged(shell: Shell, me: str, *answers: Answer) -> str:
-    """The word of member ME on what these say."""
+    """The judgement of member `me`, given these answers."""
     table = "\n".join([f"self {me}", "absent ", *(answer.line() for answer in answers)])
     return shell.run("judge_split", stdin=table + "\n")
 
 
-def test_who_was_left_behind_by_a_promotion_gives_way(shell: Shell) -> None:
-    said = judged(shell, "g2", PROMOTED, LEFT, LEFT_TOO)
-    assert said == "behind g1 continued as Primary without this component from seqno 15"
+def test_the_side_that_a_promotion_left_behind_stops(shell: Shell) -> None:
+    output = judged(shell, "g2", PROMOTED, LEFT, LEFT_TOO)
+    assert output == "behind g1 continued as Primary without this component from seqno 15"
     assert judged(shell, "g3", PROMOTED, LEFT_TOO).startswith("behind ")
 
 
-def test_who_was_promoted_stays(shell: Shell) -> None:
-    said = judged(shell, "g1", PROMOTED, LEFT, LEFT_TOO)
-    assert said.startswith("ahead g2,g3 is also Primary")
-    assert "seqno 15" in said
+def test_the_promoted_side_stays(shell: Shell) -> None:
+    output = judged(shell, "g1", PROMOTED, LEFT, LEFT_TOO)
+    assert output.startswith("ahead g2,g3 is also Primary")
+    assert "seqno 15" in output
 
 
 @pytest.mark.parametrize(
     ("mine", "theirs"), [("7/aa,15/bb", "7/aa,14/cc"), ("7/aa", "7/aa"), ("-", "-"), ("15/bb", "7/aa")]
 )
-def test_where_nobody_knows_who_was_promoted_nobody_gives_way(shell: Shell, mine: str, theirs: str) -> None:
-    said = judged(shell, "g2", PROMOTED.but(lineage=theirs), LEFT.but(lineage=mine))
-    assert said.startswith("torn g1 ")
+def test_neither_side_stops_if_the_promoted_one_is_unknown(shell: Shell, mine: str, theirs: str) -> None:
+    output = judged(shell, "g2", PROMOTED.but(lineage=theirs), LEFT.but(lineage=mine))
+    assert output.startswith("torn g1 ")
 
 
 @pytest.mark.parametrize(
     "other",
     [
-        PROMOTED.but(view=("g1", "g2", "g3")),  # has not noticed yet that we have left, or come
+        PROMOTED.but(view=("g1", "g2", "g3")),  # has not yet noticed that we left or joined
         PROMOTED.but(view=("g1", "g3")),
-        PROMOTED.but(view=("g4",)),  # its note is of another time
+        PROMOTED.but(view=("g4",)),  # its recorded view is stale
         PROMOTED.but(view=()),
         PROMOTED.but(uuid=UUID_B, view_uuid=UUID_B),
         PROMOTED.but(view_uuid=UUID_B),
@@ -55,7 +55,7 @@ def test_no_other_component_of_this_history_is_primary(shell: Shell, other: Answ
     assert judged(shell, "g2", other, LEFT, LEFT_TOO) == ""
 
 
-def test_who_has_not_learnt_of_its_own_promotion_goes_by_its_mates(shell: Shell) -> None:
+def test_a_member_that_missed_its_own_promotion_uses_its_peers_lineage(shell: Shell) -> None:
     ours = ("g1", "g2")
     mate = PROMOTED.but(view=ours, lineage="7/aa,9/cc,15/bb")
     unlearnt = primary("g2", view=ours, lineage="7/aa")
@@ -75,11 +75,11 @@ def test_one_that_was_promoted_twice_outlives_the_rest(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize("mine", [LEFT.but(view=()), LEFT.but(view=("g3",)), LEFT.but(phase="joining")])
-def test_who_is_not_sure_of_its_own_view_judges_nobody(shell: Shell, mine: Answer) -> None:
+def test_a_member_with_a_doubtful_view_makes_no_judgement(shell: Shell, mine: Answer) -> None:
     assert judged(shell, "g2", PROMOTED, mine) == ""
 
 
-#: Looks one after another; what each of them comes to is told.
+#: Consecutive checks, each of which prints its result.
 LOOKS = """
 split="" split_told=""
 leave_to_vote() {{ echo left; exit; }}
@@ -104,7 +104,7 @@ def looks(shell: Shell, *words: str, peers: str = "10.0.0.1 10.0.0.3", phases: s
     return shell.run(script).splitlines()
 
 
-def test_twice_the_same_before_a_server_is_stopped(shell: Shell) -> None:
+def test_a_server_is_stopped_only_after_two_equal_results(shell: Shell) -> None:
     left = [
         "galera-swarm: split brain: g1 went on [v1 split-brain]",
         "galera-swarm: Stopping the server to compare positions",
@@ -117,20 +117,20 @@ def test_twice_the_same_before_a_server_is_stopped(shell: Shell) -> None:
     assert looks(shell, BEHIND, BEHIND, phases="primary nonprimary") == []
 
 
-def test_one_that_nobody_can_judge_says_so_and_stays(shell: Shell) -> None:
-    said = "galera-swarm: split brain: g1 Primary too [v1 split-brain]"
-    assert looks(shell, TORN, TORN, TORN) == [said]
-    assert looks(shell, TORN, TORN, "", TORN, TORN) == [said, said], "another one, later"
+def test_an_undecidable_split_is_reported_and_both_sides_stay(shell: Shell) -> None:
+    output = "galera-swarm: split brain: g1 Primary too [v1 split-brain]"
+    assert looks(shell, TORN, TORN, TORN) == [output]
+    assert looks(shell, TORN, TORN, "", TORN, TORN) == [output, output], "another one, later"
 
 
-def test_nobody_is_asked_while_all_peers_are_in_the_view(shell: Shell) -> None:
+def test_no_peer_is_queried_while_all_are_in_the_view(shell: Shell) -> None:
     assert looks(shell, BEHIND, BEHIND, peers="10.0.0.3") == []
     assert (shell.run_dir / "asked_count").read_text() == ""
     assert looks(shell, BEHIND, "") == []
     assert (shell.run_dir / "asked_count").read_text() == "asked\nasked\n"
 
 
-def test_who_is_outside_goes_by_one_view_even_if_that_changes_meanwhile(shell: Shell) -> None:
+def test_peers_outside_are_judged_by_one_view_even_if_it_changes_meanwhile(shell: Shell) -> None:
     alone, both = (",".join(f"{UUID_B}/g{n}/10.0.0.{n}:0" for n in range(1, last)) for last in (2, 3))
     (shell.run_dir / "view_now").write_text(f"{UUID_B} {alone}\n")
     meanwhile = f"everybody() {{ echo 10.0.0.2; }}; view_now() {{ printf %s '{both}'; }}; "
@@ -147,10 +147,10 @@ def test_who_is_outside_goes_by_one_view_even_if_that_changes_meanwhile(shell: S
     ],
     ids=["all are there", "one is away for a while", "one came and went", "one comes into sight"],
 )
-def test_who_misses_nobody_looks_for_peers_less_often(
+def test_a_member_that_misses_no_peer_looks_less_often(
     shell: Shell, sizes: str, outside: str, looked: str
 ) -> None:
-    said = shell.run(
+    output = shell.run(
         f"""split="" look=0; exec 3>&1; ask_all() {{ :; }}; judge_split() {{ cat >/dev/null; }}
         by_seniority() {{ :; }}
         everybody() {{ echo "$look" >&3; ((look == 1)) || for one in {outside}; do echo "$one"; done; }}
@@ -160,4 +160,4 @@ def test_who_misses_nobody_looks_for_peers_less_often(
             consider_split primary
         done"""
     )
-    assert said.split() == looked.split()
+    assert output.split() == looked.split()

@@ -42,7 +42,7 @@ def member(shell: Shell) -> Shell:
 
 
 def examined(member: Shell, samples: str, flow: str, *others: str, **more: str) -> str:
-    """What is done at which sample. A peer without words is in the view and does not answer."""
+    """The action taken at each sample. A peer with an empty answer is in the view but unreachable."""
     view = ",".join(["galera-1", *(f"p{n}" for n in range(len(others)))])
     (member.keep / "view").write_text(f"{UUID_A} 5 {view}{more.get('has_left', '')}\n")
     lines = (
@@ -72,7 +72,7 @@ RESTART = "2: 404 stalled, 7: 503 stalled, 7: kill"
         (FULL, "pausing", [AHEAD, AHEAD, AHEAD, ""], "2: 503 disk-full, 2: kill"),
     ],
 )
-def test_a_stalled_member_goes_step_by_step(
+def test_a_stall_escalates_step_by_step(
     member: Shell, samples: str, flow: str, others: list[str], done: str
 ) -> None:
     assert examined(member, samples, flow, *others) == done
@@ -149,11 +149,11 @@ def test_the_cause_of_a_restart_is_kept(member: Shell) -> None:
 
 @pytest.mark.parametrize("path", ["/", "/writer"])
 @pytest.mark.parametrize("status", ["200", "404", "503"])
-def test_load_balancers_are_told(shell: Shell, path: str, status: str) -> None:
+def test_load_balancers_see_the_stall(shell: Shell, path: str, status: str) -> None:
     assert answer(shell, path, writer="", stalled=f"{status} disk-full").startswith(status)
 
 
-def test_peers_are_told(member: Shell) -> None:
+def test_peers_see_the_stall(member: Shell) -> None:
     (member.run_dir / "progress").write_text(f"{time.time_ns() // 1000 + 10**8} 10 pausing 3\nrest\n")
     (member.run_dir / "stalled").write_text("503 disk-full\n")
     assert member.run("own_answer").endswith(" applied=10 flow=pausing stalled=disk-full")
@@ -173,12 +173,12 @@ def test_peers_are_told(member: Shell) -> None:
 )
 def test_polls_start_no_process_without_a_suspicion(member: Shell, polls: str, examinations: int) -> None:
     (member.run_dir / "in_step").write_text("3\n")
-    said = member.run(
+    output = member.run(
         f"examine_stall() {{ echo examines; }}; for poll in {polls}; do declare -A is=(); "
         "[[ $poll == -* ]] || is=([wsrep_last_committed]=${poll%:*} [wsrep_received]=${poll#*:}); "
         "note_progress; wait; ((${#is[@]} == 0)) || echo left; done"
     )
-    assert said.split() == ["examines"] * examinations
+    assert output.split() == ["examines"] * examinations
 
 
 APPLIER = "2\tsystem user\t\tNULL\tSleep\t9\t{}\tNULL\t0.000"
@@ -205,7 +205,7 @@ Pair = tuple[str, str]
         ("Waiting for table metadata lock", "/* x */ ALTER TABLE t", WAITS, BURNS, IDLE_DISK, "works"),
     ],
 )
-def test_work_is_told_from_waiting(
+def test_work_is_distinguished_from_waiting(
     member: Shell, state: str, statement: str, applier: Pair, client: Pair, disk: Pair, verdict: str
 ) -> None:
     """A thread is STATE NANOSECONDS SWITCHES in each of two samples, the disk COMPLETED IN_FLIGHT."""
@@ -278,8 +278,8 @@ def test_a_member_joins_on_a_full_disk_only_to_replace_its_data(
 
 
 def test_a_member_that_stalls_again_and_again_waits_longer_each_time(shell: Shell) -> None:
-    said = shell.run(
+    output = shell.run(
         "unset SECONDS; SECONDS=5 data=none; for s in 0 9 39 69 129 249 489 1100; do ((SECONDS += s));"
         ': >"$run_dir/left_stalled"; count_stall; may_join; echo "$?:$((joins_from - SECONDS))"; done'
     )
-    assert said.split() == ["0:0", "1:30", "1:60", "1:120", "1:240", "1:480", "1:480", "0:0"]
+    assert output.split() == ["0:0", "1:30", "1:60", "1:120", "1:240", "1:480", "1:480", "0:0"]

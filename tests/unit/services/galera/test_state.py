@@ -1,4 +1,4 @@
-"""What a member believes about its own volume."""
+"""How a member classifies the data in its volume."""
 
 import pytest
 
@@ -47,7 +47,7 @@ def test_a_clean_stop_needs_no_recovery(shell: Shell) -> None:
 @pytest.mark.parametrize(
     "saved", [grastate(UUID_A, -1), "", "garbage", grastate(UUID_A, "x"), grastate("nonsense", 5), None]
 )
-def test_after_a_crash_the_data_tells(shell: Shell, saved: str | None) -> None:
+def test_after_a_crash_the_position_is_recovered_from_the_data(shell: Shell, saved: str | None) -> None:
     with_data(shell, saved)
     recovers(shell, "noise", position(UUID_A, 41), position(UUID_A, "42,0-1-2"))
     assert shell.run(FIND).split()[:3] == ["position", UUID_A, "42"]
@@ -59,7 +59,7 @@ def test_null_data_claims_to_be_safe(shell: Shell) -> None:
     assert shell.run(FIND) == "null - - 1"
 
 
-def test_an_aborted_sst_is_null_whatever_else_lies_there(shell: Shell) -> None:
+def test_an_aborted_sst_is_null_whatever_else_is_there(shell: Shell) -> None:
     with_data(shell, grastate(UUID_A, 42))
     (shell.data / "sst_in_progress").touch()
     assert shell.run(FIND).startswith("null - -")
@@ -82,21 +82,21 @@ def test_files_that_are_no_database_are_not_overlooked(shell: Shell) -> None:
     assert shell.run(FIND).startswith("foreign - -")
 
 
-def test_newborn_data_that_was_never_bootstrapped(shell: Shell) -> None:
+def test_new_data_that_was_never_bootstrapped(shell: Shell) -> None:
     with_data(shell)
     (shell.data / "galera-swarm-birth").write_text("permit-1\n")
     recovers(shell, position(NULL, -1))
     assert shell.run(FIND).startswith("none - -")
 
 
-def test_newborn_data_that_crashed_before_its_first_write(shell: Shell) -> None:
+def test_new_data_that_crashed_before_its_first_write(shell: Shell) -> None:
     with_data(shell, grastate(UUID_A, -1))
     (shell.data / "galera-swarm-birth").write_text("permit-1\n")
     recovers(shell, position(NULL, -1))
     assert shell.run(FIND).split()[:3] == ["position", UUID_A, "0"]
 
 
-def test_two_histories_in_one_volume(shell: Shell) -> None:
+def test_two_uuids_in_one_volume(shell: Shell) -> None:
     with_data(shell, grastate(UUID_A, -1))
     recovers(shell, position(UUID_B, 42))
     assert shell.run(FIND + '; printf "|%s" "$why"').startswith("unknown - - 0|")
@@ -114,6 +114,6 @@ def test_a_written_state_is_read_back(shell: Shell) -> None:
     assert shell.run(FIND) == f"position {UUID_A} 42 1"
 
 
-def test_a_recovery_that_was_killed_again_and_again_is_soon_tried_again(shell: Shell) -> None:
-    said = shell.run('for tries in {1..8}; do recovery_delay "$tries"; echo; done')
-    assert said.split() == ["1", "2", "4", "8", "16", "30", "30", "30"]
+def test_a_repeatedly_killed_recovery_is_retried_soon(shell: Shell) -> None:
+    output = shell.run('for tries in {1..8}; do recovery_delay "$tries"; echo; done')
+    assert output.split() == ["1", "2", "4", "8", "16", "30", "30", "30"]

@@ -1,4 +1,4 @@
-"""Which member tells `make status` of tables that differ."""
+"""Which member reports the tables that may differ to `status`."""
 
 import subprocess
 
@@ -13,7 +13,7 @@ from tests.unit.services.galera.test_writer import FIRST, SECOND
     ("member", "status", "tells"),
     [("m3", "synced yes u", True), ("m1", "synced yes u", False), ("m3", "synced no u", False)],
 )
-def test_the_oldest_member_of_a_primary_component_tells(
+def test_the_oldest_member_of_a_primary_component_reports(
     shell: Shell, member: str, status: str, tells: bool
 ) -> None:
     for name, text in {"phase": "joining", "status": status, "was_primary": "yes"}.items():

@@ -1,4 +1,4 @@
-"""The member's copy of its certificate, and when it takes another one."""
+"""The member's copy of its certificate, and when it is reloaded."""
 
 import os
 
@@ -7,16 +7,14 @@ import pytest
 from tests.unit.services.galera.shell import Shell
 
 
-def test_without_tls_nothing_is_said_of_it(shell: Shell) -> None:
+def test_without_tls_no_option_is_set(shell: Shell) -> None:
     assert (
         shell.run("tls_options; await_certificates; renew_certificates; ls $run_dir/tls 2>&1 | wc -l") == "1"
     )
 
 
 @pytest.mark.parametrize(("seconds", "flushes"), [(0, 0), (60, 1), (-60, 1)])
-def test_another_certificate_is_taken_up_whatever_the_clock_says(
-    shell: Shell, seconds: int, flushes: int
-) -> None:
+def test_a_new_certificate_is_loaded_whatever_its_timestamp(shell: Shell, seconds: int, flushes: int) -> None:
     laid = shell.peers.root / "laid"
     laid.mkdir()
     certificate = laid / "clients.pem"
@@ -35,8 +33,8 @@ def test_another_certificate_is_taken_up_whatever_the_clock_says(
 
 
 @pytest.mark.parametrize("renewed", [True, False], ids=["renewed", "lost"])
-def test_a_server_starts_with_what_was_laid_while_its_member_waited(shell: Shell, *, renewed: bool) -> None:
-    """Of a file that is lost by then it keeps its copy: all is decided, and others count on it."""
+def test_a_server_starts_with_files_written_while_its_member_waited(shell: Shell, *, renewed: bool) -> None:
+    """If a file is lost by then, the copy is used: the decision is made, and peers rely on it."""
     laid = shell.peers.root / "laid"
     laid.mkdir()
     names = ("clients.pem", "members.pem", "members-authority.pem")
@@ -51,7 +49,7 @@ def test_a_server_starts_with_what_was_laid_while_its_member_waited(shell: Shell
     assert (shell.run_dir / "shown").read_text() == ("two" if renewed else "one") * len(names)
 
 
-def test_what_the_server_refuses_is_tried_again(shell: Shell) -> None:
+def test_a_failed_reload_is_retried(shell: Shell) -> None:
     laid = shell.peers.root / "laid"
     laid.mkdir()
     (laid / "clients.pem").write_text("one")
@@ -60,8 +58,8 @@ def test_what_the_server_refuses_is_tried_again(shell: Shell) -> None:
     script = (
         "await_certificates; touch -d tomorrow $tls_dir/clients.pem; renew_certificates; renew_certificates"
     )
-    said = shell.run(script, GALERA_TLS_CLIENTS="optional", tls_dir=str(laid))
-    assert said.count("Cannot load the new certificates yet: not now") == 2
+    output = shell.run(script, GALERA_TLS_CLIENTS="optional", tls_dir=str(laid))
+    assert output.count("Cannot load the new certificates yet: not now") == 2
 
 
 @pytest.mark.parametrize(
@@ -74,10 +72,10 @@ def test_what_the_server_refuses_is_tried_again(shell: Shell) -> None:
         ({"clients": "required\n", "demanded": ""}, "", "OFF"),
     ],
 )
-def test_clients_without_tls_are_refused_once_both_say_so(
+def test_clients_without_tls_are_refused_once_both_files_agree(
     shell: Shell, files: dict[str, str], clients: str, demand: str
 ) -> None:
-    """The settings come before the stack's own clients are changed, and the other file after them."""
+    """The settings are written before the stack's own clients change, and the other file afterwards."""
     laid = shell.peers.root / "laid"
     laid.mkdir()
     for name, text in files.items():
@@ -85,10 +83,10 @@ def test_clients_without_tls_are_refused_once_both_say_so(
     asked = shell.peers.root / "asked"
     shell.peers.program("mariadb", f'printf "%s\\n" "${{@: -1}}" >>{asked}')
     (shell.peers.root / "secrets" / "galera_root_password").write_text("r\n")
-    said = shell.run("demand_tls; demand_tls", GALERA_TLS_CLIENTS=clients, tls_dir=str(laid))
+    output = shell.run("demand_tls; demand_tls", GALERA_TLS_CLIENTS=clients, tls_dir=str(laid))
     wanted = "SET GLOBAL require_secure_transport = ON\n" if demand == "ON" else ""
     assert (asked.read_text() if asked.exists() else "") == wanted
-    assert said.count("Refusing clients without TLS") == bool(wanted)
+    assert output.count("Refusing clients without TLS") == bool(wanted)
 
 
 @pytest.mark.parametrize(
@@ -99,11 +97,11 @@ def test_clients_without_tls_are_refused_once_both_say_so(
         ("required", ["socket.ssl=yes"]),
     ],
 )
-def test_what_galera_is_told(shell: Shell, mode: str, options: list[str]) -> None:
-    said = shell.run("members_tls_options", GALERA_TLS_MEMBERS=mode).split(";")
-    assert set(options) <= set(said)
-    assert ("socket.dynamic=yes" in said) is ("socket.dynamic=yes" in options)
-    assert bool("".join(said)) is bool(options)
+def test_the_tls_options_of_galera(shell: Shell, mode: str, options: list[str]) -> None:
+    output = shell.run("members_tls_options", GALERA_TLS_MEMBERS=mode).split(";")
+    assert set(options) <= set(output)
+    assert ("socket.dynamic=yes" in output) is ("socket.dynamic=yes" in options)
+    assert bool("".join(output)) is bool(options)
 
 
 @pytest.mark.parametrize(
@@ -118,13 +116,13 @@ def test_what_galera_is_told(shell: Shell, mode: str, options: list[str]) -> Non
         ("donor", "required", "t:word", True),
     ],
 )
-def test_the_joiner_says_whether_a_transfer_is_encrypted(
+def test_the_joiner_decides_whether_a_transfer_is_encrypted(
     shell: Shell, role: str, mode: str, asked: str, *, is_encrypted: bool
 ) -> None:
     shell.peers.program("wsrep_sst_mariabackup", 'echo "$*"; [[ $* == *joiner* ]] || cat')
     script = f'"$program_dir/wsrep_sst_galera_swarm" --role {role} --address 10.0.0.2'
-    told = f"sst_user=mysql\nsst_password=\nsst_remote_user={asked.partition(':')[0]}\n"
-    for stdin, environment in (("", asked), (told, "")):
+    expected = f"sst_user=mysql\nsst_password=\nsst_remote_user={asked.partition(':')[0]}\n"
+    for stdin, environment in (("", asked), (expected, "")):
         more = {"GALERA_TLS_MEMBERS": mode, "WSREP_SST_OPT_REMOTE_AUTH": environment}
         given = shell.run(script, stdin=stdin, **more)
         assert ("--defaults-group-suffix -tls" in given) is is_encrypted
@@ -132,16 +130,16 @@ def test_the_joiner_says_whether_a_transfer_is_encrypted(
         assert role == "joiner" or stdin.strip() in given, "its own script wants to hear it, too"
 
 
-def test_who_has_no_tls_sends_nothing_to_a_joiner_that_wants_it(shell: Shell) -> None:
+def test_a_donor_without_tls_refuses_a_joiner_that_requires_it(shell: Shell) -> None:
     shell.peers.program("wsrep_sst_mariabackup", "echo sends")
     script = '"$program_dir/wsrep_sst_galera_swarm" --role donor 2>&1; echo "status $?"'
-    said = shell.run(script, stdin="sst_remote_user=t\n", GALERA_TLS_MEMBERS="")
-    assert "this member has no TLS" in said
-    assert "status 22" in said
-    assert "sends" not in said
+    output = shell.run(script, stdin="sst_remote_user=t\n", GALERA_TLS_MEMBERS="")
+    assert "this member has no TLS" in output
+    assert "status 22" in output
+    assert "sends" not in output
 
 
-def test_a_copy_ends_where_a_key_is_missing(shell: Shell) -> None:
-    """With ssl-mode alone MariaDB's script for copies would go on in clear text before 10.11.19."""
+def test_an_sst_fails_if_a_key_is_missing(shell: Shell) -> None:
+    """With ssl-mode alone, MariaDB's SST script would fall back to plain text before 10.11.19."""
     assert "encrypt=3" in shell.run("transfer_tls_options", GALERA_TLS_MEMBERS="required").splitlines()
     assert shell.run("transfer_tls_options", GALERA_TLS_MEMBERS="") == ""

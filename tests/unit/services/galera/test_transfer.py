@@ -1,4 +1,4 @@
-"""The directory an SST is received in: what a killed one left in it, and how far one is told to be."""
+"""The directory that receives an SST: the leftovers of a killed one, and progress reports."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from tests.unit.services.galera.shell import Shell
 FLAVORS = pytest.mark.parametrize(
     ("flavor", "received"), [("flavor", ".sst"), ("percona/flavor", "sst-xb-tmpdir")]
 )
-# Stands in for the server: it keeps what lay in the volume when it was started.
+# A fake server, which records the volume's content at its start.
 SERVER = "ls -A '{data}' >'{run}/found'"
 START = 'node_address=10.0.0.1 view_floor=-1; {start} && wait; printf "%s " "$?" "${{server_pid:-none}}"'
 JOIN = "start_server 10.0.0.2 - --wsrep-sst-donor=galera-2,"
@@ -43,34 +43,37 @@ def test_what_a_server_finds_of_a_killed_sst(shell: Shell, flavor: str, start: s
     assert found == left | {"ibdata1", ".galera-swarm"}
 
 
-def test_no_server_is_started_beside_what_cannot_be_removed(shell: Shell) -> None:
+def test_no_server_starts_if_leftovers_cannot_be_removed(shell: Shell) -> None:
     interrupted(shell, "percona/flavor")
     shell.peers.program("rm", '[[ $* != *sst-xb-tmpdir* ]] && exec /bin/rm "$@"')
-    said = shell.run(START.format(start=JOIN)).splitlines()
-    assert said == ["galera-swarm: Cannot remove the files of an interrupted SST from the volume", "1 none "]
+    output = shell.run(START.format(start=JOIN)).splitlines()
+    assert output == [
+        "galera-swarm: Cannot remove the files of an interrupted SST from the volume",
+        "1 none ",
+    ]
     assert not (shell.run_dir / "found").exists()
 
 
 @FLAVORS
-def test_how_far_an_sst_is(shell: Shell, flavor: str, received: str) -> None:
+def test_sst_progress_is_reported(shell: Shell, flavor: str, received: str) -> None:
     shell.flavor = flavor
     (shell.data / received).mkdir()
     (shell.data / received / "ibdata1").write_bytes(b"x" * 700_000)
-    said = shell.run("tell_transfer")
-    assert said.startswith("galera-swarm: SST: ")
-    assert 683 <= int(said.split()[2]) < 1000, said
+    output = shell.run("tell_transfer")
+    assert output.startswith("galera-swarm: SST: ")
+    assert 683 <= int(output.split()[2]) < 1000, output
 
 
 @FLAVORS
-def test_nothing_is_told_without_one(shell: Shell, flavor: str, received: str) -> None:
+def test_no_progress_is_reported_without_an_sst(shell: Shell, flavor: str, received: str) -> None:
     shell.flavor = flavor
     for other in LEFT - {received}:
         (shell.data / other).mkdir()
     assert shell.run("tell_transfer") == ""
 
 
-def test_the_number_of_a_killed_ssts_process_is_forgotten(shell: Shell) -> None:
-    """Another process of the new container may have it, and the image's script would wait for its end."""
+def test_the_pid_file_of_a_killed_sst_is_removed(shell: Shell) -> None:
+    """Another process in the new container may have that PID, and the image's script would wait for it."""
     interrupted(shell, "flavor")
     number = shell.data / "wsrep_sst.pid"
     number.write_text("1\n")

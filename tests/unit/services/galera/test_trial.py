@@ -1,4 +1,4 @@
-"""How the line of an option file is found that a server refuses, and what is told of the server's log."""
+"""Finding the line of an option file that a server rejects, and the errors in the server's log."""
 
 import subprocess
 
@@ -8,8 +8,8 @@ from tests.unit.services.galera.shell import Shell
 
 STAMP = "2026-12-18 17:51:35 0"
 
-# In the place of a server that is started with some lines of the user's file. A fault has the line with which
-# it comes, the line with which it goes, and what is said then.
+# A fake server that starts with a prefix of the user's file. Each fault has the line that causes it, the line
+# that cures it, and its message.
 SERVER = """
 starts() {
     local comes goes said
@@ -20,8 +20,8 @@ starts() {
 """
 
 
-def told(shell: Shell, script: str, *log: str) -> list[str]:
-    """What a script says that has the functions of the trial, and a log on its stdin."""
+def output_of(shell: Shell, script: str, *log: str) -> list[str]:
+    """The output of a script that has the functions of `trial`, with a log on its stdin."""
     done = subprocess.run(
         ["bash", "-c", f'. "$program_dir/trial"; {script}'],
         input="".join(f"{line}\n" for line in log),
@@ -45,17 +45,17 @@ def told(shell: Shell, script: str, *log: str) -> list[str]:
         (9, ["5|999|unknown variable 'a=1'"], 5),
         (9, ["9|999|unknown variable 'a=1'"], 9),
         (500, ["377|999|Illegal or unknown default time zone 'Mars/Crater'"], 377),
-        # Two that are alike: the first one. Its own words are what is told.
+        # Of two similar faults, the first is reported, with its own message.
         (9, ["3|999|unknown variable 'a=1'", "7|999|unknown variable 'b=2'"], 3),
         # A certificate whose key comes in a later line is no fault of the whole file.
         (9, ["3|4|no key", "8|999|unknown variable 'a=1'"], 8),
         (9, ["7|8|no key", "2|999|unknown variable 'a=1'"], 2),
     ],
 )
-def test_the_line_that_is_why(shell: Shell, lines: int, faults: list[str], refused: int) -> None:
+def test_the_offending_line(shell: Shell, lines: int, faults: list[str], refused: int) -> None:
     (shell.run_dir / "faults").write_text("".join(f"{fault}\n" for fault in faults))
     script = f"{SERVER} starts {lines} || kind=$(kind_of_error); first_refused {lines}"
-    assert told(shell, script) == [str(refused)]
+    assert output_of(shell, script) == [str(refused)]
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_the_line_that_is_why(shell: Shell, lines: int, faults: list[str], refus
             ],
             ["InnoDB: Invalid page size=7168."],
         ),
-        # What the server does not call an error, though it ends.
+        # A fatal condition that the server does not log as an error.
         (
             [
                 f"{STAMP} [Note] Starting MariaDB 10.11.19",
@@ -99,7 +99,7 @@ def test_the_line_that_is_why(shell: Shell, lines: int, faults: list[str], refus
             [f"{STAMP} [Warning] Failed to normalize the argument for --secure-file-priv."],
             ["Failed to normalize the argument for --secure-file-priv."],
         ),
-        # MySQL has a code and the part of the server between.
+        # MySQL adds a code and a subsystem.
         (
             [
                 "2024-03-28T01:03:00.697760Z 0 [ERROR] [MY-000067] [Server] unknown variable 'a=1'.",
@@ -109,19 +109,19 @@ def test_the_line_that_is_why(shell: Shell, lines: int, faults: list[str], refus
         ),
     ],
 )
-def test_what_is_told_of_a_log(shell: Shell, log: list[str], words: list[str]) -> None:
-    assert told(shell, "errors 1", *log) == words
+def test_the_errors_of_a_log(shell: Shell, log: list[str], words: list[str]) -> None:
+    assert output_of(shell, "errors 1", *log) == words
 
 
-def test_a_server_that_starts_has_complained_of_errors_only(shell: Shell) -> None:
+def test_of_a_server_that_starts_only_errors_are_reported(shell: Shell) -> None:
     warning, note = f"{STAMP} [Warning] a", f"{STAMP} [Note] b"
     error = "Could not use /x/slow.log for logging (error 2)."
-    assert told(shell, "errors 0", warning, f"{STAMP} [ERROR] {error}", note) == [error]
-    assert told(shell, "errors 0", warning, note) == []
+    assert output_of(shell, "errors 0", warning, f"{STAMP} [ERROR] {error}", note) == [error]
+    assert output_of(shell, "errors 0", warning, note) == []
 
 
 @pytest.mark.parametrize(
-    ("said", "is_none"),
+    ("output", "is_none"),
     [
         ("did not start within 180 s", True),
         ("InnoDB: preallocating 4398046511104 bytes for file ./ib_logfile101 failed with error 28", True),
@@ -131,5 +131,5 @@ def test_a_server_that_starts_has_complained_of_errors_only(shell: Shell) -> Non
         ("unknown variable 'error=28'", False),
     ],
 )
-def test_no_room_and_no_time_are_no_refusal(shell: Shell, said: str, is_none: bool) -> None:
-    assert told(shell, 'grep -cE "$no_verdict" || :', said) == [str(int(is_none))]
+def test_a_full_disk_or_a_timeout_is_no_rejection(shell: Shell, output: str, is_none: bool) -> None:
+    assert output_of(shell, 'grep -cE "$no_verdict" || :', output) == [str(int(is_none))]

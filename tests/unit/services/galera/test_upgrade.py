@@ -1,4 +1,4 @@
-"""Whether the server's own tables fit it, by their files; and which data an image may serve."""
+"""Whether the system tables match the server, by their files; and which data an image may open."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from tests.unit.services.galera.shell import Shell
 
 
 def has_tables(shell: Shell, version: int, *, unfinished: bool = False) -> None:
-    """A .frm has the version of the server that made it in the four bytes from the 52nd on."""
+    """A .frm file has the version of the server that created it in the four bytes from offset 51."""
     (shell.data / "mysql").mkdir(exist_ok=True)
     text = b"\xfe\x01" + bytes(49) + version.to_bytes(4, "little") + bytes(9)
     (shell.data / "mysql" / "global_priv.frm").write_bytes(text)
@@ -25,7 +25,7 @@ def has_tables(shell: Shell, version: int, *, unfinished: bool = False) -> None:
         ("11.8.9", 110809, True, "behind"),
     ],
 )
-def test_tables_fit_servers_of_their_line(
+def test_tables_fit_servers_of_their_release_series(
     shell: Shell, server: str, tables: int, unfinished: bool, word: str
 ) -> None:
     (shell.run_dir / "server").write_text(f"{server}\n")
@@ -33,7 +33,7 @@ def test_tables_fit_servers_of_their_line(
     assert shell.run('see_tables; cat "$run_dir/tables"') == word
 
 
-def test_the_swarm_goes_on_once_they_fit(shell: Shell) -> None:
+def test_the_member_becomes_healthy_once_they_fit(shell: Shell) -> None:
     script = 'note_synced; ls "$run_dir" | grep -c once_synced'
     (shell.run_dir / "tables").write_text("behind\n")
     assert shell.run(f"{script} || :") == "0"
@@ -41,8 +41,8 @@ def test_the_swarm_goes_on_once_they_fit(shell: Shell) -> None:
     assert shell.run(script) == "1"
 
 
-def test_a_failure_is_told_with_the_number_of_its_tries(shell: Shell) -> None:
-    """So that who waits for the member knows an old one from a new one."""
+def test_a_failure_is_reported_with_the_number_of_its_tries(shell: Shell) -> None:
+    """The number lets a rolling upgrade distinguish an old failure from a new one."""
     script = """
         server_pid=$$ pauses=0
         upgrade_tables() { failure=$'ERROR 1114\\nis full'; return 1; }
@@ -51,12 +51,12 @@ def test_a_failure_is_told_with_the_number_of_its_tries(shell: Shell) -> None:
         renew_tables
     """
     (shell.run_dir / "tables").write_text("behind\n")
-    told = [f"failed {tries} ERROR 1114; is full" for tries in (3, 4)]
-    assert shell.run(script).splitlines() == ["behind", "behind", *told]
+    expected = [f"failed {tries} ERROR 1114; is full" for tries in (3, 4)]
+    assert shell.run(script).splitlines() == ["behind", "behind", *expected]
 
 
-def test_who_becomes_primary_once_more_does_not_upgrade_beside_itself(shell: Shell) -> None:
-    """As a donor does that has given a transfer in the midst of it."""
+def test_a_member_that_becomes_primary_again_starts_no_concurrent_upgrade(shell: Shell) -> None:
+    """That happens to a donor that gives a transfer during its upgrade."""
     (shell.run_dir / "tables").write_text("behind\n")
     script = """
         server_pid=$$ action=bootstrap
@@ -66,8 +66,8 @@ def test_who_becomes_primary_once_more_does_not_upgrade_beside_itself(shell: She
         watch_change primary
         wait
     """
-    said = shell.run(script).splitlines()
-    assert [line for line in said if line in ("begins", "ends")] == ["begins", "ends"]
+    output = shell.run(script).splitlines()
+    assert [line for line in output if line in ("begins", "ends")] == ["begins", "ends"]
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_who_becomes_primary_once_more_does_not_upgrade_beside_itself(shell: She
         ("", "11.8.9", False),
     ],
 )
-def test_an_older_server_does_not_even_look_at_newer_data(
+def test_an_older_server_does_not_open_newer_data(
     shell: Shell, image: str, served_by: str, is_newer: bool
 ) -> None:
     (shell.run_dir / "server").write_text(f"{image}\n")

@@ -1,4 +1,4 @@
-"""What notify writes down of a view, and what it never lets get lost."""
+"""How notify records a view, and what it must never lose."""
 
 import subprocess
 
@@ -60,7 +60,7 @@ def recorded(shell: Shell) -> str:
     return file.read_text().strip() if file.exists() else ""
 
 
-def test_a_view_is_written_down(shell: Shell) -> None:
+def test_a_view_is_recorded(shell: Shell) -> None:
     logged(shell, view("galera-1", 1))
     notify(shell, "galera-1")
     assert recorded(shell) == f"{UUID_A} 1 galera-1"
@@ -86,7 +86,7 @@ def test_the_view_an_sst_brings(shell: Shell) -> None:
         view("galera-1,galera-2,galera-3", 9),
     ],
 )
-def test_a_view_that_the_log_does_not_show_has_no_known_place(shell: Shell, text: str) -> None:
+def test_a_view_that_the_log_does_not_show_has_no_known_seqno(shell: Shell, text: str) -> None:
     logged(shell, text)
     notify(shell, "galera-1,galera-2")
     assert recorded(shell) == f"{UUID_A} -1 galera-1,galera-2"
@@ -100,7 +100,7 @@ def test_a_view_that_the_log_does_not_show_has_no_known_place(shell: Shell, text
         ("galera-1", {"uuid": "00000000-0000-0000-0000-000000000000"}),
     ],
 )
-def test_what_is_no_primary_view_of_ours_changes_nothing(
+def test_a_view_that_is_not_primary_or_not_ours_changes_nothing(
     shell: Shell, names: str, more: dict[str, str]
 ) -> None:
     logged(shell, view("galera-1,galera-2", 5))
@@ -118,8 +118,8 @@ def test_history_replayed_by_an_ist_does_not_replace_the_present(shell: Shell) -
     assert recorded(shell) == f"{UUID_A} 20 galera-1,galera-2,galera-3"
 
 
-def test_a_joiner_writes_down_nothing_older_than_what_the_primary_shows(shell: Shell) -> None:
-    """An IST replays first what this member missed, views in which it once was among them."""
+def test_a_joiner_records_nothing_older_than_the_primarys_view(shell: Shell) -> None:
+    """An IST first replays what this member missed, including old views that contain it."""
     (shell.keep / "view").write_text(f"{UUID_A} 20 galera-1,galera-2\n")
     (shell.run_dir / "newest_view").write_text("31\n")
     logged(shell, view("galera-1", 18))
@@ -142,7 +142,7 @@ def test_the_newest_view_a_primary_shows(shell: Shell, seqnos: list[str], newest
     assert shell.run("newest_primary_view", stdin="\n".join(lines) + "\n") == newest
 
 
-def test_a_view_without_a_history_keeps_the_history(shell: Shell) -> None:
+def test_a_view_without_a_uuid_keeps_the_uuid(shell: Shell) -> None:
     notify(shell, "galera-1")
     notify(shell, "galera-1", status="connected", primary="no", uuid="00000000-0000-0000-0000-000000000000")
     assert shell.run('noted "$run_dir/status"') == f"connected no {UUID_A}"
@@ -163,7 +163,7 @@ def test_a_view_that_cannot_be_written_is_forgotten_rather_than_left_stale(shell
     assert recorded(shell) == ""
 
 
-#: Primary views one after another, each a history and a seqno. Between two of them were transactions.
+#: Consecutive Primary views, each a UUID and a seqno. A gap between seqnos means transactions.
 @pytest.mark.parametrize(
     ("seen", "position", "first"),
     [
@@ -180,14 +180,14 @@ def test_a_view_that_cannot_be_written_is_forgotten_rather_than_left_stale(shell
         ([(UUID_A, 9), (UUID_A, -1), (UUID_A, 10)], (UUID_A, 10), "10"),
     ],
 )
-def test_since_when_there_were_only_views(
+def test_the_start_of_the_last_run_of_views(
     shell: Shell, seen: list[tuple[str, int]], position: tuple[str, int], first: str
 ) -> None:
     script = "".join(f"note_quiet {uuid} {seqno}; " for uuid, seqno in seen)
     assert shell.run(f"{script} read_quiet {position[0]} {position[1]}; echo $quiet") == first
 
 
-def test_views_that_notify_hears_are_the_ones_that_count(shell: Shell) -> None:
+def test_only_notified_views_count_towards_a_run(shell: Shell) -> None:
     for names, seqno in (("galera-1,galera-2", 9), ("galera-1", 10)):
         logged(shell, view(names, seqno))
         notify(shell, names)
@@ -195,15 +195,13 @@ def test_views_that_notify_hears_are_the_ones_that_count(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize(("position", "first"), [(8, "-"), (10, "-"), (11, "9")])
-def test_views_that_the_data_has_lost_are_none_of_what_takes_their_seqnos(
-    shell: Shell, position: int, first: str
-) -> None:
-    """Bootstrapped behind views that a power cut took from the data; no note is written after that."""
+def test_views_lost_from_the_data_do_not_cover_reused_seqnos(shell: Shell, position: int, first: str) -> None:
+    """A bootstrap from before views that a power cut took from the data; no view is recorded afterwards."""
     shell.run(f"for n in 9 10 11; do note_quiet {UUID_A} $n; done; extend_lineage {UUID_A} {position}")
     assert shell.run(f"read_quiet {UUID_A} 11; echo $quiet") == first
 
 
-def test_who_went_on_without_it_counts_for_a_member_that_waits(shell: Shell) -> None:
+def test_a_parked_member_waits_for_those_that_continued_without_it(shell: Shell) -> None:
     shell.rest(seqno=16, uuid=UUID_A, view="galera-1,galera-2", view_seqno=13)
     ahead = f"note_ahead {UUID_A} galera-2,galera-3; own_answer"
     assert " view=galera-1,galera-2,galera-3 " in shell.run(ahead)
@@ -216,7 +214,7 @@ def test_who_went_on_without_it_counts_for_a_member_that_waits(shell: Shell) -> 
 
 
 @pytest.mark.parametrize("discard", ["", "views", "yes"])
-def test_who_gives_its_data_up_gives_up_who_counts_in_it(shell: Shell, discard: str) -> None:
+def test_discarding_data_forgets_its_view(shell: Shell, discard: str) -> None:
     shell.rest(seqno=16, uuid=UUID_A, view="galera-1", view_seqno=16)
     (shell.run_dir / "answers").write_text(f"answer member=galera-2 phase=primary data=- uuid={UUID_A} x=-\n")
     shell.run(f"""
@@ -233,7 +231,7 @@ def test_who_gives_its_data_up_gives_up_who_counts_in_it(shell: Shell, discard: 
 
 
 def test_a_view_has_room_on_a_full_volume(shell: Shell) -> None:
-    """As long as the reserve is there: it is given away for the note, and kept again by the next start."""
+    """The reserve is freed for the write, and created again at the next start."""
     shell.run("keep_reserve")
     (shell.keep / "view").write_text(f"{UUID_A} 1 galera-1\n")
     shell.peers.program("mv", f'[[ ! -e {shell.keep}/reserve ]] && exec /usr/bin/mv "$@"')
@@ -244,13 +242,13 @@ def test_a_view_has_room_on_a_full_volume(shell: Shell) -> None:
     assert (shell.keep / "reserve").stat().st_size == 65536
 
 
-def test_notes_that_fail_leave_no_drafts(shell: Shell) -> None:
+def test_failed_writes_leave_no_temporary_files(shell: Shell) -> None:
     shell.peers.program("sync", "exit 1")
     shell.run(f"note_durably {shell.keep}/view text || true; note {shell.keep}/view text")
     assert {path.name for path in shell.keep.iterdir()} == {"peers", "view"}
 
 
-def test_a_member_that_runs_says_when_its_volume_is_full(shell: Shell) -> None:
+def test_a_running_member_reports_a_full_volume(shell: Shell) -> None:
     shell.peers.program("df", "printf 'Filesystem\\n/dev/x 1 2 0 100%% /\\n'")
     assert shell.run("tell_room") == "galera-swarm: the data volume has only 0 KiB left [v1 disk-low]"
 
@@ -258,7 +256,7 @@ def test_a_member_that_runs_says_when_its_volume_is_full(shell: Shell) -> None:
 @pytest.mark.parametrize(
     ("kilobytes", "text"), [("12", "; the data volume has only 12 KiB left"), ("99999999", "")]
 )
-def test_a_message_says_so_when_the_volume_is_full(shell: Shell, kilobytes: str, text: str) -> None:
+def test_messages_mention_a_full_volume(shell: Shell, kilobytes: str, text: str) -> None:
     shell.peers.program("df", f"printf 'Filesystem\n/dev/x 1 2 {kilobytes} 99%% /\n'")
     assert shell.run("room_left") == text
 
@@ -307,6 +305,6 @@ def test_a_status_without_a_view_keeps_the_view(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "nonsense", f"{UUID_A} 5", f"{UUID_A} x galera-1", f"{UUID_A} 5 a;b"])
-def test_a_broken_note_is_no_view(shell: Shell, text: str) -> None:
+def test_a_corrupt_file_is_no_view(shell: Shell, text: str) -> None:
     (shell.keep / "view").write_text(text)
     assert shell.run('read_view; printf "%s %s %s" "$view_uuid" "$view_seqno" "$view_members"') == "- - -"

@@ -1,4 +1,4 @@
-"""What is done about a server that runs and answers nothing over SQL."""
+"""The watchdog for a running server that does not answer SQL, and for joins that cannot finish."""
 
 from pathlib import Path
 
@@ -19,7 +19,7 @@ SILENCES = [
     "exit 124",
 ]
 
-#: The clock is the test's own, and no answer comes too late.
+#: Uses a fake clock, and no answer times out.
 LOOKS = """
 patience_mute=60 mute_since=0 stopped=""
 leave_to_vote() { stopped=yes; }
@@ -37,7 +37,7 @@ echo "stopped=$stopped"
 WITHOUT_US = "member=galera-2 phase=primary view=galera-2,galera-3 address=10.0.0.2"
 WITH_US = "member=galera-2 phase=primary view=galera-1,galera-2,galera-3 address=10.0.0.2"
 PARKED = "member=galera-2 phase=parked view=galera-2,galera-3 address=10.0.0.2"
-#: Looks for longer than a minute, and one after longer than ten.
+#: Checks for more than a minute, and once more after ten.
 LONG = (*["primary"] * 5, "700", "primary")
 
 
@@ -48,16 +48,16 @@ def was_primary(shell: Shell) -> Shell:
 
 
 def looks(shell: Shell, *phases: str, peers: str = WITHOUT_US, before: str = "") -> str:
-    """What a look every twenty seconds, in these phases, comes to, while the peers say this.
+    """The result of a check every twenty seconds in these phases, with this answer from the peers.
 
-    In the place of a phase, a number lets so many seconds more pass without a look.
+    A number in place of a phase skips that many more seconds without a check.
     """
     return shell.run(before + LOOKS.replace("{phases}", " ".join(phases)).replace("{peers}", peers))
 
 
 @pytest.mark.parametrize("program", ["mariadb-admin", "mysqladmin"])
 @pytest.mark.parametrize("answer", ANSWERS)
-def test_whatever_the_server_says_is_an_answer(
+def test_any_error_from_the_server_counts_as_an_answer(
     was_primary: Shell, peers: FakePeers, answer: str, program: str
 ) -> None:
     peers.program(program, answer)
@@ -65,22 +65,24 @@ def test_whatever_the_server_says_is_an_answer(
 
 
 @pytest.mark.parametrize("silence", SILENCES)
-def test_a_minute_without_an_answer_ends_one_that_was_put_out(
+def test_an_evicted_server_is_restarted_after_a_minute_without_an_answer(
     was_primary: Shell, peers: FakePeers, silence: str
 ) -> None:
     peers.program("mariadb-admin", silence)
     assert looks(was_primary, *["primary"] * 3) == "stopped="
-    said = looks(was_primary, "primary", "nonprimary", "primary", "primary")
-    assert said.splitlines()[-1] == "stopped=yes"
-    assert "has not answered SQL for 60 s (" in said
+    output = looks(was_primary, "primary", "nonprimary", "primary", "primary")
+    assert output.splitlines()[-1] == "stopped=yes"
+    assert "has not answered SQL for 60 s (" in output
 
 
-@pytest.mark.parametrize("said", [WITH_US, PARKED, ""])
-def test_one_that_nobody_has_put_out_has_ten_minutes(was_primary: Shell, peers: FakePeers, said: str) -> None:
+@pytest.mark.parametrize("output", [WITH_US, PARKED, ""])
+def test_a_server_that_is_still_in_the_view_has_ten_minutes(
+    was_primary: Shell, peers: FakePeers, output: str
+) -> None:
     peers.program("mariadb-admin", SILENCES[0])
     nearly = [*["primary"] * 5, "480", "primary"]
-    assert looks(was_primary, *nearly, peers=said) == "stopped="
-    assert looks(was_primary, *nearly, "primary", peers=said).splitlines()[-1] == "stopped=yes"
+    assert looks(was_primary, *nearly, peers=output) == "stopped="
+    assert looks(was_primary, *nearly, "primary", peers=output).splitlines()[-1] == "stopped=yes"
 
 
 def test_without_a_client_nothing_is_known_of_the_server(was_primary: Shell) -> None:
@@ -90,12 +92,12 @@ def test_without_a_client_nothing_is_known_of_the_server(was_primary: Shell) -> 
 @pytest.mark.parametrize(
     "phases", [["stopping"] * 6, ["primary", "primary", "stopping", "primary", "primary"]]
 )
-def test_one_that_stops_has_its_time(was_primary: Shell, peers: FakePeers, phases: list[str]) -> None:
+def test_a_stopping_server_is_left_alone(was_primary: Shell, peers: FakePeers, phases: list[str]) -> None:
     peers.program("mariadb-admin", SILENCES[0])
     assert looks(was_primary, *phases) == "stopped="
 
 
-def test_an_answer_in_between_begins_the_minute_anew(
+def test_an_answer_in_between_restarts_the_minute(
     was_primary: Shell, peers: FakePeers, tmp_path: Path
 ) -> None:
     turn = tmp_path / "turn"
@@ -103,7 +105,7 @@ def test_an_answer_in_between_begins_the_minute_anew(
     assert looks(was_primary, *["primary"] * 6) == "stopped="
 
 
-def test_who_never_was_primary_may_still_receive_its_data(shell: Shell, peers: FakePeers) -> None:
+def test_a_server_that_was_never_primary_may_still_be_receiving_data(shell: Shell, peers: FakePeers) -> None:
     peers.program("mariadb-admin", SILENCES[0])
     phases = [phase.replace("primary", "joining") for phase in LONG]
     assert looks(shell, *phases) == "stopped="
@@ -118,7 +120,7 @@ def test_who_never_was_primary_may_still_receive_its_data(shell: Shell, peers: F
         ("synced", ["phase", "once_synced"], True),
     ],
 )
-def test_a_container_is_well_from_its_start_or_once_synced(
+def test_a_container_is_healthy_from_its_start_or_once_synced(
     shell: Shell, wants: str, notes: list[str], well: bool
 ) -> None:
     (shell.run_dir / "phase").unlink()
@@ -146,7 +148,7 @@ LOST = MET + "WSREP: Shifting JOINER -> OPEN (TO: 3)\n"
 
 
 @pytest.mark.parametrize(
-    ("log", "told", "ends"),
+    ("log", "peer_answer", "ends"),
     [
         ("nothing yet\n", PARKED, "killed after 8 s"),
         ("nothing yet\n", WITHOUT_US, ""),
@@ -157,9 +159,11 @@ LOST = MET + "WSREP: Shifting JOINER -> OPEN (TO: 3)\n"
         (LOST + MET, PARKED, ""),
     ],
 )
-def test_a_joiner_gives_up_on_a_primary_that_is_gone(shell: Shell, log: str, told: str, ends: str) -> None:
+def test_a_joiner_gives_up_on_a_primary_that_is_gone(
+    shell: Shell, log: str, peer_answer: str, ends: str
+) -> None:
     shell.log.write_text(log)
-    assert shell.run(TICKS.format(told=told)).splitlines()[-1:] == ([ends] if ends else [])
+    assert shell.run(TICKS.format(told=peer_answer)).splitlines()[-1:] == ([ends] if ends else [])
 
 
 @pytest.mark.parametrize(
@@ -171,7 +175,7 @@ def test_a_joiner_gives_up_on_a_primary_that_is_gone(shell: Shell, log: str, tol
         ("member=galera-2 epoch=2b phase=primary", ""),
     ],
 )
-def test_a_joiner_does_not_wait_for_a_primary_that_has_lost_somebody(
+def test_a_joiner_does_not_wait_for_a_primary_that_has_lost_a_member(
     shell: Shell, now: str, ends: str
 ) -> None:
     shell.log.write_text(LOST)
@@ -193,14 +197,14 @@ VOID = LOST + "WSREP: Shifting OPEN -> PRIMARY (TO: 5)\n"
         (VOID + "WSREP: Shifting PRIMARY -> JOINER (TO: 5)\n", ""),
     ],
 )
-def test_a_joiner_whose_transfer_counts_for_nothing_joins_anew(shell: Shell, log: str, ends: str) -> None:
+def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str, ends: str) -> None:
     shell.log.write_text(log)
     ticks = TICKS.format(told="").replace("consider_giving_up", "consider_joining_anew")
     assert shell.run(f"void_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 
 @pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "60")])
-def test_who_shuts_a_server_down_over_sql_has_its_pages_written(shell: Shell, log: str, given: str) -> None:
+def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, given: str) -> None:
     shell.log.write_text(f"WSREP: Shifting OPEN -> CLOSED (TO: 3)\n{log}\n")
-    said = shell.run('leave_to_vote() { echo "given $1 s"; }; consider_restarting')
-    assert said.splitlines()[-1] == f"given {given} s"
+    output = shell.run('leave_to_vote() { echo "given $1 s"; }; consider_restarting')
+    assert output.splitlines()[-1] == f"given {given} s"

@@ -1,4 +1,4 @@
-"""Who takes the writes, what load balancers are answered, and how a member hands its clients over."""
+"""The choice of the writer, health check responses, and how a member drains its clients."""
 
 import time
 
@@ -7,16 +7,14 @@ import pytest
 from tests.unit.services.galera.balancer import answer
 from tests.unit.services.galera.shell import Shell
 
-# Ids of version 1 as Galera makes them: the third was made first, and its first characters are the highest.
+# Version 1 UUIDs like Galera's: the third is the oldest, although its first characters sort highest.
 FIRST = "fffffff0-e5b0-11f1-8e0a-3f2f5b1c7d10/m3/172.16.100.9:3306"
 SECOND = "0000000a-e5b1-11f1-8e0a-3f2f5b1c7d11/m1/172.16.100.4:3306"
 THIRD = "6a8eae43-e5b1-11f1-a31f-ba66fdf77324/m2/172.16.100.7:3306"
 
 
 @pytest.mark.parametrize("members", [f"{FIRST},{SECOND},{THIRD}", f"{THIRD},{SECOND},{FIRST}"])
-def test_who_joined_first_comes_first_in_whatever_order_the_view_names_them(
-    shell: Shell, members: str
-) -> None:
+def test_members_are_sorted_by_the_time_of_joining(shell: Shell, members: str) -> None:
     assert shell.run(f"by_seniority {members}").splitlines() == [
         "m3 172.16.100.9",
         "m1 172.16.100.4",
@@ -24,7 +22,7 @@ def test_who_joined_first_comes_first_in_whatever_order_the_view_names_them(
     ]
 
 
-def test_what_is_no_member_is_left_out(shell: Shell) -> None:
+def test_malformed_members_are_left_out(shell: Shell) -> None:
     assert shell.run(f"by_seniority '-,nonsense,{SECOND}'") == "m1 172.16.100.4"
 
 
@@ -49,7 +47,7 @@ def test_seniors_and_others_of_a_member(
 
 
 @pytest.mark.parametrize(
-    ("path", "notes", "said"),
+    ("path", "notes", "output"),
     [
         ("/", {}, "200 Synced"),
         ("/anything", {}, "200 Synced"),
@@ -65,11 +63,11 @@ def test_seniors_and_others_of_a_member(
         ("/", {"status": "synced no u"}, "503 nonprimary"),
     ],
 )
-def test_what_a_load_balancer_is_answered(shell: Shell, path: str, notes: dict[str, str], said: str) -> None:
-    assert answer(shell, path, **notes) == said
+def test_the_health_check_response(shell: Shell, path: str, notes: dict[str, str], output: str) -> None:
+    assert answer(shell, path, **notes) == output
 
 
-def test_who_asked_is_known_and_whether_it_was_told(shell: Shell) -> None:
+def test_each_poll_is_recorded_with_its_status(shell: Shell) -> None:
     (shell.run_dir / "asked").mkdir()
     assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
     answer(shell, "/writer", writer="")
@@ -82,12 +80,12 @@ def test_who_asked_is_known_and_whether_it_was_told(shell: Shell) -> None:
     assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
 
 
-def test_nobody_asks_nobody_is_waited_for(shell: Shell) -> None:
+def test_without_load_balancers_a_drain_does_not_wait(shell: Shell) -> None:
     (shell.run_dir / "asked").mkdir()
     assert shell.run("drain; echo done") == "done"
 
 
-def test_a_load_balancer_that_leaves_has_its_own_clients_sent_away(shell: Shell) -> None:
+def test_a_leaving_load_balancer_has_only_its_own_sessions_closed(shell: Shell) -> None:
     for name in ("leavers", "asked"):
         (shell.run_dir / name).mkdir()
     answer(shell, "/writer", writer="")
@@ -113,12 +111,12 @@ def test_a_load_balancer_that_leaves_has_its_own_clients_sent_away(shell: Shell)
         (None, ["full"], ["yes"]),
     ],
 )
-def test_one_late_look_is_no_evidence_and_a_full_member_is_well(
+def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(
     shell: Shell, before: str | None, looks: list[str], words: list[str]
 ) -> None:
     if before:
         (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {before}\n")
-    said = {
+    output = {
         "late": "",
         "refused": "ERROR 2002 (HY000): Can't connect\n",
         "full": "ERROR 1040 (08004): Too many connections\n",
@@ -127,7 +125,7 @@ def test_one_late_look_is_no_evidence_and_a_full_member_is_well(
     shell.peers.program("mariadb", 'cat "$run_dir/said"')
     found = []
     for look in looks:
-        (shell.run_dir / "said").write_text(said[look])
+        (shell.run_dir / "said").write_text(output[look])
         shell.run("trap '' PIPE; note_service")  # as keep_noting has it
         found.append((shell.run_dir / "serves").read_text().split()[1])
     assert found == words
@@ -142,31 +140,31 @@ done
 """
 
 
-def test_one_client_connects_for_ten_looks_and_one_that_was_ended_is_replaced_at_once(shell: Shell) -> None:
+def test_one_client_serves_ten_polls_and_a_closed_one_is_replaced_at_once(shell: Shell) -> None:
     (shell.run_dir / "said").write_text(
         "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
     )
     shell.peers.program("mariadb", _SESSION)
     clients = 'echo "$(cut -d " " -f 2- "$serves_file"), $(paste -sd " " "$run_dir/clients")"'
-    said = shell.run(
+    output = shell.run(
         f"trap '' PIPE; for n in {{1..10}}; do note_service; done; {clients}; note_service; {clients}; "
         f'kill -KILL "$looker"; note_service; {clients}; end_looks'
     )
-    assert said.splitlines() == [
+    assert output.splitlines() == [
         f"yes Synced, {begun}" for begun in ("client", "client connect", "client connect client")
     ]
 
 
-def test_a_look_like_the_last_one_is_not_judged_again_and_another_one_is(shell: Shell) -> None:
+def test_only_a_changed_poll_result_is_evaluated_again(shell: Shell) -> None:
     synced = "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
     (shell.run_dir / "said").write_text(synced)
     shell.peers.program("mariadb", _SESSION)
     word = 'cut -d " " -f 2- "$serves_file"'
-    said = shell.run(
+    output = shell.run(
         f"trap '' PIPE; note_service; judge() {{ printf anew; return 1; }}; note_service; {word}; "
         f"printf 'read_only\\tON\\n' >>$run_dir/said; note_service; {word}; end_looks"
     )
-    assert said.splitlines() == ["yes Synced", "no anew"]
+    assert output.splitlines() == ["yes Synced", "no anew"]
 
 
 @pytest.mark.parametrize(
@@ -178,10 +176,10 @@ def test_a_look_like_the_last_one_is_not_judged_again_and_another_one_is(shell: 
         (4, "yes Synced", "OFF", ["mariadb-admin", "mariadb"]),
     ],
 )
-def test_nobody_starts_a_client_for_what_a_fresh_look_has_seen(
+def test_a_fresh_cached_result_saves_starting_a_client(
     shell: Shell, age_seconds: int, word: str, scheduler: str, clients: list[str]
 ) -> None:
-    """A look of the future stays fresh on a slow machine."""
+    """A timestamp in the future stays fresh on a slow machine."""
     for client in ("mariadb", "mariadb-admin"):
         shell.peers.program(client, f'echo {client} >>"$run_dir/clients"')
     (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000 - age_seconds * 10**6} {word}\n")
@@ -191,13 +189,13 @@ def test_nobody_starts_a_client_for_what_a_fresh_look_has_seen(
     )
 
 
-def test_a_client_whose_server_hangs_does_not_stay(shell: Shell) -> None:
+def test_a_client_whose_server_hangs_is_killed(shell: Shell) -> None:
     shell.peers.program("mariadb", 'echo $$ >"$run_dir/client"; exec sleep 60')
-    said = shell.run(
+    output = shell.run(
         'trap "" PIPE; note_service; cut -d " " -f 2- "$serves_file"; sleep 0.1; '
         'kill -0 "$(<"$run_dir/client")" 2>&1 | wc -l'
     )
-    assert said.splitlines() == ["no no answer over SQL", "1"]
+    assert output.splitlines() == ["no no answer over SQL", "1"]
 
 
 @pytest.mark.parametrize("flavor", ["flavor", "percona/flavor"])
@@ -210,7 +208,7 @@ def test_a_client_whose_server_hangs_does_not_stay(shell: Shell) -> None:
         ("", "root"),
     ],
 )
-def test_sessions_are_ended_by_the_members_own_account_and_by_root_where_that_may_not(
+def test_sessions_are_closed_as_mysql_or_else_as_root(
     shell: Shell, flavor: str, grants: str, user: str
 ) -> None:
     """root may have another password by then than this container's secret."""

@@ -1,4 +1,4 @@
-"""The start of Grafana's container, with a `grafana` that only notes what it is asked."""
+"""The start of Grafana's container, with a fake `grafana` that records its arguments."""
 
 import subprocess
 from pathlib import Path
@@ -12,7 +12,7 @@ START = ROOT / "services" / "monitoring" / "grafana.sh"
 
 @pytest.fixture
 def place(tmp_path: Path) -> Path:
-    """A directory with programs that note their arguments, and the password's file."""
+    """A directory with programs that record their arguments, and the password file."""
     for name in ("grafana", "run.sh"):
         program = tmp_path / name
         program.write_text(f'#!/bin/sh\necho "{name} $* $(cat)" >>{tmp_path}/noted\nexit "$FAILS"\n')
@@ -22,7 +22,7 @@ def place(tmp_path: Path) -> Path:
 
 
 def started(place: Path, *, fails: int = 0) -> tuple[list[str], str]:
-    """What was asked, and what was said."""
+    """The recorded calls, and the script's output."""
     script = START.read_text().replace("/run.sh", f"{place}/run.sh")
     script = script.replace("/run/secrets/monitoring_grafana_password", f"{place}/word")
     paths = {"GF_PATHS_DATA": str(place), "GF_PATHS_HOME": "/home-of-it", "GF_PATHS_CONFIG": "/its.ini"}
@@ -38,18 +38,18 @@ def started(place: Path, *, fails: int = 0) -> tuple[list[str], str]:
     return (place / "noted").read_text().splitlines(), done.stderr
 
 
-def test_the_first_start_makes_the_account(place: Path) -> None:
+def test_the_first_start_creates_the_account(place: Path) -> None:
     assert started(place) == (["run.sh  "], "")
 
 
-def test_a_later_one_gives_it_the_password_of_now(place: Path) -> None:
+def test_a_later_start_sets_the_current_password(place: Path) -> None:
     (place / "grafana.db").write_text("accounts")
     reset = "--homepath /home-of-it --config /its.ini admin reset-admin-password --password-from-stdin"
     assert started(place) == ([f"grafana cli {reset} a-word", "run.sh  "], "")
 
 
-def test_grafana_starts_whatever_comes_of_that(place: Path) -> None:
+def test_grafana_starts_even_if_that_fails(place: Path) -> None:
     (place / "grafana.db").write_text("accounts")
-    asked, said = started(place, fails=1)
+    asked, output = started(place, fails=1)
     assert asked[-1] == "run.sh  "
-    assert "stays as it was" in said
+    assert "stays as it was" in output

@@ -26,7 +26,7 @@ ERROR, WARNING = False, True
 
 
 def source(**changes: Any) -> Source:
-    """A faultless one. changes: fields, or else variables."""
+    """A source without problems. changes: fields, or else variables."""
     fields = {name: changes.pop(name) for name in list(changes) if name in Source.__annotations__}
     variables = {
         "log_bin": "ON",

@@ -43,7 +43,7 @@ def framed(*payloads: bytes) -> bytes:
 
 
 def rows_from(stream: bytes) -> list[bytes]:
-    """Through a fake connection that answers with one column and then this."""
+    """Reads rows through a fake connection that returns one column and then this stream."""
     answer = io.BytesIO(framed(b"\x01", b"a column", END) + stream)
     fake: Any = SimpleNamespace(_execute_command=lambda *_: None, _rfile=answer)
     return list(raw_rows(Server("source", fake), "SELECT"))

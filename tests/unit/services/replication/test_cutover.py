@@ -1,4 +1,4 @@
-"""Why a cutover says that it ran out of time, with a fake source."""
+"""The cause that a cutover reports after a timeout, with a fake source."""
 
 import time
 from itertools import count

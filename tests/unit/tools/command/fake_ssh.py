@@ -132,8 +132,8 @@ def _execute(channel: paramiko.Channel, command: str, environment: Mapping[str, 
     ]
     for thread in threads:
         thread.start()
-    # The client's end of input comes after it was told that the command runs: an exit status that overtakes
-    # that word would close the channel under it.
+    # The client's EOF comes after it has received the confirmation that the command runs. An exit status that
+    # overtook the confirmation would close the channel too early.
     for thread in threads:
         thread.join()
     channel.send_exit_status(process.wait())

@@ -1,4 +1,4 @@
-"""The files that a command hands on."""
+"""A local command's output files."""
 
 from pathlib import Path
 
@@ -60,7 +60,7 @@ def test_an_archive_has_the_hash_that_the_published_plugin_gives(
     assert gather({"dir": str(tmp_path), "archivePaths": ["**"]})["archive"]["hash"] == digest
 
 
-def test_a_name_that_needs_another_header_leaves_the_hash_to_the_engine(tmp_path: Path) -> None:
+def test_a_name_that_needs_another_header_leaves_the_hash_to_pulumi(tmp_path: Path) -> None:
     (tmp_path / "grün").touch()
     archive = gather({"dir": str(tmp_path), "archivePaths": ["**"]})["archive"]
     assert set(archive["assets"]) == {"grün"}

@@ -34,7 +34,7 @@ def test_streams_stdin_and_environment_reach_the_command(connection: dict[str, A
     assert (capture.text("stdout"), capture.text("stderr")) == ("in\n1/before", "err")
 
 
-def test_a_password_opens_the_door_too(connection: dict[str, Any], ssh_server: FakeSshServer) -> None:
+def test_a_password_logs_in_too(connection: dict[str, Any], ssh_server: FakeSshServer) -> None:
     del connection["privateKey"]
     assert outcome("echo in", connection | {"password": ssh_server.password}).text("stdout") == "in"
 
@@ -57,7 +57,7 @@ def test_dialling_is_tried_again_until_the_limit(
     assert ssh_server.connections == 3
 
 
-def test_the_dial_limit_is_the_end(connection: dict[str, Any], ssh_server: FakeSshServer) -> None:
+def test_dialling_stops_at_the_limit(connection: dict[str, Any], ssh_server: FakeSshServer) -> None:
     ssh_server.refuse = 100
     with pytest.raises(CommandError, match="after 3 attempts"):
         outcome("true", connection)
@@ -65,7 +65,7 @@ def test_the_dial_limit_is_the_end(connection: dict[str, Any], ssh_server: FakeS
     assert ssh_server.commands == []
 
 
-def test_a_wrong_host_key_ends_it_at_once(connection: dict[str, Any], ssh_server: FakeSshServer) -> None:
+def test_a_wrong_host_key_fails_at_once(connection: dict[str, Any], ssh_server: FakeSshServer) -> None:
     other = paramiko.ECDSAKey.generate()
     wrong = connection | {"hostKey": f"{other.get_name()} {other.get_base64()}"}
     with pytest.raises(CommandError, match="another host key"):
@@ -141,7 +141,7 @@ def source(tmp_path: Path) -> Path:
         ({SIGNATURE: ARCHIVE, "path": ""}, "/new", {"new/src/a.txt": "a", "new/src/deep/b.txt": "b"}),
     ],
 )
-def test_copies_land_where_the_published_rules_say(
+def test_copies_land_where_the_published_plugin_puts_them(
     connection: dict[str, Any],
     ssh_server: FakeSshServer,
     source: Path,

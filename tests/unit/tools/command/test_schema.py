@@ -76,8 +76,8 @@ def test_inputs_are_those_of_the_published_schema(token: str) -> None:
 
 
 def test_the_functions_inputs_are_those_of_the_published_schema() -> None:
-    told = sdk.output_type_types(local.RunResult).keys() - {"stdout", "stderr", "assets", "archive"}
-    assert INPUTS["command:local:run"].keys() == told
+    echoed = sdk.output_type_types(local.RunResult).keys() - {"stdout", "stderr", "assets", "archive"}
+    assert INPUTS["command:local:run"].keys() == echoed
 
 
 def test_the_connection_is_that_of_the_published_schema() -> None:
@@ -87,7 +87,7 @@ def test_the_connection_is_that_of_the_published_schema() -> None:
 
 @pytest.mark.parametrize("more", [{}, {"user": "u", "port": 2222.0, "dialErrorLimit": 0.0, "hostKey": "k"}])
 def test_recorded_defaults_are_the_published_ones(more: dict[str, Any]) -> None:
-    """The SDK's classes fill them in; whoever passes a plain dict leaves that to the plugin."""
+    """The SDK's classes fill them in; with a plain dict, the plugin has to."""
     names = sdk.input_type_py_to_pulumi_names(remote.ConnectionArgs)
     arguments = {name: more[wire] for name, wire in names.items() if wire in more}
     expected = sdk.input_type_to_dict(remote.ConnectionArgs(host="h", **arguments))
@@ -97,7 +97,7 @@ def test_recorded_defaults_are_the_published_ones(more: dict[str, Any]) -> None:
 
 
 def test_a_connection_and_each_key_in_it_are_secrets_of_their_own() -> None:
-    """As the published plugin marks them; it takes other marks for a change."""
+    """The published plugin marks them so, and treats other marks as a change."""
     keys = {"password": "p", "privateKey": "k", "privateKeyPassword": "q"}
     marked = {name: secret(value) for name, value in keys.items()}
     defaults = schema.LOGIN_DEFAULTS

@@ -1,4 +1,4 @@
-"""The plugin over gRPC, as the engine talks to it."""
+"""The plugin over gRPC, as Pulumi calls it."""
 
 import threading
 from collections.abc import Iterator
@@ -43,7 +43,7 @@ class FakeEngine:
 
 
 class Client:
-    """The calls of the engine that the tests make."""
+    """Makes Pulumi's calls for the tests."""
 
     def __init__(self, stub: Any, engine: FakeEngine, servicer: CommandServer) -> None:
         self.stub, self.engine, self.servicer = stub, engine, servicer
@@ -121,7 +121,7 @@ def test_a_preview_runs_nothing_and_leaves_the_output_unknown(plugin: Client, tm
     assert not (tmp_path / "ran").exists()
 
 
-def test_commands_run_side_by_side(plugin: Client, tmp_path: Path) -> None:
+def test_commands_run_in_parallel(plugin: Client, tmp_path: Path) -> None:
     """Each waits for the file that the other makes."""
     wait = "touch {0}; for i in $(seq 300); do test -e {1} && exit 0; sleep 0.05; done; exit 1"
     ours, theirs = tmp_path / "ours", tmp_path / "theirs"
@@ -153,7 +153,7 @@ def test_the_log_names_the_resource_and_hides_secrets(plugin: Client) -> None:
     assert is_secret(state["stdout"])
 
 
-def test_diff_tells_updates_from_replacements(plugin: Client) -> None:
+def test_diff_distinguishes_updates_from_replacements(plugin: Client) -> None:
     state = {"create": "a", "triggers": ["1"], "stdout": "o"}
     same = plugin.diff(LOCAL, state, {"create": "a", "triggers": ["1"]})
     assert same.changes == proto.DiffResponse.DIFF_NONE
@@ -169,7 +169,7 @@ def test_ignored_changes_are_none(plugin: Client) -> None:
     assert answer.changes == proto.DiffResponse.DIFF_NONE
 
 
-def test_the_recorded_inputs_are_compared_where_the_engine_sends_them(plugin: Client) -> None:
+def test_the_recorded_inputs_are_compared_if_pulumi_sends_them(plugin: Client) -> None:
     answer = plugin.diff(LOCAL, {"create": "state"}, {"create": "a"}, old_inputs=encode({"create": "a"}))
     assert answer.changes == proto.DiffResponse.DIFF_NONE
 
@@ -204,7 +204,7 @@ def test_the_connection_is_always_recorded_as_a_secret(plugin: Client, connectio
 
 
 def test_a_state_without_defaults_is_the_same(plugin: Client) -> None:
-    """As this plugin wrote it before it knew them: neither the defaults nor the marks run anything again."""
+    """An older version of this plugin wrote such states. Adding defaults and marks must run nothing again."""
     before = {"connection": secret({"host": "h", "privateKey": "k"}), "create": "true", "triggers": ["1"]}
     checked = decode(plugin.check(REMOTE, before).inputs)
     assert checked != before

@@ -1,4 +1,4 @@
-"""Port 9200: load balancers ask all the time, and a shell starts only when something is new."""
+"""The listener on port 9200: load balancers poll constantly, and a shell starts only after a change."""
 
 import os
 import socket
@@ -14,7 +14,7 @@ import pytest
 from tests.unit.services.galera.shell import Shell
 from tests.unit.services.galera.tables import SERVICE
 
-#: In the place of lb-health: tells how often it was started.
+#: A fake lb-health, which reports how often it was started.
 _COUNTS = """#!/bin/bash
 read -r _ path _ || exit
 while read -r rest && [[ -n ${rest%$'\r'} ]]; do :; done
@@ -25,33 +25,33 @@ printf 'HTTP/1.1 %s\\r\\nContent-Length: %d\\r\\n\\r\\n%s\\n' '200 OK' "$((${#te
 
 
 @dataclass(frozen=True)
-class Door:
-    """The port of a member of which all is well."""
+class Listener:
+    """The health port of a healthy member."""
 
     port: int
 
     def ask(self, *question: str) -> str:
-        """The last line of the answer to a question that comes in these pieces."""
+        """Sends a request in these pieces, and returns the last line of the response."""
         with socket.create_connection(("127.0.0.1", self.port), timeout=20) as client:
             for number, part in enumerate(question):
                 time.sleep(0.1 if number else 0)
                 client.sendall(part.encode())
-            with client.makefile() as said:
-                return said.read().splitlines()[-1]
+            with client.makefile() as output:
+                return output.read().splitlines()[-1]
 
     def get(self, path: str) -> str:
         return self.ask(f"GET {path} HTTP/1.1\r\nhost: x\r\n\r\n")
 
 
 @pytest.fixture
-def door(shell: Shell, tmp_path: Path) -> Iterator[Door]:
+def listener(shell: Shell, tmp_path: Path) -> Iterator[Listener]:
     with opened(shell, tmp_path / "health", again_seconds=600) as made:
         yield made
 
 
 @contextmanager
-def opened(shell: Shell, health: Path, *, again_seconds: int) -> Iterator[Door]:
-    """again_seconds: for how long an answer may be given again."""
+def opened(shell: Shell, health: Path, *, again_seconds: int) -> Iterator[Listener]:
+    """Starts the listener. again_seconds: how long an answer is cached."""
     health.write_text(_COUNTS)
     health.chmod(0o755)
     (shell.run_dir / "asked").mkdir()
@@ -65,7 +65,7 @@ def opened(shell: Shell, health: Path, *, again_seconds: int) -> Iterator[Door]:
             while not _listens(port):
                 assert running.poll() is None
                 time.sleep(0.02)
-            yield Door(port)
+            yield Listener(port)
         finally:
             running.kill()
 
@@ -79,20 +79,20 @@ def _listens(port: int) -> bool:
 
 
 def stamp(seconds: int = 60) -> int:
-    """As it is noted; ahead of now, so that a note stays fresh on a machine that is slow."""
+    """A timestamp for a state file; in the future, so that it stays fresh on a slow machine."""
     return (time.time_ns() + seconds * 10**9) // 1000
 
 
 def notes(shell: Shell, **texts: str) -> None:
-    """Whether clients are served is noted anew with each change."""
+    """Writes state files, and refreshes the cached health result with each change."""
     for name, text in ({"serves": f"{stamp()} yes Synced"} | texts).items():
         (shell.run_dir / name).write_text(f"{text}\n")
 
 
-def test_the_same_question_starts_nothing_until_a_note_changes(shell: Shell, door: Door) -> None:
+def test_a_repeated_request_starts_nothing_until_the_state_changes(shell: Shell, listener: Listener) -> None:
     notes(shell)
-    assert [door.get("/writer") for _ in range(3)] == ["/writer 1"] * 3
-    assert [door.get("/") for _ in range(2)] == ["/ 2"] * 2
+    assert [listener.get("/writer") for _ in range(3)] == ["/writer 1"] * 3
+    assert [listener.get("/") for _ in range(2)] == ["/ 2"] * 2
     for change in (
         {"writer": ""},
         {"draining": "handing-over"},
@@ -101,103 +101,101 @@ def test_the_same_question_starts_nothing_until_a_note_changes(shell: Shell, doo
         {"phase": "parked"},
         {"serves": f"{stamp()} no read only"},
     ):
-        before = door.get("/writer")
+        before = listener.get("/writer")
         notes(shell, **change)
-        assert door.get("/writer") != before, change
-    assert door.get("/writer") == door.get("/writer")
+        assert listener.get("/writer") != before, change
+    assert listener.get("/writer") == listener.get("/writer")
 
 
-def test_an_answer_that_was_wrong_does_not_stay(shell: Shell, tmp_path: Path) -> None:
-    with opened(shell, tmp_path / "health", again_seconds=1) as door:
+def test_a_wrong_answer_expires(shell: Shell, tmp_path: Path) -> None:
+    with opened(shell, tmp_path / "health", again_seconds=1) as listener:
         notes(shell)
-        assert door.get("/") == "/ 1"
+        assert listener.get("/") == "/ 1"
         deadline = time.monotonic() + 20
-        while door.get("/") == "/ 1":
+        while listener.get("/") == "/ 1":
             assert time.monotonic() < deadline, "the first answer is given for ever"
             time.sleep(0.1)
 
 
-def test_an_answer_that_was_confirmed_stays_longer(shell: Shell, tmp_path: Path) -> None:
+def test_a_confirmed_answer_is_cached_longer(shell: Shell, tmp_path: Path) -> None:
     health, started = tmp_path / "health", shell.run_dir / "started"
-    with opened(shell, health, again_seconds=1) as door:
+    with opened(shell, health, again_seconds=1) as listener:
         health.write_text(_COUNTS.replace('$(wc -l <"$run_dir/started")', "same"))
         notes(shell)
         begun = time.monotonic()
-        while door.get("/") == "/ same" and len(started.read_text().splitlines()) < 3:
+        while listener.get("/") == "/ same" and len(started.read_text().splitlines()) < 3:
             assert time.monotonic() < begun + 20, "it is given for ever"
             time.sleep(0.05)
         assert time.monotonic() - begun > 2, "one second, which may be nearly over, and then two"
 
 
-def test_who_asks_is_noted_each_time(shell: Shell, door: Door) -> None:
+def test_every_poll_is_recorded(shell: Shell, listener: Listener) -> None:
     notes(shell)
-    door.get("/writer")
+    listener.get("/writer")
     assert not (shell.run_dir / "asked/127.0.0.1-writer").exists(), "lb-health does it by itself"
-    door.get("/writer")
+    listener.get("/writer")
     when, status = (shell.run_dir / "asked/127.0.0.1-writer").read_text().split()
     assert abs(int(when) - time.time()) < 20
     assert status == "200"
     assert (shell.run_dir / "started").read_text() == "/writer 127.0.0.1\n"
 
 
-def test_who_asks_is_known_at_every_moment(shell: Shell, door: Door) -> None:
-    """The note is never emptied before it is written anew: what stands behind it in the file stays."""
+def test_the_record_of_a_poll_is_never_empty(shell: Shell, listener: Listener) -> None:
+    """The file is overwritten, not truncated, so any text after the record stays."""
     notes(shell)
-    door.get("/writer")
-    door.get("/writer")
+    listener.get("/writer")
+    listener.get("/writer")
     with (shell.run_dir / "asked/127.0.0.1-writer").open("a+") as known:
         print("behind", file=known, flush=True)
-        door.get("/writer")
+        listener.get("/writer")
         known.seek(0)
         assert known.read().endswith(" 200\nbehind\n")
 
 
-def test_nothing_is_remembered_of_what_nobody_keeps_fresh_and_of_other_questions(
-    shell: Shell, door: Door
-) -> None:
+def test_stale_state_and_other_paths_are_not_cached(shell: Shell, listener: Listener) -> None:
     notes(shell)
-    assert [door.get("/leaving"), door.get("/leaving")] == ["/leaving 1", "/leaving 2"]
+    assert [listener.get("/leaving"), listener.get("/leaving")] == ["/leaving 1", "/leaving 2"]
     notes(shell, serves=f"{stamp(-3)} yes Synced")
-    assert [door.get("/"), door.get("/")] == ["/ 3", "/ 4"]
+    assert [listener.get("/"), listener.get("/")] == ["/ 3", "/ 4"]
     (shell.run_dir / "serves").unlink()
-    assert door.get("/") == "/ 5"
+    assert listener.get("/") == "/ 5"
 
 
-def test_a_question_in_pieces_holds_up_nobody(shell: Shell, door: Door) -> None:
+def test_a_fragmented_request_blocks_no_other(shell: Shell, listener: Listener) -> None:
     notes(shell)
-    door.get("/")
-    with socket.create_connection(("127.0.0.1", door.port)):
-        assert door.get("/") == "/ 1"
-    assert door.ask("GET / HT", "TP/1.1\r\n", "\r\n") == "/ 2"
+    listener.get("/")
+    with socket.create_connection(("127.0.0.1", listener.port)):
+        assert listener.get("/") == "/ 1"
+    assert listener.ask("GET / HT", "TP/1.1\r\n", "\r\n") == "/ 2"
 
 
 @pytest.mark.parametrize("missing", ["", "Socket", "POSIX"])
-def test_an_image_that_lacks_a_module_of_perl_has_socat(shell: Shell, tmp_path: Path, missing: str) -> None:
+def test_an_image_that_lacks_a_perl_module_uses_socat(shell: Shell, tmp_path: Path, missing: str) -> None:
     if missing:
         (tmp_path / f"{missing}.pm").write_text("0;\n")
-    said = shell.run('as_mysql() { echo "$1"; exit; }; keep_answering_balancers', PERL5LIB=str(tmp_path))
-    assert said == ("socat" if missing else "perl")
+    output = shell.run('as_mysql() { echo "$1"; exit; }; keep_answering_balancers', PERL5LIB=str(tmp_path))
+    assert output == ("socat" if missing else "perl")
 
 
-def test_a_door_that_was_killed_is_there_again_before_anybody_asks_twice(shell: Shell) -> None:
+def test_a_killed_listener_returns_before_two_checks_fail(shell: Shell) -> None:
     waits = shell.run('as_mysql() { :; }; pause() { echo "$1"; exit; }; keep_answering_balancers')
     assert float(waits) < 0.25, "fastinter of the writer's port (components/load_balancer/config.py)"
 
 
-def test_other_members_are_asked_by_one_process(door: Door) -> None:
-    """One that answers, one whose kernel takes the connection and nobody else, and nobody at all."""
+def test_other_members_are_polled_by_one_process(listener: Listener) -> None:
+    """The peers: one answers, one accepts the connection and hangs, and one does not exist."""
     with socket.create_server(("127.0.0.1", 0)) as silent, socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         for port, status in (
-            (door.port, "200"),
+            (listener.port, "200"),
             (silent.getsockname()[1], ""),
             (closed.getsockname()[1], "000"),
         ):
             asking = ["perl", str(SERVICE / "lb-ask"), str(port)]
-            said = subprocess.run(
+            output = subprocess.run(
                 asking, input="127.0.0.1\n" * 2, capture_output=True, text=True, check=True, timeout=30
             )
-            assert said.stdout == f"{status}\n" * 2
+            assert output.stdout == f"{status}\n" * 2
 
 
 def test_across_datacenters_a_slow_member_is_waited_for() -> None:
@@ -213,12 +211,12 @@ def test_across_datacenters_a_slow_member_is_waited_for() -> None:
                 assert asker.communicate(timeout=30)[0] == b"200\n"
 
 
-def test_a_member_that_takes_no_connection_is_not_waited_for() -> None:
-    """As a machine that is off: the kernel drops what comes to a port whose queue is full."""
+def test_a_member_that_accepts_no_connection_is_not_waited_for() -> None:
+    """Simulates a machine that is off: the kernel drops packets for a port whose queue is full."""
     with (
         socket.create_server(("127.0.0.1", 0), backlog=0) as full,
         socket.create_connection(full.getsockname()),
     ):
         asking = ["perl", str(SERVICE / "lb-ask"), str(full.getsockname()[1])]
-        said = subprocess.run(asking, input=b"127.0.0.1\n", capture_output=True, check=True, timeout=30)
-    assert said.stdout == b"000\n"
+        output = subprocess.run(asking, input=b"127.0.0.1\n", capture_output=True, check=True, timeout=30)
+    assert output.stdout == b"000\n"

@@ -1,4 +1,4 @@
-"""decide.sh, rules 3 and 5: who counts and is silent, and who is absent by the operator's word."""
+"""decide.sh with required members that are unreachable, or that the operator has declared absent."""
 
 import pytest
 

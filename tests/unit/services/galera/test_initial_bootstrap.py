@@ -1,4 +1,4 @@
-"""The permit's way through the volume, and what is done with an init script before the server sees it."""
+"""The bootstrap permit in the volume, and how init scripts are prepared for the server."""
 
 import gzip
 import lzma
@@ -27,28 +27,28 @@ def permit(shell: Shell, text: str = "permit-1\n") -> None:
 
 
 class TestPermit:
-    def test_a_failure_takes_it_away_and_says_why(self, shell: Shell) -> None:
+    def test_a_failure_withdraws_the_permit_and_records_why(self, shell: Shell) -> None:
         permit(shell, "permit-1\ndigest\n")
-        said = shell.run(
+        output = shell.run(
             'see_permit; install_data() { failure="no room" && return 1; };'
             'make_newborn permit-1; echo "$?"; see_permit; noted "$run_dir/permit" none'
         )
-        assert said.splitlines()[-2:] == ["1", "none"]
-        assert "failed: no room" in said
+        assert output.splitlines()[-2:] == ["1", "none"]
+        assert "failed: no room" in output
         refused = shell.keep / "refused"
         assert (refused / "reason").read_text() == "no room\n"
         assert (refused / "permit").read_text() == "permit-1\ndigest\n"
         assert {one.name for one in shell.keep.iterdir()} == {"peers", "refused"}
         assert {one.name for one in refused.iterdir()} == {"permit", "reason"}, "a dump takes room"
 
-    def test_a_kill_in_between_does_not_try_again(self, shell: Shell) -> None:
+    def test_a_kill_during_the_withdrawal_causes_no_retry(self, shell: Shell) -> None:
         permit(shell)
         (shell.keep / "birth" / "reason").write_text("no room\n")
         assert shell.run('see_permit; noted "$run_dir/permit" none') == "none"
         assert (shell.keep / "refused" / "reason").exists()
 
-    def test_another_offer_after_a_refusal_counts(self, shell: Shell) -> None:
-        """An earlier program does not know of refusals, and lays the permit down as it always did."""
+    def test_a_new_permit_after_a_failure_is_used(self, shell: Shell) -> None:
+        """An earlier release does not know about failures, and writes the permit as it always did."""
         (shell.keep / "refused").mkdir()
         (shell.keep / "refused" / "reason").write_text("no room\n")
         permit(shell)
@@ -59,13 +59,13 @@ class TestPermit:
         assert not (shell.keep / "refused").exists()
         assert (shell.data / "galera-swarm-birth").read_text() == "permit-1\n"
 
-    def test_scripts_that_come_meanwhile_are_not_mixed_with_the_old(self, shell: Shell) -> None:
+    def test_scripts_that_arrive_meanwhile_are_not_mixed_with_the_old(self, shell: Shell) -> None:
         permit(shell, "permit-1\nold\n")
         for status in (0, 1):
             offer = f"printf 'permit-1\\nnew{status}\\n' >\"$keep_dir/birth/permit\""
             replaced = f"run_init_scripts() {{ {offer}; return {status}; }}"
-            said = shell.run(f'install_data() {{ :; }}; {replaced}; make_newborn permit-1; echo "$?"')
-            assert said.splitlines()[-2:] == [
+            output = shell.run(f'install_data() {{ :; }}; {replaced}; make_newborn permit-1; echo "$?"')
+            assert output.splitlines()[-2:] == [
                 "galera-swarm: Initial bootstrap: the init scripts have changed; starting again",
                 "1",
             ]
@@ -74,7 +74,7 @@ class TestPermit:
 
 
 class TestScripts:
-    def test_they_run_in_the_order_of_their_names_and_those_of_the_image_last(self, shell: Shell) -> None:
+    def test_scripts_run_in_name_order_and_the_images_last(self, shell: Shell) -> None:
         given, image = shell.keep / "birth" / "initdb.d", shell.peers.root / "image"
         given.mkdir(parents=True)
         image.mkdir()
@@ -82,14 +82,14 @@ class TestScripts:
             (given / name).touch()
         (image / "0.sql").touch()
         find = 'scripts=(); find_init_scripts; printf "%s\\n" "${scripts[@]##*/}"'
-        for _ in range(2):  # another try finds the links of the first
+        for _ in range(2):  # the second try finds the links of the first
             assert shell.run(find).splitlines() == ["10.sql", "9.sql", "B.sql", "a.sh", "b 1.SQL", "0.sql"]
         assert (image / "a.sh").resolve() == given / "a.sh", (
             "scripts name each other by the image's directory"
         )
 
     @pytest.mark.parametrize("pack", [bytes, gzip.compress, lzma.compress])
-    def test_they_are_unpacked_by_what_is_in_them(self, shell: Shell, pack: object) -> None:
+    def test_compression_is_detected_by_content(self, shell: Shell, pack: object) -> None:
         (shell.data / "dump.sql").write_bytes(pack(b"SELECT 1;\n"))  # type: ignore[operator]
         assert shell.run('unpacked "$data_dir/dump.sql"') == "SELECT 1;"
 
@@ -135,7 +135,9 @@ class TestScripts:
             ("USE shop;", False),
         ],
     )
-    def test_whoever_makes_the_database_is_left_to_it(self, shell: Shell, text: str, creates: bool) -> None:
+    def test_the_database_is_not_created_if_a_script_creates_it(
+        self, shell: Shell, text: str, creates: bool
+    ) -> None:
         for name in ("shop", "shop$1"):
             script = f"creates_database '{name}' && echo yes || echo no"
             assert shell.run(script, stdin=text.replace("shop", name)) == ("yes" if creates else "no")
@@ -143,7 +145,7 @@ class TestScripts:
 
 class TestWhatIsSaid:
     @pytest.mark.parametrize(
-        ("said", "shown"),
+        ("output", "shown"),
         [
             ("++ mysql -uroot '-pp'\\''q'", "++ mysql -uroot '-p***'"),
             ("it is p'q and p'q.", "it is *** and ***."),
@@ -161,11 +163,13 @@ class TestWhatIsSaid:
         ],
     )
     @pytest.mark.parametrize("awk", [one for one in ("gawk", "mawk") if shutil.which(one)])
-    def test_no_password_is_in_it(self, shell: Shell, said: str, shown: str | None, awk: str) -> None:
+    def test_passwords_are_masked(self, shell: Shell, output: str, shown: str | None, awk: str) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("p'q\n")
-        assert shell.run(f'awk() {{ {awk} "$@"; }}; without_secrets', stdin=said + "\n") == (shown or said)
+        assert shell.run(f'awk() {{ {awk} "$@"; }}; without_secrets', stdin=output + "\n") == (
+            shown or output
+        )
 
-    def test_the_servers_words_come_first(self, shell: Shell) -> None:
+    def test_error_lines_are_preferred(self, shell: Shell) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("geheim\n")
         log = shell.data / "said"
         log.write_text("a\nERROR 1046 (3D000) at line 16: No database selected\nb\n")
@@ -177,9 +181,9 @@ class TestWhatIsSaid:
 
 
 class TestTimeZones:
-    """Of a cluster that was born without any."""
+    """Loading time zones in a cluster that was created without any."""
 
-    #: Refuses as often as the file `refusals` has lines, knows no zones, and notes what it is given.
+    #: Fails once per line of the file `refusals`, has no zones, and records its input.
     FAKE_CLIENT = """
         if [[ -s $run_dir/refusals ]]; then
             sed -i 1d "$run_dir/refusals"; echo "ERROR 1047 (08S01): not ready" >&2; exit 1
@@ -199,7 +203,7 @@ class TestTimeZones:
         assert (shell.run_dir / "given").read_text().count("INSERT the zones;") == 1
         assert not (shell.keep / "zones").exists()
 
-    def test_one_that_goes_on_to_refuse_is_named_with_its_words(self, shell: Shell) -> None:
-        said = self.load(shell, refusals=99)
-        assert "Could not load the time zones" in said
-        assert "ERROR 1047" in said
+    def test_a_server_that_keeps_refusing_is_reported_with_its_error(self, shell: Shell) -> None:
+        output = self.load(shell, refusals=99)
+        assert "Could not load the time zones" in output
+        assert "ERROR 1047" in output

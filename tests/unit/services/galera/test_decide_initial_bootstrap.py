@@ -1,4 +1,4 @@
-"""decide.sh, rule 2 and birth: who has no data starts nothing, except by a permit."""
+"""decide.sh without data: such a member starts no cluster, except with the bootstrap permit."""
 
 import pytest
 
@@ -19,7 +19,7 @@ NO_DATA = [
     ),
 ]
 
-BIRTH = [
+INITIAL_BOOTSTRAP = [
     Case(name="birth by a permit", answers=(blank("g1", permit=True),), verdict="birth"),
     Case(
         name="birth beside members without data",
@@ -75,6 +75,6 @@ BIRTH = [
 ]
 
 
-@pytest.mark.parametrize("case", NO_DATA + BIRTH, ids=lambda case: case.name.replace(" ", "-"))
+@pytest.mark.parametrize("case", NO_DATA + INITIAL_BOOTSTRAP, ids=lambda case: case.name.replace(" ", "-"))
 def test_case(decider: Decider, case: Case) -> None:
     check(decider, case)
