@@ -1,1 +1,1 @@
-"""The real engine against real nested hosts and real SQL."""
+"""End-to-end tests: real Pulumi against real nested servers and real SQL."""

@@ -1,4 +1,4 @@
-"""What a stack's Alertmanager has, and how long each alert takes to come and to go."""
+"""The alerts in a stack's Alertmanager, and how long each takes to fire and to resolve."""
 
 import base64
 import json
@@ -15,10 +15,14 @@ RULES = ROOT / "services" / "monitoring" / "alerts.yml"
 _MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
 _CHECKS = "galera_service/test_checks.py"
 _REPLICA = "galera_service/test_replication_mysql.py"
-#: What makes each alert fire in front of real programs, and in which test.
+#: For each alert, what makes it fire against real programs, and in which test.
 FIRED = {
     "MemberDown": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
-    "MembersUnseen": ("the program that asks the members paused", _MEMBERS, "test_who_watches_is_watched"),
+    "MembersUnseen": (
+        "the program that asks the members paused",
+        _MEMBERS,
+        "test_monitoring_monitors_itself",
+    ),
     "NoPrimary": ("two of three members killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "ClusterTooSmall": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "TwoClusters": ("a member bootstrapped by itself", _MEMBERS, "test_two_histories"),
@@ -60,7 +64,7 @@ FIRED = {
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ServerSilent": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),
-    "ServerUnseen": ("the program that watches a server paused", _MEMBERS, "test_who_watches_is_watched"),
+    "ServerUnseen": ("the program that watches a server paused", _MEMBERS, "test_monitoring_monitors_itself"),
     "SwarmWithoutQuorum": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),
     "DiskFillsUp": ("a file takes 95 % of the disk", _MEMBERS, "test_what_surrounds_the_members"),
     "AlertsUnsent": ("nobody takes mail and posts any more", _MEMBERS, "test_nobody_takes_the_messages"),
@@ -80,7 +84,7 @@ _PLAINLY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def hasty_rules() -> str:
-    """The rules as shipped, but for their patience: seconds in the place of minutes and hours."""
+    """The shipped rules, with their `for` durations in seconds instead of minutes and hours."""
     return re.sub(r"for: (\d+)[mh]\n", r"for: \1s\n", RULES.read_text())
 
 
@@ -92,7 +96,7 @@ class Alarms:
     password: str
 
     def there(self) -> dict[str, bool]:
-        """The alerts that are there, and whether somebody is told of them."""
+        """The active alerts, and whether each is sent to receivers."""
         login = base64.b64encode(f"{PAGE_USER}:{self.password}".encode()).decode()
         asked = urllib.request.Request(
             f"{self.url}/api/v2/alerts", headers={"Authorization": f"Basic {login}"}
@@ -108,7 +112,7 @@ class Alarms:
 
 @dataclass
 class Course:
-    """One alert: by what, and when."""
+    """The history of one alert: its cause and its times."""
 
     cause: str
     begun: float
@@ -125,29 +129,29 @@ class Course:
 
 @dataclass
 class Diary:
-    """Waits for alerts, and knows which of them nobody expected."""
+    """Waits for alerts, and records those that were not expected."""
 
     alarms: Alarms
     courses: dict[str, Course] = field(default_factory=dict)
     over: list[str] = field(default_factory=list)
-    """What is known of earlier times of the same alerts."""
+    """Earlier occurrences of the same alerts."""
     strangers: set[str] = field(default_factory=set)
-    """Alerts that somebody was told of without a cause."""
+    """Alerts that were sent without a cause."""
 
     def caused(self, cause: str, *alerts: str) -> None:
-        """From now on these have a reason to be there."""
+        """From now on these alerts are expected."""
         for alert in alerts:
             if alert in self.courses:
                 self.over.append(f"{alert}: {self.courses[alert]}")
             self.courses[alert] = Course(cause, time.monotonic())
 
     def healed(self, *alerts: str) -> None:
-        """From now on they have none."""
+        """From now on these alerts are not expected."""
         for alert in alerts:
             self.courses[alert].healed = time.monotonic()
 
     def look(self) -> dict[str, bool]:
-        """Writes down what is there now."""
+        """Records the active alerts."""
         there, now = self.alarms.there(), time.monotonic()
         for alert, is_told in there.items():
             course = self.courses.get(alert)
@@ -161,15 +165,15 @@ class Diary:
         return there
 
     def told(self) -> set[str]:
-        """The alerts of which somebody is told now."""
+        """The alerts that are being sent to receivers now."""
         return {alert for alert, is_told in self.look().items() if is_told}
 
     def await_came(self, *alerts: str, seconds: float = 180) -> None:
-        """Until these are there."""
+        """Waits until these alerts are active."""
         self._until(lambda one: one.came is not None, alerts, seconds)
 
     def await_gone(self, *alerts: str, seconds: float = 180) -> None:
-        """Until these are there no longer."""
+        """Waits until these alerts have resolved."""
         self._until(lambda one: one.went is not None, alerts, seconds)
 
     def _until(self, holds: Callable[[Course], bool], alerts: Iterable[str], seconds: float) -> None:

@@ -12,9 +12,9 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import WebDriverWait
 
-#: Seconds for a page or something on it to be there; the servers share one machine.
+#: Seconds to wait for a page or an element; the servers share one machine.
 PATIENCE_SECONDS = 120.0
-#: Of a page, down to the first element of a CSS selector where there is one.
+#: A page's height, down to the first element of a CSS selector if there is one.
 _HEIGHT = """
 const end = arguments[0] && document.querySelector(arguments[0]);
 return end ? Math.floor(end.getBoundingClientRect().top) : document.documentElement.scrollHeight;
@@ -61,9 +61,9 @@ class Browser:
         waiting.until(lambda driver: driver.execute_script(f"return {script}"), f"{what} did not happen")
 
     def picture(self, file: Path, *, width: int, most: int, before: str = "", dark: bool = False) -> None:
-        """The page as a PNG, as a window of this width shows it. most: of its height, in pixels too.
+        """Save the page as a PNG at this window width. most: the maximum height in pixels.
 
-        before: the CSS selector of what is shown no more. dark: as for whoever has the system so.
+        before: a CSS selector at which the picture is cut off. dark: use the dark colour scheme.
         """
         tell = self._driver.execute_cdp_cmd
         scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}

@@ -1,4 +1,4 @@
-"""The sandbox's side of a test: its life, what was ordered, and the containers that are the servers."""
+"""The sandbox in tests: starting it, its orders, and the containers that are its servers."""
 
 import fcntl
 import json
@@ -19,7 +19,7 @@ from settings.model.servers import DEFAULT_OS
 ROOT = Path(__file__).resolve().parents[2]
 CONTROL = "http://127.0.0.1:18080/control"
 _LOCKS = ROOT / ".tools"
-#: There while it was a test run that brought the sandbox up.
+#: Exists if a test run started the sandbox.
 _BROUGHT_UP = _LOCKS / "e2e-sandbox"
 
 
@@ -36,29 +36,29 @@ def sandbox(*words: str, timeout: float = 900) -> subprocess.CompletedProcess[st
 
 
 def bring_images(*images: str, systems: Sequence[str] = (), timeout: float = 900) -> None:
-    """Have images at hand for the servers of the sandbox, which is up, and such servers."""
+    """Provide these images and operating systems in the running sandbox."""
     words = [f"--image={image}" for image in images] + [f"--os={system}" for system in systems]
     made = sandbox("up", *words, timeout=timeout)
     assert made.returncode == 0, f"an image is missing:\n{made.stdout}\n{made.stderr}"
 
 
 def build_image(image: str) -> None:
-    """Have an image on this machine, without a sandbox."""
+    """Provide an image on this machine, without a sandbox."""
     made = sandbox("images", image, timeout=1800)
     assert made.returncode == 0, f"no image {image}:\n{made.stdout}\n{made.stderr}"
 
 
 @contextmanager
 def sandbox_up() -> Iterator[None]:
-    """The sandbox is up meanwhile; one that answers already is left alone.
+    """Keep the sandbox up for the block; one that already runs is left alone.
 
-    Test runs beside each other share it: the last one to leave takes it away.
+    Concurrent test runs share it, and the last one to finish stops it.
     """
     _LOCKS.mkdir(exist_ok=True)
     with (_LOCKS / "e2e-users.lock").open("w") as users:
         with alone():
             if _nobody_holds(users):
-                _BROUGHT_UP.unlink(missing_ok=True)  # what a killed run left up is somebody's by now
+                _BROUGHT_UP.unlink(missing_ok=True)  # a sandbox left by a killed run may be in use by now
             fcntl.flock(users, fcntl.LOCK_SH)
             if not answers():
                 images = (Database().effective_image, Backup().agent_image)
@@ -79,7 +79,7 @@ def sandbox_up() -> Iterator[None]:
 
 @contextmanager
 def alone() -> Iterator[None]:
-    """One test run at a time: for what the runs beside each other share."""
+    """A lock around whatever concurrent test runs share."""
     with (_LOCKS / "e2e-turn.lock").open("w") as turn:
         fcntl.flock(turn, fcntl.LOCK_EX)
         yield
@@ -95,7 +95,7 @@ def _nobody_holds(users: TextIO) -> bool:
 
 
 def control(path: str, body: object = None, method: str | None = None) -> Any:
-    """One of the sandbox's control answers; with a body, something it is told."""
+    """A request to the sandbox's control API; with a body, a command."""
     request = urllib.request.Request(
         f"{CONTROL}/{path}",
         data=None if body is None else json.dumps(body).encode(),
@@ -106,7 +106,7 @@ def control(path: str, body: object = None, method: str | None = None) -> Any:
 
 
 def answers() -> bool:
-    """Whether the API of this checkout's sandbox is there; that of another one is no help."""
+    """Whether the API of this checkout's sandbox answers; another checkout's does not count."""
     if serving.running(checkout_layout()) is None:
         return False
     try:
@@ -117,19 +117,19 @@ def answers() -> bool:
 
 
 def ordered(prefix: str) -> dict[str, int]:
-    """How often each server whose name begins so was ever ordered, by host name."""
+    """How often each server with this name prefix was ever ordered, by host name."""
     counts: dict[str, int] = control("orders")["orderedByName"]
     return {name.split(".")[0]: count for name, count in counts.items() if name.startswith(prefix)}
 
 
 def guests(prefix: str) -> list[str]:
-    """Host names of the guests that are there, in order, each as often as there are guests of it."""
+    """The host names of existing guests, sorted, once for each guest."""
     return sorted(guest["hostname"] for guest in control("guests") if guest["hostname"].startswith(prefix))
 
 
 @contextmanager
 def faults(*scripts: dict[str, Any]) -> Iterator[None]:
-    """Fault scripts of the sandbox's API, taken back at the end."""
+    """Inject faults into the sandbox's API for the block."""
     control("faults", list(scripts))
     try:
         yield
@@ -154,7 +154,7 @@ def node_container(hostname: str) -> str:
 
 
 def on_node(hostname: str, command: str) -> str:
-    """Output of a shell command on a server, past SSH and firewall."""
+    """The output of a shell command on a server, bypassing SSH and the firewall."""
     return docker("exec", node_container(hostname), "sh", "-c", command)
 
 
@@ -168,7 +168,7 @@ def seen_on(hostname: str) -> str:
 
 
 def members_said(hostname: str) -> str:
-    """The last words of a server's members and load balancers, ended ones too: for a test that has failed."""
+    """The last log lines of a server's members and load balancers, also exited ones, for a failed test."""
     return on_node(
         hostname,
         "for c in $(docker ps -aq --filter name=galera --filter name=load-balancer); do"

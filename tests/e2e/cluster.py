@@ -1,4 +1,4 @@
-"""The members of a deployed stack, and what can befall them on the servers, past the program."""
+"""The members of a deployed stack, and faults injected directly on their servers."""
 
 import functools
 from collections.abc import Callable, Sequence
@@ -17,9 +17,9 @@ PATIENCE_SECONDS = 180.0
 
 @dataclass(frozen=True)
 class Member:
-    """One member, and the server that carries it with the container that this server is.
+    """One member, its server, and the container that is that server.
 
-    seat: the label of its swarm node that has a task of its service run there; none for a service of its own.
+    seat: the swarm node label that places a task of a shared service there; none if it has its own service.
     """
 
     name: str
@@ -31,7 +31,7 @@ class Member:
 
 
 def _nothing() -> None:
-    """For waits in which nothing is to be done."""
+    """The default callback for waits."""
 
 
 @dataclass(frozen=True)
@@ -72,7 +72,7 @@ class Cluster:
         return [member.endpoint for member in self.members]
 
     def on(self, member: Member, command: str) -> str:
-        """Output of a shell command on the member's server, past SSH and firewall."""
+        """The output of a shell command on the member's server, bypassing SSH and the firewall."""
         return docker("exec", member.container, "sh", "-c", command)
 
     def status(self, member: Member) -> dict[str, str]:
@@ -97,9 +97,9 @@ class Cluster:
     def await_synced(
         self, timeout: float = PATIENCE_SECONDS, meanwhile: Callable[[], None] = _nothing
     ) -> float:
-        """Wait until all members are Synced in one Primary; the seconds it took.
+        """Wait until all members are Synced in one Primary component; returns the seconds it took.
 
-        meanwhile: done at each look.
+        meanwhile: called at each poll.
         """
 
         def are_synced() -> bool:
@@ -114,7 +114,7 @@ class Cluster:
             raise AssertionError(message) from exc
 
     def await_fallen(self) -> None:
-        """Wait until the members are not all Synced: the accident has been noticed."""
+        """Wait until the members are not all Synced, which means that the fault has been noticed."""
         await_condition("the fall", lambda: not self.synced(), timeout=30, every=0.05)
 
     def kill(self, *members: Member) -> None:
@@ -128,7 +128,7 @@ class Cluster:
         self.on(self.members[0], " && ".join(_switched(member, on=True) for member in members))
 
     def stop(self, *members: Member) -> None:
-        """Stop members in order through the swarm, and wait until their containers are gone."""
+        """Stop members gracefully through the swarm, and wait until their containers are gone."""
         self.await_managers()
         self.on(self.members[0], " && ".join(_switched(member, on=False) for member in members))
         for member in members:
@@ -137,25 +137,25 @@ class Cluster:
             )
 
     def await_managers(self) -> float:
-        """Wait until the swarm has a leader, who is elected some time after its managers found together."""
+        """Wait until the swarm has a leader, which is elected some time after its managers reconnect."""
         look = "docker node ls >/dev/null 2>&1 && echo yes || true"
         return await_condition(
             "the swarm's leader", lambda: bool(self.on(self.members[0], look)), timeout=180
         )
 
     def await_recovered(self, timeout: float = PATIENCE_SECONDS) -> float:
-        """As `await_synced`, and on until the swarm has begun anew whatever it means to."""
+        """As `await_synced`, and then until the swarm has restarted whatever it is going to."""
         took = self.await_synced(timeout)
         self._await_settled()
         self.await_synced(timeout)
         return took
 
     def _await_settled(self) -> float:
-        """Wait until the swarm sees every node, and runs whatever should run.
+        """Wait until the swarm sees every node, and runs every task that should run.
 
-        After an accident to most of its managers it finds together later than the members, and begins the
-        tasks of a server anew that it had missed: that member runs, and is about to be stopped once more.
-        `service ls` counts it as running all the while, so it is asked which tasks should run.
+        After losing most of its managers, the swarm recovers later than the members, and then restarts the
+        tasks of a server that it had missed: that member runs, but is about to be stopped again. `service ls`
+        counts it as running all along, so this asks for the tasks' desired state.
         """
         self.await_managers()
         look = (
@@ -187,11 +187,11 @@ class Cluster:
         return int(found) > 0
 
     def log(self, member: Member) -> str:
-        """All that the member's running container has said."""
+        """The whole log of the member's running container."""
         return self.on(member, f"docker logs $(docker ps -q --filter {_of_service(member)}) 2>&1")
 
     def evidence(self, member: Member, lines: int = 12) -> str:
-        """The last lines in which the member's newest container explains itself."""
+        """The last status lines of the member's newest container."""
         return self.on(
             member,
             f"c=$(docker ps -aq --filter {_of_service(member)} | head -n 1);"
@@ -200,9 +200,9 @@ class Cluster:
 
 
 def _switched(member: Member, *, on: bool) -> str:
-    """The command on a manager that has the member run, or end in order.
+    """The command on a manager that starts the member, or stops it gracefully.
 
-    A service that has its number already is left alone: its new version would have the swarm forget a task
+    A service that already has that replica count is left alone: an update would make the swarm forget a task
     that waits for its server (moby/moby#53722).
     """
     if member.seat is None:

@@ -1,4 +1,4 @@
-"""One sandbox for all e2e tests, and an end to them on a machine that is too slow for all."""
+"""One sandbox for all end-to-end tests, and a deadline for machines that are too slow for all of them."""
 
 import os
 import time
@@ -8,17 +8,17 @@ import pytest
 
 from tests.e2e.cloud import sandbox_up
 
-#: Seconds since 1970. CI is ended after a while, whatever has passed by then.
+#: A Unix time. CI is stopped after a while, whatever has passed by then.
 LATEST_START = "GALERA_SWARM_TESTS_START_BEFORE"
-#: The main way comes before its variations: there may be no time for those.
-#: It begins with the birth of the stack that these modules share.
+#: The main path runs before its variations, for which there may be no time. It begins with the initial
+#: bootstrap of the stack that these modules share.
 _FIRST = ("test_birth.py", "test_spine.py", "test_takeover.py")
 _STARTED = pytest.StashKey[set[str]]()
 
 
 @pytest.fixture(scope="session")
 def running_sandbox() -> Iterator[None]:
-    """Brings the sandbox up, and takes it away again; one that answers already is used and left alone."""
+    """Starts the sandbox and stops it afterwards; one that already runs is used and left alone."""
     with sandbox_up():
         yield
 

@@ -1,8 +1,8 @@
-"""The optional keys of the configuration, by whether they reach an object in the swarm.
+"""The optional configuration keys, by whether they affect an object in the swarm.
 
-What reaches one is tried in a stack that runs: whatever Docker reads back in another form, or adds by itself,
-shows there as a change that nobody made. `tests/unit/settings/test_docker_keys.py` holds these tables against
-the model, so that a new key has to be put into one of them.
+Keys that do are set in a running stack, where anything that Docker normalises or adds shows up as a spurious
+change. `tests/unit/settings/test_docker_keys.py` checks these tables against the model, so a new key has to
+be added to one of them.
 """
 
 from collections.abc import Mapping
@@ -12,8 +12,8 @@ from settings.model import StackConfig
 
 _DEFAULT = StackConfig()
 
-#: Sections of a stack with every service, on three servers. A value is the default where the stand-in has no
-#: other.
+#: The sections of a stack with every service, on three servers. A value is the default only if the sandbox
+#: supports no other.
 REACHING: Mapping[str, Mapping[str, Any]] = {
     "servers": {"count": 3, "hostnamePrefix": "full"},
     "swarm": {"managers": 3},
@@ -134,13 +134,13 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "grafana": {"enabled": True, "port": 3100, "memoryMb": 256},
         "alerts": {
             "port": 9193,
-            # Something on the stand-in that answers: whoever does not is tried again in each run.
+            # An address in the sandbox that answers, since an unreachable receiver is retried in each run.
             "webhook": "http://10.141.0.2:5000/nobody",
         },
     },
 }
 
-#: What reaches an object, too, but does not go with the values above, or with the stand-in; and why.
+#: Keys that also affect an object, but conflict with the values above or with the sandbox; and why.
 APART: Mapping[str, str] = {
     "network.encrypted": "needs a kernel with ESP",
     "database.storage": "mode homogeneous: galera_stack/test_homogeneous.py",
@@ -200,7 +200,7 @@ APART: Mapping[str, str] = {
 
 
 def merged(config: Mapping[str, Any], further: Mapping[str, Any]) -> dict[str, Any]:
-    """A configuration with the keys of another one in it, or in their places."""
+    """A configuration with another one's keys merged over it."""
     return {
         **config,
         **{

@@ -1,4 +1,4 @@
-"""The load balancers as a client sees them: the doors of each server, and the member behind a door."""
+"""The load balancers as a client sees them: each server's ports, and the member behind a port."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ REFUSED_LIMIT_SECONDS = 20.0
 
 
 def doors(outputs: dict[str, Any], door: str) -> list[Endpoint]:
-    """The load balancers of all servers. door: "writer", "reader" or "stats"."""
+    """One port of the load balancers on all servers: "writer", "reader" or "stats"."""
     return [Endpoint(one["server"], one["host"], int(one["port"])) for one in outputs["loadBalancer"][door]]
 
 
@@ -45,7 +45,7 @@ def lose_the_writer(outputs: dict[str, Any]) -> None:
 
 
 def tell(what: str, ledger: Ledger) -> None:
-    """For whoever reads the test's output."""
+    """Print the ledger's result in the test's output."""
     print(
         f"{what}: {len(ledger.acknowledged)} writes, {len(ledger.refusals)} refused,"
         f" {ledger.longest_pause_seconds:.1f} s without one at most"

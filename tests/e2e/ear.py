@@ -1,4 +1,4 @@
-"""Listens to everything on one of the tests' own Docker networks."""
+"""Captures all traffic on one of the tests' own Docker networks."""
 
 import contextlib
 import json
@@ -19,10 +19,10 @@ def hearing(network: str, heard: bytearray) -> Iterator[None]:
     over = threading.Event()
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.ntohs(3)) as line:
         line.bind((bridge, 0))
-        # A bridge shows what it forwards only to who asks for everything (packet(7): PACKET_MR_PROMISC).
+        # A bridge shows forwarded packets only in promiscuous mode (packet(7): PACKET_MR_PROMISC).
         everything = struct.pack("iHH8x", socket.if_nametoindex(bridge), 1, 0)
         line.setsockopt(263, 1, everything)
-        line.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)  # SO_RCVBUFFORCE: a copy comes fast
+        line.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)  # SO_RCVBUFFORCE: an SST is fast
         line.settimeout(0.2)
 
         def listen() -> None:

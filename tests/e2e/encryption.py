@@ -1,4 +1,4 @@
-"""TLS of a deployed stack in either mode, as clients see it and as somebody on its private network does."""
+"""TLS of a deployed stack in either mode, as seen by clients and by a capture on its private network."""
 
 import ssl
 
@@ -10,12 +10,12 @@ from tests.e2e.ear import WORD, hearing
 from tests.e2e.stack import Stack
 from tests.e2e.witness import sizes_seen_during_up, witnessed
 
-#: The statement itself does not hold the word.
+#: The statement itself does not contain the marker word.
 _SAID = f"INSERT INTO overheard.words VALUES (NULL, REPEAT(REVERSE('{WORD[::-1]}'), 99))"
 
 
 def believes(cluster: Cluster, authority: str) -> bool:
-    """Whether a client that trusts this authority alone talks to each member."""
+    """Whether a client that trusts only this CA can connect to each member."""
     for one in cluster.endpoints:
         context = ssl.create_default_context(cadata=authority)
         try:
@@ -30,7 +30,7 @@ def believes(cluster: Cluster, authority: str) -> bool:
 
 
 def changes_over_and_back(stack: Stack, cluster: Cluster) -> None:
-    """From `members: required` to clear text, which shows that the word would be heard, and back."""
+    """Switch from `members: required` to plain text, which shows that the capture works, and back."""
     for wanted in ("optional", "none", "optional", "required"):
         stack.set("database.tls.members", wanted)
         with witnessed(cluster) as witness:
@@ -38,7 +38,7 @@ def changes_over_and_back(stack: Stack, cluster: Cluster) -> None:
             cluster.await_synced()
         print(f"members {wanted}: {witness.longest_pause_seconds:.1f} s without a write")
         if wanted == "optional":
-            _is_heard(cluster, "SST")  # who needs a copy in between joins
+            _is_heard(cluster, "SST")  # a member that needs an SST meanwhile can join
         else:
             heard = {way: _is_heard(cluster, way) for way in ("replication", "IST", "SST")}
             assert heard == dict.fromkeys(heard, wanted == "none")
@@ -46,7 +46,7 @@ def changes_over_and_back(stack: Stack, cluster: Cluster) -> None:
 
 
 def _is_heard(cluster: Cluster, way: str) -> bool:
-    """Whether a row that comes to the last member in this way crosses the network in clear text."""
+    """Whether a row that reaches the last member this way crosses the network in plain text."""
     first, *_, last = cluster.members
     cluster.ask(first, "CREATE DATABASE IF NOT EXISTS overheard")
     cluster.ask(first, "CREATE TABLE IF NOT EXISTS overheard.words (id SERIAL PRIMARY KEY, word TEXT)")

@@ -1,4 +1,4 @@
-"""What a database comes to whose certificates nobody has renewed in time, without the years of waiting."""
+"""Simulates a database whose certificates were not renewed in time."""
 
 import functools
 from datetime import UTC, datetime, timedelta
@@ -13,9 +13,8 @@ LAID = "/var/lib/docker/volumes/galera-tls/_data"
 
 
 def all_ended(stack: Stack, cluster: Cluster, place: Path, *names: str) -> None:
-    """Certificates of these names have ended on every server, by the state those of all services, and what
-    members show each other only if it is named; and then every member is killed.
-    """
+    """Expire the named certificates on every server, and those of all services in the state; then kill every
+    member. The certificate between members expires only if it is named."""
     authority = Authority(place, days=-1)
     for name in names:
         authority.lay(f"{name}.pem", days=-2)

@@ -1,4 +1,4 @@
-"""What a stack's Prometheus answers, and whether the dashboards would show anything."""
+"""Queries to a stack's Prometheus, and whether the dashboards would show anything."""
 
 import base64
 import html
@@ -25,7 +25,7 @@ class Figures:
     password: str
 
     def read(self, path: str, **parameters: str) -> str:
-        """Whatever it serves."""
+        """The text at any path."""
         login = base64.b64encode(f"{PAGE_USER}:{self.password}".encode()).decode()
         address = f"{self.url}/{path}?{urllib.parse.urlencode(parameters)}"
         asked = urllib.request.Request(address, headers={"Authorization": f"Basic {login}"})
@@ -36,7 +36,7 @@ class Figures:
         return json.loads(self.read(f"api/v1/{path}", **parameters))["data"]
 
     def page(self, **shown: str) -> str:
-        """The text of one of the stack's own pages, without its marks. shown: `show`, `name` and `for`."""
+        """The text of one of the stack's own pages, without markup. shown: `show`, `name` and `for`."""
         _, _, body = self.read(OVERVIEW, **shown).partition("<body>")
         return " ".join(html.unescape(re.sub("<[^>]*>", " ", body)).split())
 
@@ -46,16 +46,16 @@ class Figures:
         return {one["metric"].get("instance", ""): float(one["value"][1]) for one in found}
 
     def unanswered(self, *absent: str, **chosen: str) -> set[str]:
-        """The dashboards' queries without an answer. chosen: the `member` and the `server` to look at.
+        """The dashboards' queries without a result. chosen: the `member` and the `server` to show.
 
-        absent: words of queries that nobody here could answer.
+        absent: words in queries that cannot have a result in this stack.
         """
         asked = [query for query in queries(**chosen) if not any(word in query for word in absent)]
         return {query for query in asked if not self.ask("query", query=query)["result"]}
 
 
 def queries(**chosen: str) -> Iterator[str]:
-    """Those of all panels of all dashboards."""
+    """The queries of all panels of all dashboards."""
     for board in sorted(DASHBOARDS.glob("*.json")):
         for panel in json.loads(board.read_text())["panels"]:
             for target in panel["targets"]:

@@ -25,7 +25,7 @@ def full_stack(name: str, directory: Path, keys: Mapping[str, Any] | None = None
 
 
 def images_of(config: Mapping[str, Any]) -> tuple[str, ...]:
-    """Those of this configuration, which may switch on what the checkout's leaves off."""
+    """The images of this configuration, which may enable more than the checkout's."""
     settings = parse(config, "dev-full", ROOT)
     assert isinstance(settings, Settings), settings
     return settings.images

@@ -18,7 +18,7 @@ import pymysql
 from pymysql.constants import ER
 
 CLIENT_TIMEOUT_SECONDS = 3
-"""For each answer to a client that writes, or that looks again and again."""
+"""The timeout for each answer to a client that writes or polls."""
 PATIENCE_SECONDS = 30
 """For an answer that has to come; the machine may be busy."""
 
@@ -31,7 +31,7 @@ class Endpoint:
 
 
 def endpoints_of(outputs: dict[str, Any]) -> list[Endpoint]:
-    """The cluster's doors as the stack's outputs name them."""
+    """The members' endpoints from the stack's outputs."""
     return [Endpoint(e["member"], e["host"], int(e["port"])) for e in outputs["database"]["endpoints"]]
 
 

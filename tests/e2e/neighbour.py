@@ -50,10 +50,10 @@ def _neighbour() -> Iterator[Namespaces]:
 
 
 def only_published_ports_answer(outputs: dict[str, Any], *, public: Collection[int] = ()) -> set[str]:
-    """Tries each port of each container, and those of the servers, from both networks; returns what runs in
-    the containers: `galera` for `galera-1` and its like.
+    """Probes every port of every container and server, from both networks. Returns what runs in the
+    containers, such as `galera` for `galera-1`.
 
-    public: the published ports that answer on the public network, too.
+    public: the published ports that also answer on the public network.
     """
     services: set[str] = set()
     with _neighbour() as network:

@@ -1,4 +1,4 @@
-"""The pictures of the docs: a stack on the stand-in cloud under a bit of load, as a browser shows it.
+"""The pictures of the docs: a stack in the sandbox under light load, as a browser shows it.
 
 tools/run python -m tests.e2e.pictures
 """
@@ -52,7 +52,7 @@ _WRITE = "INSERT INTO orders (customer) VALUES (%s)"
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Make them anew; the stack is gone at the end."""
+    """Retake the pictures; the stack is destroyed at the end."""
     parser = argparse.ArgumentParser(prog="python -m tests.e2e.pictures", description=__doc__)
     parser.add_argument("--seconds", type=int, default=600, help="of load, before they are taken")
     seconds = parser.parse_args(arguments).seconds
@@ -95,9 +95,9 @@ def take(outputs: Mapping[str, Any], folder: Path, scratch: Path) -> None:
 
 
 def _backup(stack: Stack) -> None:
-    """One that is proven, too."""
+    """Take a backup, and run its restore test."""
     command = [str(ROOT / "tools" / "run"), "python", "-m", "operations.backup"]
-    for operation in ("now", "verify"):  # what is wrong they say themselves
+    for operation in ("now", "verify"):  # each prints its own errors
         subprocess.run([*command, operation, "--stack", stack.name], cwd=ROOT, check=False)
 
 
@@ -125,7 +125,7 @@ def _clients(outputs: Mapping[str, Any]) -> Iterator[None]:
 
 
 def _work(door: Endpoint, password: str, sql: str, pause: float, over: threading.Event) -> None:
-    """Until it is over, with another connection where one is lost."""
+    """Run a statement until the end, reconnecting if the connection is lost."""
     number = 0
     while not over.is_set():
         with contextlib.suppress(pymysql.err.MySQLError, OSError):

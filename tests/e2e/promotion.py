@@ -54,10 +54,10 @@ def promoted_while_two_are_frozen(stack: Stack, cluster: Cluster) -> float:
 
 
 def _allow_discard(cluster: Cluster, thawed: Sequence[Member], allowed: set[str]) -> None:
-    """The operator's word for those of the thawed members that park with what only they hold.
+    """Let those thawed members discard their data that park with transactions that only they hold.
 
-    Two that thaw at the same moment may find each other before the third. Then they are Primary once more,
-    until they hear of the promotion, with what was on its way when they froze.
+    Two that thaw at the same moment may find each other before the third. They are then Primary again, with
+    the writes that were in flight when they froze, until they learn of the promotion.
     """
     for member in thawed:
         said = cluster.evidence(member)
@@ -75,7 +75,7 @@ def _is(cluster: Cluster, member: Member, component: str) -> bool:
 
 @contextmanager
 def frozen(members: Sequence[Member]) -> Iterator[None]:
-    """Every process of these servers stands still."""
+    """Freeze every process of these servers for the block."""
     held: list[Member] = []
     try:
         for member in members:

@@ -1,4 +1,4 @@
-"""Times to restore to, and what `galera-swarm backups` says about them."""
+"""Times to restore to, and what `galera-swarm backups` shows for them."""
 
 import re
 from collections.abc import Callable

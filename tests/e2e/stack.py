@@ -1,4 +1,4 @@
-"""A stack of the real program, driven through the real engine from a test."""
+"""A stack of the real program, driven through real Pulumi from a test."""
 
 import json
 import os
@@ -21,7 +21,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 class EngineFailedError(AssertionError):
-    """The engine ended with an error where the test expected success."""
+    """Pulumi failed where the test expected success."""
 
 
 @dataclass
@@ -37,7 +37,7 @@ class Stack:
     """The checkout whose program is deployed."""
 
     def set(self, key: str, value: Any) -> None:
-        """Set `servers.count`-like dotted keys; takes effect at the next engine run."""
+        """Set `servers.count`-like dotted keys; takes effect at the next Pulumi run."""
         *path, last = key.split(".")
         section = self.config
         for part in path:
@@ -54,7 +54,7 @@ class Stack:
         self.config_file.write_text(yaml.safe_dump(salt | document))
 
     def command(self, *words: str) -> list[str]:
-        """The engine's command line for this stack; only commands that read the config are given its file."""
+        """Pulumi's command line for this stack; only commands that read the config are given its file."""
         verb, where, config = list(words), ["--stack", self.name], ["--config-file", str(self.config_file)]
         if words[0] in {"init", "output", "rm", "export", "import"}:
             verb, config = ["stack", *words], []
@@ -67,7 +67,7 @@ class Stack:
         return [*engine, *verb, *where, *config, "--non-interactive"]
 
     def run(self, *words: str, timeout: float = 600, check: bool = True) -> subprocess.CompletedProcess[str]:
-        """Run an engine command to its end; raises EngineFailedError with the whole output."""
+        """Run a Pulumi command to its end; raises EngineFailedError with the whole output."""
         done = subprocess.run(
             self.command(*words), cwd=ROOT, capture_output=True, text=True, timeout=timeout, check=False
         )
@@ -85,7 +85,7 @@ class Stack:
         return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300, check=False)
 
     def preview(self, *, check: bool = True) -> dict[str, Any]:
-        """The plan as the engine's JSON; `changes` counts the steps by kind."""
+        """The plan as Pulumi's JSON; `changes` counts the steps by kind."""
         done = self.run("preview", "--json", check=check)
         return dict(json.loads(done.stdout))
 
@@ -102,7 +102,7 @@ class Stack:
         return dict(json.loads(done.stdout))
 
     def edit_state(self, change: Callable[[dict[str, Any]], None]) -> None:
-        """Let `change` alter each resource of the stack's state, as the engine exports it."""
+        """Let `change` alter each resource of the stack's state, as Pulumi exports it."""
         document = json.loads(self.run("export").stdout)
         for resource in document["deployment"]["resources"]:
             change(resource)
@@ -125,12 +125,12 @@ class Stack:
         self.run("rm", "--yes", "--force")
 
     def start(self, *words: str) -> "EngineRun":
-        """Start an engine command in a process group of its own, to be killed on the way."""
+        """Start a Pulumi command in its own process group, so that it can be killed midway."""
         return EngineRun(self.command(*words))
 
 
 class EngineRun:
-    """An engine command under way; its output is collected line by line."""
+    """A running Pulumi command; its output is collected line by line."""
 
     def __init__(self, command: list[str], environment: dict[str, str] | None = None) -> None:
         self.process = subprocess.Popen(
@@ -169,9 +169,7 @@ class EngineRun:
 
 
 def await_condition(what: str, holds: Callable[[], bool], timeout: float, every: float = 0.3) -> float:
-    """Poll until something holds; returns the seconds it took, raises AssertionError naming what did
-    not come.
-    """
+    """Poll until a condition holds, and return the seconds it took. Raises AssertionError naming `what`."""
     begun = time.monotonic()
     while not holds():
         if time.monotonic() - begun > timeout:

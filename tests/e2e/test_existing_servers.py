@@ -1,4 +1,4 @@
-"""A stack on servers that are there already, from `doctor` to `down`. The tests run in order.
+"""A stack on existing servers, from `doctor` to `down`. The tests run in order.
 
 db-1: a sudo user, a key with a passphrase, a jump host, one interface, Docker with a container, MTU 1450.
 db-2: behind NAT, with a key that only the agent has. db-3: two interfaces, SSH on 2222, a spare disk.

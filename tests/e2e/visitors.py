@@ -14,7 +14,7 @@ _PORT_CLOSED = 2003
 
 
 def seen_as(door: Endpoint, password: str) -> str:
-    """The address that the member sees."""
+    """The client address that the member sees."""
     return str(ask(door, password, "SELECT SUBSTRING_INDEX(USER(), '@', -1)")[0][0])
 
 

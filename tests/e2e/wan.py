@@ -64,7 +64,7 @@ class Wan:
 
     @contextmanager
     def cut_off(self, site: str) -> Iterator[None]:
-        """Nothing passes between that site and the others, and nobody is told."""
+        """Silently drops all packets between that site and the others."""
         inside = [host for host in self._hosts if host.site == site]
         for host in inside:
             self._set_rules(host, cut=True)

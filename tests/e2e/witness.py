@@ -1,7 +1,4 @@
-"""A ledger kept over an accident, and the verdict on it: nothing acknowledged is missing on any member.
-
-And a look at all members again and again meanwhile: how many are away at once.
-"""
+"""Checks that a fault loses no acknowledged write, and how many members are down at once meanwhile."""
 
 import threading
 from collections.abc import Iterator
@@ -13,7 +10,7 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Endpoint, Ledger
 from tests.e2e.stack import Stack, await_condition
 
-#: Rows written before the accident, so that there is something to lose.
+#: Rows written before the fault, so that there is something to lose.
 ROWS_BEFORE = 20
 
 
@@ -60,7 +57,7 @@ def witnessed(cluster: Cluster, doors: list[Endpoint] | None = None) -> Iterator
 
 @dataclass
 class Watch:
-    """The most members that two looks in a row found away at the same time."""
+    """The most members that two consecutive polls found down at the same time."""
 
     looks: int = 0
     most_away: int = 0
@@ -69,9 +66,9 @@ class Watch:
 
 @contextmanager
 def watched(ledger: Ledger) -> Iterator[Watch]:
-    """Every member whose rows the ledger keeps is asked again and again meanwhile, all at the same moment.
+    """Polls all members of the ledger concurrently during the block.
 
-    A single look may find a member that is well too busy to answer in time.
+    A single poll may find a healthy member too busy to answer in time.
     """
     watch, ended = Watch(), threading.Event()
 
@@ -84,7 +81,7 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
                     endpoint.member: answer.get("wsrep_local_state_comment")
                     for endpoint, answer in zip(ledger.endpoints, answers, strict=True)
                 }
-                # A donor serves, and by its own word only.
+                # A donor still serves clients.
                 away = {name for name, state in states.items() if state not in {"Synced", "Donor/Desynced"}}
                 watch.most_away = max(watch.most_away, len(away & before))
                 watch.looks, before = watch.looks + 1, away
@@ -108,7 +105,7 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
 
 
 def sizes_seen_during_up(stack: Stack, cluster: Cluster) -> set[str]:
-    """Run `up` to its end, asking the members all the while how many they are; whoever answers is Primary."""
+    """Run `up` while polling the members for the cluster size; any member that answers is Primary."""
     sizes: set[str] = set()
     run = stack.start("up", "--yes", "--skip-preview")
 

@@ -23,7 +23,7 @@ _MODES: dict[str, tuple[list[str], dict[str, Any]]] = {
     "homogeneous": ([Etcd().image], {"database__mode": "homogeneous", "etcd__enabled": True}),
     "balanced": ([LoadBalancer().image], {"loadBalancer__enabled": True}),
 }
-#: The figures of all tests of this run, whatever they were found on.
+#: The measurements of all tests in this run, in every mode.
 MEASURED = pytest.StashKey[list[Figure]]()
 
 
@@ -52,7 +52,7 @@ def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 
 @pytest.fixture(autouse=True)
 def whole(cluster: Cluster) -> None:
-    """Each fault meets three Synced members, whatever the one before left behind."""
+    """Each fault starts with three Synced members, whatever the previous one left behind."""
     cluster.start(*cluster.members)
     cluster.await_synced()
 
@@ -72,7 +72,7 @@ def ballast(cluster: Cluster) -> None:
 
 @pytest.fixture
 def measured(request: pytest.FixtureRequest) -> Iterator[list[Figure]]:
-    """The figures of this test, to be added to; they say in which mode they were found."""
+    """This test's measurements, to be appended to; they are labelled with the mode."""
     mode = request.node.callspec.params["cluster"]
     found: list[Figure] = []
     yield found

@@ -47,7 +47,7 @@ def test_all_members_killed(cluster: Cluster, measured: list[Figure]) -> None:
     ]
 
 
-def test_all_members_stopped_in_order_and_started_again(cluster: Cluster, measured: list[Figure]) -> None:
+def test_all_members_stopped_gracefully_and_started_again(cluster: Cluster, measured: list[Figure]) -> None:
     with witnessed(cluster) as witness:
         for member in reversed(cluster.members):
             cluster.stop(member)
@@ -155,9 +155,8 @@ def _same_history(cluster: Cluster) -> None:
 def _watchers(
     cluster: Cluster, members: Sequence[Member], sign: str
 ) -> Iterator[list["subprocess.Popen[str]"]]:
-    """A watcher on each server, beside the test. They all end with the context, so that the next transfer,
-    which begins at once, is left alone.
-    """
+    """A watcher on each server, in the background. They all end with the context, so that the next transfer,
+    which begins at once, is left alone."""
     started = [
         subprocess.Popen(
             ["docker", "exec", member.container, "sh", "-c", _watcher(sign)],

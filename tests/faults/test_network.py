@@ -1,4 +1,4 @@
-"""A network that falls apart, one server here and two there."""
+"""Network partitions between one server and the other two."""
 
 import time
 from collections.abc import Iterable, Iterator
@@ -39,9 +39,9 @@ def apart(cluster: Cluster, lonely: Member, once: str = "true") -> Iterator[None
 
 @pytest.mark.parametrize("seconds", [8, 30])
 def test_one_server_apart_from_two(cluster: Cluster, measured: list[Figure], seconds: int) -> None:
-    """The one apart refuses writes, the two go on, and together again all heal.
+    """The isolated member refuses writes, the other two continue, and all recover once reconnected.
 
-    The longer one is longer than the swarm's patience with a silent node: it orders the task anew.
+    The longer partition exceeds the swarm's node timeout, so the swarm reschedules the task.
     """
     lonely, *others = cluster.members
     with witnessed(cluster) as witness:
@@ -71,7 +71,7 @@ def test_one_server_apart_from_two(cluster: Cluster, measured: list[Figure], sec
 
 @pytest.mark.usefixtures("ballast")
 def test_a_joiner_apart_from_its_donor(cluster: Cluster, measured: list[Figure]) -> None:
-    """In the middle of its state transfer. The donor has to be there for others again."""
+    """The cut comes in the middle of the state transfer. The donor has to become available again."""
     *others, joiner = cluster.members
     cluster.stop(joiner)
     cluster.wipe(joiner)

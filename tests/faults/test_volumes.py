@@ -1,4 +1,4 @@
-"""Data that is gone, null or has no room."""
+"""Volumes that are wiped, have a null UUID, or are full."""
 
 import functools
 import time
@@ -84,7 +84,7 @@ _NULL_STATE = (
 def test_a_null_uuid_with_safe_to_bootstrap_beside_two_with_data(
     cluster: Cluster, measured: list[Figure]
 ) -> None:
-    """The null one is the first by name, as any rule that trusts the flag or the name would have it."""
+    """The null member is the first by name, so any rule that trusted the flag or the name would pick it."""
     null = cluster.members[0]
     with witnessed(cluster, [member.endpoint for member in cluster.members[1:]]) as witness:
         for member in cluster.members:

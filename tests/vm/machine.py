@@ -30,7 +30,7 @@ def is_open(address: str, port: int, seconds: float = 2.0) -> bool:
 
 
 class VirtualMachine(MemoryDriver):
-    """The first server that is ordered becomes a machine with the files of `image`. It has no way out.
+    """The first server that is ordered becomes a machine with the files of `image`. It has no internet.
 
     A reboot ends QEMU, and `boot` starts it again.
     """

@@ -30,7 +30,7 @@ def test_unattended_upgrades_leave_docker_alone(site: Site) -> None:
     assert versions == ["1 installed", "1 installed", "2 installed"]
 
 
-def test_it_stops_at_a_failure_continues_after_a_kill_and_reboots_only_where_needed(site: Site) -> None:
+def test_patch_stops_at_a_failure_continues_after_a_kill_and_reboots_only_where_needed(site: Site) -> None:
     cluster, writer = site.cluster, site.writer()
     site.move_address_to(writer)
     first, second = (one for one in cluster.members if one != writer)

@@ -1,4 +1,4 @@
-"""The virtual IP: where it is, when it moves, and what `doctor` says of a network that cannot carry it."""
+"""The virtual IP: where it is, when it moves, and what `doctor` reports of a network that cannot carry it."""
 
 import json
 import threading
@@ -22,7 +22,7 @@ def problems(site: Site, status: int) -> str:
     return "\n".join(f"{one['problem']}; {one['fix']}" for one in found if one["check"] == "virtual IP")
 
 
-def test_one_server_holds_it_and_a_second_up_changes_nothing(site: Site) -> None:
+def test_one_server_holds_the_address_and_a_second_up_changes_nothing(site: Site) -> None:
     assert site.outputs["loadBalancer"]["virtualIp"] == ADDRESS
     (holder,) = site.holders()
     assert f"virtual IP {ADDRESS} is on {holder.hostname}" in site.run("status")
@@ -57,7 +57,7 @@ def test_a_query_is_cancelled_through_the_reader_port(site: Site) -> None:
     assert [cancel() for _ in range(6)] == 6 * [[1317]]
 
 
-def test_it_leaves_a_load_balancer_that_dies(site: Site) -> None:
+def test_the_address_leaves_a_load_balancer_that_dies(site: Site) -> None:
     (old,) = site.holders()
     scale = f"docker service scale --detach load-balancer-{site.cluster.members.index(old) + 1}=%d"
     with site.writing("balancer"):
@@ -78,7 +78,7 @@ def test_it_leaves_a_load_balancer_that_dies(site: Site) -> None:
     ids=["VRRP is filtered", "the address is not delivered"],
 )
 def test_doctor_names_a_network_that_cannot_carry_it(site: Site, rule: str, said: str) -> None:
-    # A deaf server with a higher priority than the holder's would simply take the address over.
+    # A server that receives no VRRP and outranks the holder would simply take the address over.
     first, other, _ = site.cluster.members
     site.move_address_to(first)
     site.cluster.on(other, f"iptables -I {rule}")

@@ -1,1 +1,1 @@
-"""Stacks with what clients meet first: the load balancers, and a site behind them."""
+"""Stacks with the client-facing services: load balancers, and a site behind them."""

@@ -1,4 +1,4 @@
-"""Load balancers before members in mode `homogeneous`, which the swarm itself changes one after another."""
+"""Load balancers in front of members in mode `homogeneous`, which the swarm itself updates one at a time."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -51,7 +51,7 @@ def test_a_killed_writer_is_followed_by_the_next_oldest(outputs: dict[str, Any])
     lose_the_writer(outputs)
 
 
-def test_a_change_that_the_swarm_rolls_refuses_no_write(stack: Stack, outputs: dict[str, Any]) -> None:
+def test_a_rolling_update_by_the_swarm_refuses_no_write(stack: Stack, outputs: dict[str, Any]) -> None:
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
     stack.set("database.myCnf", "[mariadb]\nslow_query_log_file = rolled.log\n")
     with Ledger(doors(outputs, "writer"), password, name="rolled", pings=True) as ledger:

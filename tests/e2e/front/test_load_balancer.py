@@ -43,7 +43,7 @@ def test_every_server_leads_to_the_same_writer_and_to_every_reader(outputs: dict
         assert members == {"galera-1", "galera-2", "galera-3"}
 
 
-def test_the_statistics_page_wants_its_password_and_shows_the_members_and_nobody_else(
+def test_the_statistics_page_needs_its_password_and_shows_only_the_members(
     stack: Stack, outputs: dict[str, Any]
 ) -> None:
     password = outputs["loadBalancerStatsPassword"]
@@ -60,7 +60,7 @@ def test_the_statistics_page_wants_its_password_and_shows_the_members_and_nobody
         assert shown == 2 * ["galera-1", "galera-2", "galera-3"]
 
 
-def test_neighbours_reach_published_ports_alone(outputs: dict[str, Any]) -> None:
+def test_neighbours_reach_only_published_ports(outputs: dict[str, Any]) -> None:
     assert only_published_ports_answer(outputs) >= {"galera", "load-balancer"}
 
 
@@ -84,7 +84,7 @@ def test_a_rolling_change_refuses_no_write(stack: Stack, outputs: dict[str, Any]
 
 
 @pytest.mark.long
-def test_another_setting_walks_from_one_server_to_the_next(stack: Stack, outputs: dict[str, Any]) -> None:
+def test_a_changed_setting_rolls_from_one_server_to_the_next(stack: Stack, outputs: dict[str, Any]) -> None:
     stack.set("loadBalancer.maxConnections", 1000)
     touched = {urn.split("::")[-1] for urns in stack.changes().values() for urn in urns}
     assert all(name.startswith("load-balancer") for name in touched), touched

@@ -1,6 +1,6 @@
-"""Uploads on S3 in the WordPress image itself: what the plugin is told, and what happens without it.
+"""Uploads on S3 in the WordPress image: the plugin's settings, and what happens without the plugin.
 
-The plugin is a fake here, since neither it nor a bucket can be had on this machine; it notes what it is told.
+The plugin is a fake that records its settings, since neither it nor a bucket is available here.
 """
 
 import json
@@ -35,7 +35,7 @@ SITE: dict[str, Any] = {
         "region": "eu-de",
     },
 }
-#: As much of WordPress as the files that are tested speak to; it tells what came of them.
+#: As much of WordPress as the tested files use. It prints the result.
 FAKE_WORDPRESS = """<?php
 define('WP_CONTENT_DIR', '/var/www/html/wp-content');
 $hooks = [];
@@ -109,7 +109,7 @@ def loaded(tmp_path: Path, plugin: Path | None) -> dict[str, Any]:
     return found
 
 
-def test_the_plugin_is_told_bucket_key_and_store(tmp_path: Path, plugin: Path) -> None:
+def test_the_plugin_gets_bucket_key_and_endpoint(tmp_path: Path, plugin: Path) -> None:
     seen = loaded(tmp_path, plugin)
     assert seen["told"] == {
         "S3_UPLOADS_BUCKET": "media/blog",

@@ -61,7 +61,7 @@ def log_in(window: Browser, page: str, outputs: dict[str, Any]) -> None:
 
 
 def logs_in(window: Browser, page: str, outputs: dict[str, Any]) -> bool:
-    """Whether a visitor gets in now, who would try again if a page does not come."""
+    """Whether a login succeeds now, retrying as a visitor would if a page does not load."""
     try:
         log_in(window, page, outputs)
     except WebDriverException as exc:
@@ -114,7 +114,7 @@ def test_a_post_is_written_and_seen_through_every_server(window: Browser, output
 
 
 def test_the_first_installation_happened_once(stack: Stack, outputs: dict[str, Any]) -> None:
-    """Another setting starts the replicas anew and looks again; the post and the administrator stay."""
+    """A changed setting restarts the replicas and repeats the check; the post and administrator stay."""
     cluster = Cluster.of(outputs)
     users = "SELECT COUNT(*) FROM wordpress.wp_users"
     assert cluster.ask(cluster.members[0], users) == [(1,)]
@@ -207,7 +207,9 @@ def test_servers_and_replicas_come_and_go_under_clients(stack: Stack, outputs: d
 
 
 @pytest.mark.long
-def test_switched_off_the_posts_and_the_uploads_are_left(stack: Stack, outputs: dict[str, Any]) -> None:
+def test_switching_the_site_off_keeps_the_posts_and_the_uploads(
+    stack: Stack, outputs: dict[str, Any]
+) -> None:
     stack.set("wordpress", {"enabled": False})
     stack.set("loadBalancer", {"enabled": False})
     stack.up()

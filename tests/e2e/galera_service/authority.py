@@ -7,7 +7,7 @@ from providers.pki import x509
 
 
 class Authority:
-    """Lays certificates where the program does."""
+    """A CA that writes certificates where the program does."""
 
     def __init__(self, directory: Path, *, days: int = 900) -> None:
         self.directory, self.now = directory, datetime.now(UTC).replace(microsecond=0)
@@ -15,7 +15,7 @@ class Authority:
         self.certificate = self.lasting(days)
 
     def lasting(self, days: int) -> str:
-        """Its certificate, with the same key, as it is when it is made for so many days from now."""
+        """The CA's certificate with the same key, valid for that many days from now."""
         begins, ends = self.now - timedelta(days=1000), self.now + timedelta(days=days)
         return x509.self_signed(self.key, "test", begins=begins, ends=ends)
 

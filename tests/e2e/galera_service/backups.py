@@ -1,4 +1,4 @@
-"""Backup agents beside plain members, with a store in a directory of this machine."""
+"""Backup agents beside plain members, with a repository in a local directory."""
 
 import contextlib
 import functools
@@ -31,7 +31,7 @@ PASSWORD = "a-password-of-the-store"
 
 
 class Here(Session):
-    """Runs what a server would; the swarm's one command is done to plain containers."""
+    """Runs a server's commands on this machine; the one swarm command is applied to plain containers."""
 
     def __init__(self, members: Members) -> None:
         self.name, self._members = "here", members
@@ -61,12 +61,12 @@ class Here(Session):
 
 @dataclass
 class Agents:
-    """One beside each member; the same files and the same volume as the member has."""
+    """An agent beside each member, with the member's files and volume."""
 
     members: Members
     started: set[int] = field(default_factory=set)
     schedule: str = "0 0 1 1 *"
-    """As lists of numbers: once a year, so that only the first backup and its test come by themselves."""
+    """Once a year, as lists of numbers, so that only the first backup and its test start by themselves."""
 
     services: Path = SERVICE.parent
     """Where the agents' code is."""
@@ -90,7 +90,7 @@ class Agents:
         return f"{self.members.prefix}-backup-proof-{n}"
 
     def start(self, *numbers: int, more: Sequence[str] = ()) -> None:
-        """In the place of those that are there, until they answer."""
+        """Starts or replaces the agents, and waits until they answer."""
         for n in numbers:
             docker("stop", "--time", "20", self.name(n), self.prover(n), check=False)
             docker("rm", "-f", self.name(n), self.prover(n), check=False)
@@ -98,13 +98,13 @@ class Agents:
             beside = self._beside(n, more)
             label = f"--label=com.docker.swarm.service.name={self.name(n)}"
             docker("run", f"--name={self.name(n)}", f"--hostname=backup-{n}", label, *beside)
-            # As the swarm does it, but that it is the same container again.
+            # Restarted as in a swarm, except that the container is reused.
             docker("run", f"--name={self.prover(n)}", "--restart=always", *beside, "prover")
         for n in numbers:
             eventually(f"backup-{n} answers", functools.partial(self.answers, n), 60)
 
     def _beside(self, n: int, more: Sequence[str]) -> list[str]:
-        """What agent and prover have alike, as words of `docker run`."""
+        """The arguments of `docker run` that agent and prover share."""
         of = self.members
         return [
             *("--detach", "--network", of.prefix, "--memory=512m"),
@@ -128,7 +128,7 @@ class Agents:
         ]
 
     def remove(self, *numbers: int) -> None:
-        """At once, and so that nothing has the member's volume any more."""
+        """Removes the agents at once, so that nothing uses the member's volume any more."""
         for n in numbers:
             docker("rm", "-f", "-v", self.name(n), self.prover(n), check=False)
 
@@ -143,7 +143,7 @@ class Agents:
         return docker("exec", self.name(n), "/opt/galera-swarm-backup/do", *words, check=check, timeout=300)
 
     def run(self, n: int, job: str, *words: str) -> tuple[str, str]:
-        """The exit status of a job, and what it said."""
+        """The exit status and output of a job."""
         self.do(n, "start", job, *words)
         said = ""
 
@@ -159,7 +159,7 @@ class Agents:
         return status, text
 
     def succeeds(self, n: int, *job: str) -> str:
-        """What a job said."""
+        """The output of a job that has to succeed."""
         status, said = self.run(n, *job)
         assert status == "0", said
         return said
@@ -175,12 +175,12 @@ class Agents:
         return {words[0]: int(words[2]) for words in notes}
 
     def await_first_test(self) -> None:
-        """It follows the first backup, and both come by themselves."""
+        """Waits for the restore test that follows the first backup; both start by themselves."""
         self.until("the first restore test", lambda: not {"proof", "unproven"}.isdisjoint(self.noted()), 240)
         assert "proof" in self.noted(), self.do(1, "ask", "notebook")
 
     def follow_a_restore(self) -> None:
-        """By a backup that nobody asks for."""
+        """Waits for the backup that follows a restore by itself."""
 
         def have() -> bool:
             at = self.noted()
@@ -205,7 +205,7 @@ class Agents:
     def fetched(
         self, target: str, backup: str = "-"
     ) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
-        """A server on the data that a restore makes ready beside the first member, which goes on running."""
+        """A server on the data that a restore prepares beside the first member, which keeps running."""
         of = self.members
         status, said = self.run(1, "fetch", of.uuid(1), backup, target)
         assert status == "0", said
@@ -223,7 +223,7 @@ class Agents:
             self.do(1, "ask", "settle")
 
     def reach(self) -> datetime:
-        """Until when one can restore."""
+        """The latest time that can be restored."""
         return self.backups(1)[0].until
 
     def backups(self, n: int) -> list[Stored]:
@@ -231,7 +231,7 @@ class Agents:
         return stored(self.do(n, "ask", question), self.do(n, "ask", "notebook"))
 
     def operated(self, *numbers: int) -> list[Agent]:
-        """As the program's commands know them, with this machine in the place of their servers."""
+        """The agents as the program's commands see them, with this machine in place of their servers."""
         here = Here(self.members)
         return [
             Agent(
@@ -277,14 +277,14 @@ def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str =
 
 
 def last_gtid(members: Members, n: int = 1) -> str:
-    """In the cluster's domain."""
+    """The member's last GTID in the cluster's domain."""
     ((gtids,),) = members.sql(n, "SELECT @@gtid_binlog_pos")
     return next(one for one in str(gtids).split(",") if one.startswith("1-"))
 
 
 @contextmanager
 def writing(members: Members) -> Iterator[Ledger]:
-    """Clients that notice nothing: what they wrote is there, on every member."""
+    """Clients that write during the block; afterwards every member has all their rows."""
     with Ledger(members, (1,)) as ledger:
         eventually("the first rows", lambda: len(ledger.acknowledged) > 10)
         yield ledger
@@ -296,7 +296,7 @@ def writing(members: Members) -> Iterator[Ledger]:
 
 @contextmanager
 def rest_server(members: Members, size: str) -> Iterator[str]:
-    """What stands before a directory, on a disk of that size; its URL."""
+    """restic's REST server on a disk of that size; yields its URL."""
     name = f"{members.prefix}-rest"
     docker(
         *("run", "--detach", "--name", name, "--network", members.prefix, f"--tmpfs=/data:size={size}"),
@@ -319,7 +319,7 @@ def restored(
     absent: Sequence[str] = (),
     resumes: bool = False,
 ) -> None:
-    """What `make restore` does, on plain containers in the place of a stack."""
+    """Does what `galera-swarm restore` does, with plain containers in place of a stack."""
     uuid, numbers = uuid or members.uuid(1), sorted(agents.started)
 
     def synced(*_: object) -> None:

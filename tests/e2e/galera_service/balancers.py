@@ -66,7 +66,7 @@ class Balancers:
         self.doors[number - 1 : number] = [Endpoint(name, networks[self.members.prefix]["IPAddress"], 6446)]
 
     def restart(self, number: int) -> float:
-        """Stops one in order and starts it again, at the same address; the seconds that its stop took."""
+        """Stops one gracefully and restarts it at the same address; returns the seconds of its stop."""
         start = time.monotonic()
         docker("stop", "--time", "60", self.name(number))
         took = time.monotonic() - start
@@ -88,7 +88,7 @@ class Balancers:
         return found
 
     def agreed(self) -> str:
-        """The one writer of all, as soon as there is one."""
+        """Waits until all load balancers have the same writer, and returns it."""
         found: set[str] = set()
 
         def agree() -> bool:
@@ -100,9 +100,9 @@ class Balancers:
         return found.pop()
 
     def await_checks(self, number: int, said: str) -> None:
-        """Until both load balancers have gone on asking a member for two seconds after it said that.
+        """Waits until both load balancers have polled a member for two seconds after it logged that text.
 
-        One that was started again may have had another address before.
+        A restarted load balancer may have had another address before.
         """
         notes = "/dev/shm/galera-swarm"
         eventually(said, lambda: said in self.members.inside(number, f"cat {notes}/serves"))

@@ -22,7 +22,7 @@ READ_ONLY_CREDENTIALS = CREDENTIALS.replace("-key", "-key-to-read")
 
 @dataclass(frozen=True)
 class Storage:
-    """url: as S3. files: the same objects by SeaweedFS' own door, which asks for no key."""
+    """url: the S3 endpoint. files: the same objects through SeaweedFS' own API, which needs no key."""
 
     url: str
     files: str
@@ -98,7 +98,7 @@ def _answers(url: str) -> bool:
 
 
 def _program(place: Path, image: str) -> list[str]:
-    """Its makers' image. Where no registry gives that, conda-forge's build of the one file that is in it."""
+    """The official image, or without a registry, conda-forge's build of its one binary."""
     if sandbox("images", IMAGE).returncode == 0:
         return ["--entrypoint=weed", IMAGE]
     conda = shutil.which("micromamba")

@@ -1,4 +1,4 @@
-"""Members for one test or for several; what is left of it when a test fails is its members' evidence."""
+"""Members for one test or for several. A failed test keeps their logs."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,7 +14,7 @@ from tests.e2e.galera_service.members import IMAGE, Members
 
 @pytest.fixture(scope="session")
 def database_image() -> None:
-    """The sandbox is what provides the image. Its servers belong to the stacks, which run beside."""
+    """The sandbox provides the image. Its servers belong to the stacks, which run concurrently."""
     build_image(IMAGE)
 
 
@@ -33,7 +33,7 @@ def lasting(
 
 
 def closed_at_the_end(made: Members, request: pytest.FixtureRequest) -> Iterator[Members]:
-    """The members, until those who use them are done."""
+    """Yields the members, and removes them afterwards."""
     failed_before = request.session.testsfailed
     try:
         yield made

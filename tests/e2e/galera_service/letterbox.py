@@ -1,6 +1,6 @@
-"""Takes whatever alerts are sent to, and prints each message as a line of JSON: mail by SMTP, posts by HTTP.
+"""A receiver for alerts, which prints each message as a line of JSON: mail by SMTP, posts by HTTP.
 
-Runs in a container beside Alertmanager, whose only library is aiosmtpd.
+Runs in a container beside Alertmanager, and needs only aiosmtpd.
 """
 
 import email
@@ -18,12 +18,12 @@ USER, PASSWORD = "galera", "a-word-at-the-mail-server"
 
 
 def say(**message: object) -> None:
-    """One line, at once."""
+    """Prints one line, unbuffered."""
     print(json.dumps(message), flush=True)
 
 
 class Mails:
-    """Nobody gets here without TLS and a login."""
+    """The SMTP handler, reachable only with TLS and a login."""
 
     async def handle_DATA(self, _server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
         """Prints what people see of it."""
@@ -52,7 +52,7 @@ class Posts(BaseHTTPRequestHandler):
 
 
 def known(_server: SMTP, _session: Session, _envelope: Envelope, _how: str, said: object) -> AuthResult:
-    """The one user."""
+    """Authenticates the only user."""
     return AuthResult(success=said == LoginPassword(USER.encode(), PASSWORD.encode()), handled=False)
 
 
@@ -68,7 +68,7 @@ def main(certificate: str, key: str) -> None:
         require_starttls=True,
         authenticator=known,
         auth_required=True,
-        # Its questions there are not those of other servers, which Alertmanager insists on.
+        # aiosmtpd's LOGIN prompts differ from the usual ones, which Alertmanager insists on.
         auth_exclude_mechanism=["LOGIN"],
     ).start()
     HTTPServer(("", POST_PORT), Posts).serve_forever()

@@ -17,7 +17,7 @@ SERVICE = Path(__file__).parents[3] / "services" / "galera"
 IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
 LIMIT_SECONDS = 150.0
-"""Until something that has to come is given up: long, since the machine may be busy with other tests."""
+"""The default timeout; long, since the machine may be busy with other tests."""
 
 
 def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: float = 120) -> str:
@@ -30,7 +30,7 @@ def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: f
 
 
 def eventually(what: str, ask: Callable[[], bool], seconds: float = LIMIT_SECONDS) -> float:
-    """Waits for a condition and tells how long it took."""
+    """Waits for a condition, and returns how long it took."""
     start = time.monotonic()
     while not ask():
         assert time.monotonic() - start < seconds, f"not within {seconds} s: {what}"
@@ -48,11 +48,11 @@ class Members:
     """Directory of the service with the scripts of a flavor that is not MariaDB."""
     entrypoint: str = "/opt/galera-swarm/entrypoint"
     mounts: Sequence[str] = ()
-    """Further ones, each as `--volume` takes it."""
+    """Further mounts, each as `--volume` takes it."""
     settings: Sequence[str] = ()
-    """Beside the usual ones, each as NAME=VALUE."""
+    """Further environment variables, each as NAME=VALUE."""
     scripts: dict[int, Path] = field(default_factory=dict)
-    """Directories that members run in the place of the service's own, by their numbers."""
+    """Script directories that members run instead of the service's own, by member number."""
     named: bool = True
     """Whether members that start get the name that they all share in the DNS."""
     prefix: str = field(default_factory=lambda: f"gsvc-{secrets.token_hex(3)}")
@@ -102,7 +102,8 @@ class Members:
             self.started.add(n)
 
     def _of_flavor(self) -> list[str]:
-        """As the program does it: its scripts in the place of those of the same name, started as root."""
+        """The options for a flavor, as the program sets them: its scripts override ours, and start as
+        root."""
         if not self.flavor:
             return []
         scripts = sorted((SERVICE / self.flavor).iterdir())
@@ -110,9 +111,9 @@ class Members:
         return ["--user=0", *mounts]
 
     def born(self, *numbers: int) -> None:
-        """A new cluster of these members, each Synced before the next one starts; or the one that is there.
+        """Bootstraps a cluster of these members, each Synced before the next starts, unless it exists.
 
-        Two that join one at the same moment may leave all three without quorum; the program never does that
+        Two that join a single member at once may leave all three without quorum; the program never does that
         either.
         """
         if self.started.issuperset(numbers):
@@ -127,9 +128,9 @@ class Members:
             self.synced(n, size=count)
 
     def begun_anew(self, *numbers: int) -> None:
-        """From now on a member whose server ends by itself is started again, as the swarm does.
+        """From now on, restarts a member whose server exits, as the swarm does.
 
-        Two that join one at the same moment may cut each other's SST short, which ends a joiner's server.
+        Two that join a single member at once may abort each other's SST, which ends a joiner's server.
         """
         docker("update", "--restart", "on-failure", *map(self.name, numbers))
 
@@ -138,7 +139,7 @@ class Members:
         docker("kill", *map(self.name, numbers))
 
     def stop(self, n: int) -> float:
-        """Ends a member, which does so by itself; tells how long it took."""
+        """Stops a member gracefully, and returns how long it took."""
         start = time.monotonic()
         docker("stop", "--time", "100", self.name(n))
         took = time.monotonic() - start
@@ -218,7 +219,7 @@ class Members:
         )
 
     def synced(self, *numbers: int, size: int = 0, seconds: float = LIMIT_SECONDS) -> float:
-        """Until all of these are Synced in a Primary of that size; tells how long the last one took."""
+        """Waits until all of these are Synced in a Primary component of that size; returns the seconds."""
         start = time.monotonic()
         wanted = size or len(numbers)
         for n in numbers:
@@ -226,7 +227,7 @@ class Members:
         return time.monotonic() - start
 
     def parked(self, n: int, *texts: str, seconds: float = LIMIT_SECONDS) -> str:
-        """Until the member says that it is parked, with these words."""
+        """Waits until the member reports that it is parked, with these texts."""
 
         def says() -> bool:
             lines = [line for line in self.evidence(n).splitlines() if ": parked for " in line]

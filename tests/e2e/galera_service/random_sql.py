@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 SCHEMA = "dice"
-#: What a client or a tool between server and server is tempted to change.
+#: Texts that a client or a tool between two servers is likely to alter.
 TEXTS = (
     "line\r\nend",
     "tab\there",

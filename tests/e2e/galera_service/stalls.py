@@ -1,4 +1,4 @@
-"""Ways to make a member stop applying, and what a load balancer would hear from it."""
+"""Ways to make a member stop applying, and the health status that a load balancer would get."""
 
 import contextlib
 import ctypes

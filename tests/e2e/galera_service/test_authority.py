@@ -1,4 +1,4 @@
-"""Members that believe each other by certificates: another authority, and an end nobody has prevented."""
+"""Members that verify each other's certificates: a CA rotation, and certificates that have expired."""
 
 import functools
 import time
@@ -47,7 +47,7 @@ class Laid:
             eventually(f"galera-{n} has them", functools.partial(self._is_taken_up, n))
 
     def _is_taken_up(self, n: int) -> bool:
-        """The member's own copies are as new as the originals, and it does not try again."""
+        """Whether the member's copies are as new as the originals, and no reload is pending."""
         script = "cd /etc/galera-swarm/tls && for one in *; do [[ ! $one -nt $copies/$one ]] || exit 1; done"
         found = self.members.inside(n, f"copies=/dev/shm/galera-swarm/tls; {script}; echo same", check=False)
         return found == "same"
@@ -61,7 +61,7 @@ def laid(members: Members, tmp_path: Path) -> Laid:
 
 
 @pytest.mark.parametrize("image", IMAGES)
-def test_another_authority_comes_in_three_steps_while_clients_write(
+def test_the_ca_is_rotated_in_three_steps_while_clients_write(
     members: Members, laid: Laid, image: str
 ) -> None:
     members.image = image
@@ -73,15 +73,13 @@ def test_another_authority_comes_in_three_steps_while_clients_write(
         laid(old, old.certificate + new.certificate)
         laid.taken_up()
 
-        members.kill(
-            3
-        )  # comes back in the midst of the change, to one that has it behind and one that has not
+        members.kill(3)  # returns mid-rotation, to one member that has rotated and one that has not
         laid(new, new.certificate + old.certificate, 1)
         laid.taken_up(1)
         laid.start(3)
         members.synced(*ALL)
         members.stop(2)
-        members.wipe(2)  # and this one by a copy, with the new certificate, from one that shows the old one
+        members.wipe(2)  # returns by SST with the new certificate, from a donor with the old one
         laid(new, new.certificate + old.certificate, 2)
         laid.start(2)
         members.synced(*ALL)
@@ -105,7 +103,7 @@ def test_another_authority_comes_in_three_steps_while_clients_write(
 
 
 @pytest.mark.parametrize("image", IMAGES)
-def test_members_whose_certificates_have_all_ended_find_together_with_new_ones(
+def test_members_whose_certificates_have_all_expired_reconnect_with_new_ones(
     members: Members, laid: Laid, image: str
 ) -> None:
     members.image = image
@@ -121,7 +119,7 @@ def test_members_whose_certificates_have_all_ended_find_together_with_new_ones(
     docker("unpause", members.name(3))
     eventually("it has no quorum", lambda: members.status(3).get("wsrep_cluster_status") != "Primary")
     laid(ours, ours.lasting(900), 3)
-    laid.taken_up(3)  # what it shows is good again, but the others' is not
+    laid.taken_up(3)  # its own is valid again, but the others' are not
     laid(ours, ours.lasting(900), 1, 2)
     members.synced(*ALL)
     assert docker("inspect", "--format", "{{.RestartCount}}", members.name(3)) == "0"

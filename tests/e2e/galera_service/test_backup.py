@@ -1,4 +1,4 @@
-"""Backups of plain members while clients write: taken, proven, and restored to any moment."""
+"""Backups of plain members while clients write: taken, tested, and restored to any moment."""
 
 import contextlib
 import http.client
@@ -23,7 +23,9 @@ from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eve
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 
-def test_a_backup_is_of_the_youngest_member_and_is_proven(backed_up: Members, agents: Agents) -> None:
+def test_a_backup_is_of_the_youngest_member_and_passes_its_restore_test(
+    backed_up: Members, agents: Agents
+) -> None:
     assert agents.do(1, "ask", "turn") == "galera-3"
     with Ledger(backed_up, (1,)) as ledger:
         status, said = agents.run(3, "take")
@@ -41,7 +43,7 @@ def test_a_backup_is_of_the_youngest_member_and_is_proven(backed_up: Members, ag
     assert (backup.member, backup.gtid[:4], backup.proven is not None) == ("galera-3", "1-1-", True)
 
 
-def test_an_agent_does_not_log_in_where_another_authority_has_signed(
+def test_an_agent_does_not_log_in_to_a_member_with_another_ca(
     backed_up: Members, agents: Agents, tmp_path: Path
 ) -> None:
     asking = ("exec", agents.name(1), "bash", "-c", "/opt/galera-swarm-backup/do ask members 2>&1 || :")
@@ -58,16 +60,16 @@ def test_an_agent_does_not_log_in_where_another_authority_has_signed(
 def test_a_table_dropped_under_its_clients_comes_back_as_it_was_a_second_before(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """They go on all the while, and write again once they can."""
+    """The clients keep running, and write again once they can."""
     status, said = agents.run(3, "take")
     assert status == "0", said
     with Ledger(backed_up, (1,)) as ledger:
         eventually("rows behind the backup", lambda: len(ledger.acknowledged) > 50)
         kept = rows(ledger)
-        time.sleep(1.5)  # members write down a time of their own, in whole seconds
+        time.sleep(1.5)  # each member logs its own time, in whole seconds
         moment = datetime.fromtimestamp(int(time.time()), UTC)
         time.sleep(1.1)
-        until = len(ledger.acknowledged) + 1  # one may be on its way
+        until = len(ledger.acknowledged) + 1  # one may be in flight
         eventually("rows behind the moment", lambda: len(ledger.acknowledged) > until + 10)
         backed_up.sql(1, "DROP TABLE ledger.rows_")
         late = rows(ledger, until)
@@ -85,7 +87,7 @@ def test_a_table_dropped_under_its_clients_comes_back_as_it_was_a_second_before(
 
 
 def rows(ledger: Ledger, since: int = 0) -> set[str]:
-    """Those that were acknowledged by now, but for so many."""
+    """The rows acknowledged so far, without the first `since`."""
     return {row for _, row in ledger.acknowledged[since:]}
 
 
@@ -108,7 +110,7 @@ def test_a_restore_that_is_killed_is_finished_by_the_next(backed_up: Members, ag
         uuid = backed_up.uuid(1)
         agents.do(1, "start", "fetch", uuid, "-", "backup")
         eventually("it unpacks", lambda: "unpacks" in agents.do(1, "look", "fetch", "1"))
-        agents.start(1)  # in the place of the one that was at it
+        agents.start(1)  # replaces the agent that was working
     assert agents.run(1, "fetch", uuid, "-", "backup")[0] == "0"
     for n in (3, 2, 1):
         backed_up.stop(n)
@@ -126,10 +128,10 @@ def test_a_restore_that_is_killed_is_finished_by_the_next(backed_up: Members, ag
 
 
 @pytest.mark.long
-def test_the_server_with_the_restored_data_is_lost_while_all_members_stand_still(
+def test_the_server_with_the_restored_data_is_lost_while_all_members_are_stopped(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Another member begins. A new server in its place gets an empty one, which joins."""
+    """Another member bootstraps. The replacement server gets an empty member, which joins."""
     backed_up.sql(1, "CREATE DATABASE IF NOT EXISTS kept")
     assert agents.run(3, "take")[0] == "0"
     uuid, scale = backed_up.uuid(1), restore_module.scale
@@ -154,7 +156,7 @@ def test_the_server_with_the_restored_data_is_lost_while_all_members_stand_still
 
 @contextmanager
 def balanced(members: Members) -> Iterator[list[int]]:
-    """Somebody asks all members as a load balancer does; what the third has answered, again and again."""
+    """Polls all members as a load balancer does; yields the third member's answers."""
     heard: list[int] = []
     over = threading.Event()
 
@@ -191,8 +193,8 @@ def test_clients_leave_before_and_come_back_afterwards(backed_up: Members, agent
 
 
 @pytest.mark.long
-def test_the_store_is_never_a_minute_behind_clients_that_write(backed_up: Members, agents: Agents) -> None:
-    """At the pace of a stack. A backup comes in between, and what is removed after it."""
+def test_the_archive_is_never_a_minute_behind_clients_that_write(backed_up: Members, agents: Agents) -> None:
+    """At a stack's intervals, with a backup and its cleanup in between."""
     agents.start(1, 2, 3, more=["BACKUP_ARCHIVE_SECONDS=20"])
     assert agents.run(3, "take")[0] == "0"
     behind = 0.0
@@ -204,7 +206,7 @@ def test_the_store_is_never_a_minute_behind_clients_that_write(backed_up: Member
             until = time.monotonic() + seconds
             while time.monotonic() < until:
                 newer = agents.reach()
-                # Up to this answer there may have been nothing but what the last one told.
+                # Until this answer, only the previous answer's moment may have been restorable.
                 behind = max(behind, (datetime.now(UTC) - reach).total_seconds())
                 reach = newer
                 time.sleep(1)
@@ -218,7 +220,7 @@ def test_the_store_is_never_a_minute_behind_clients_that_write(backed_up: Member
 
 @pytest.mark.long
 def test_backups_come_by_themselves(backed_up: Members, agents: Agents) -> None:
-    """The last one: from here on somebody always takes one."""
+    """The last test, since from here on a backup is always running."""
     before, now = agents.backups(1)[0].at, datetime.now(UTC)
     agents.schedule = expanded("* * * * *")
     agents.start(1, 2, 3)

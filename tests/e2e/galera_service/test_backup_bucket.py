@@ -1,4 +1,4 @@
-"""A store in a bucket of a real S3 storage, from the first backup to a restore."""
+"""A repository in a bucket of a real S3 server, from the first backup to a restore."""
 
 import time
 from dataclasses import replace
@@ -24,7 +24,7 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         with Ledger(backed_up, (1,)) as ledger:
             status, said = agents.run(3, "take")
             assert status == "0", said
-            time.sleep(3)  # rows behind the backup
+            time.sleep(3)  # rows after the backup
         time.sleep(1.1)  # the log knows whole seconds
         moment = datetime.fromtimestamp(int(time.time()), UTC)
         time.sleep(1.1)

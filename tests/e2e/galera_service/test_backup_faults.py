@@ -1,4 +1,4 @@
-"""What may go wrong with a backup while clients write: of its member, of the store, and of those around."""
+"""Faults during a backup while clients write: of its member, of the repository, and of other members."""
 
 import contextlib
 import re
@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
 @contextmanager
 def slow_store(members: Members, agents: Agents) -> Iterator[None]:
-    """It takes 50 KiB a second from the third agent."""
+    """Limits the third agent's uploads to 50 KiB a second."""
     slow = members.scratch / "secrets" / "slow"
     slow.write_text('#!/bin/sh\nexec /opt/restic/restic --limit-upload=50 "$@"\n')
     slow.chmod(0o755)
@@ -38,7 +38,7 @@ def slow_store(members: Members, agents: Agents) -> Iterator[None]:
 
 @contextmanager
 def damaged(store: Path) -> Iterator[None]:
-    """A few bytes of each larger object are others."""
+    """Corrupts a few bytes of each larger object."""
     objects = [path for path in store.rglob("*") if path.is_file() and path.stat().st_size > 50_000]
     whole = {path: path.read_bytes() for path in objects}
     for path, content in whole.items():
@@ -75,7 +75,7 @@ def test_the_member_dies_in_the_middle(backed_up: Members, agents: Agents) -> No
         ("repository", "rest:http://127.0.0.1:9/", "the backup repository did not answer in time"),
     ],
 )
-def test_the_store_does_not_open(
+def test_the_repository_does_not_open(
     backed_up: Members, agents: Agents, secret: str, value: str, words: str
 ) -> None:
     before = len(agents.backups(1))
@@ -87,12 +87,12 @@ def test_the_store_does_not_open(
     finally:
         agents.secret("password", PASSWORD)
         agents.secret("repository", "/store")
-        agents.start(1, 2, 3)  # one may still ask where nobody is
+        agents.start(1, 2, 3)  # an agent may still use the dead address
     assert len(agents.backups(1)) == before
 
 
-def test_the_store_is_full(backed_up: Members, agents: Agents) -> None:
-    """restic would try again and again; here it is given up, and the member has its clients back."""
+def test_the_repository_is_full(backed_up: Members, agents: Agents) -> None:
+    """restic would keep retrying; the agent gives up, and the member gets its clients back."""
     build_image(Backup().store_image)
     agents.start(3, more=["BACKUP_STREAM_SECONDS=20"])
     try:
@@ -102,10 +102,10 @@ def test_the_store_is_full(backed_up: Members, agents: Agents) -> None:
             assert (status, "the backup repository has taken nothing for 20 s" in said) == ("1", True), said
     finally:
         agents.secret("repository", "/store")
-        agents.start(1, 2, 3)  # one may still ask the store that is gone
+        agents.start(1, 2, 3)  # an agent may still use the removed repository
 
 
-def test_a_member_keeps_the_rest_of_the_disk_that_it_shares_with_the_store(
+def test_a_member_keeps_the_rest_of_the_disk_that_it_shares_with_the_repository(
     backed_up: Members, agents: Agents
 ) -> None:
     before = agents.backups(1)
@@ -128,7 +128,7 @@ def test_a_member_keeps_the_rest_of_the_disk_that_it_shares_with_the_store(
 def test_a_damaged_object_is_found_and_another_backup_named(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """By a proof, and by a restore, which ends before it has touched anything."""
+    """A restore test finds it, and so does a restore, which fails before it has changed anything."""
     with writing(backed_up):
         assert agents.run(3, "take")[0] == "0"
         another = f"restore another one (--backup {agents.backups(1)[1].id},"
@@ -142,7 +142,7 @@ def test_a_damaged_object_is_found_and_another_backup_named(
         assert status == "0", said
 
 
-def test_the_store_is_slow(backed_up: Members, agents: Agents) -> None:
+def test_the_repository_is_slow(backed_up: Members, agents: Agents) -> None:
     with slow_store(backed_up, agents), writing(backed_up) as ledger:
         began = time.monotonic()
         status, said = agents.run(3, "take")
@@ -152,8 +152,8 @@ def test_the_store_is_slow(backed_up: Members, agents: Agents) -> None:
         assert pause < 5, "on a busy machine; usually it is a fraction of a second"
 
 
-def test_the_member_is_stopped_in_order_in_the_middle(backed_up: Members, agents: Agents) -> None:
-    """As a change of all members does, which does not ask for backups."""
+def test_the_member_is_stopped_gracefully_in_the_middle(backed_up: Members, agents: Agents) -> None:
+    """A rolling restart does that, without regard for backups."""
     before = len(agents.backups(1))
     with slow_store(backed_up, agents), writing(backed_up):
         agents.do(3, "start", "take")
@@ -173,8 +173,8 @@ def test_another_member_restarts_as_a_backup_begins(backed_up: Members, agents: 
         assert status == "0", said
 
 
-def test_who_archives_is_replaced(backed_up: Members, agents: Agents) -> None:
-    """Its log goes with it, and the store goes on without a gap."""
+def test_the_archiving_member_is_replaced(backed_up: Members, agents: Agents) -> None:
+    """Its log is lost with it, and the archive continues without a gap."""
     archiver = int(agents.do(1, "ask", "turn").removeprefix("galera-"))
     with writing(backed_up):
         agents.remove(archiver)
@@ -204,7 +204,7 @@ def test_no_backup_reaches_there(backed_up: Members, agents: Agents, to: str, wo
 
 
 class _Server(Here):
-    """The server of one member, which has that member's agent alone."""
+    """The server of one member, with only that member's agent."""
 
     def __init__(self, members: Members, n: str) -> None:
         super().__init__(members)
@@ -216,7 +216,7 @@ class _Server(Here):
         return super().run(command.replace("^backup-[0-9]+$", self._agent), timeout_seconds=timeout_seconds)
 
 
-def test_an_upgrade_to_another_line_begins_with_a_backup(
+def test_an_upgrade_to_another_release_series_begins_with_a_backup(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     servers = [{"member": f"galera-{n}", "ssh": {"host": str(n), "privateKey": ""}} for n in (1, 2, 3)]

@@ -7,7 +7,7 @@ from tests.e2e.galera_service.members import Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
-#: InnoDB's own log stays in memory, as what a power cut takes.
+#: Keeps InnoDB's redo log in memory, so that a kill loses it as a power cut would.
 FORGETFUL = "SET GLOBAL innodb_flush_log_at_trx_commit = 0, innodb_flush_log_at_timeout = 2700"
 
 
@@ -21,7 +21,7 @@ def orders(members: Members, n: int) -> set[str]:
 
 
 def line(agents: Agents) -> str:
-    """In what transactions are numbered."""
+    """The current GTID timeline."""
     notes = (line.split("\t") for line in agents.do(1, "ask", "notebook").splitlines())
     return next(words[3] for words in notes if words[0] == "line")
 
@@ -33,7 +33,7 @@ def test_no_restore_mixes_what_was_lost_with_what_came_after(
     backed_up.sql(1, "CREATE TABLE shop.orders (id VARCHAR(40) PRIMARY KEY)")
     write(backed_up, "before", 5)
     assert agents.run(3, "take")[0] == "0"
-    for n in (1, 2):  # who archives has on its disk what it has archived
+    for n in (1, 2):  # the archiving member has on its disk what it has archived
         backed_up.sql(n, FORGETFUL)
     write(backed_up, "lost", 50)
     lost, before = agents.archived(), line(agents)

@@ -79,7 +79,7 @@ def test_switching_it_on_refuses_no_connection_and_shows_the_client(balancers: B
     assert ask(door, "word", "SELECT CURRENT_USER()", user="here") == [(f"here@{own_address(door)}",)]
 
 
-def test_another_container_cannot_claim_an_address_even_with_a_copied_proof(balancers: Balancers) -> None:
+def test_another_container_cannot_claim_an_address_even_with_a_copied_digest(balancers: Balancers) -> None:
     members = balancers.members
     copied = members.inside(1, f"cut -d ' ' -f 2- /dev/shm/galera-swarm/balancers/{balancers.doors[0].host}")
     place = ["--rm", f"--network={members.prefix}", "--entrypoint=bash", members.image]

@@ -1,4 +1,4 @@
-"""A donor serves who is there, for as long as it takes, and nobody who has left."""
+"""A donor serves a joiner for as long as it takes, and stops when the joiner has left."""
 
 import subprocess
 import threading
@@ -21,7 +21,7 @@ LIMIT_SECONDS = 10.0
 
 @dataclass
 class Donors:
-    """Looks at two members all the time: since when the joiner is out of the view, who is a donor."""
+    """Polls two members: since when the joiner is out of the view, and which one is a donor."""
 
     members: Members
     numbers: tuple[int, ...]
@@ -55,7 +55,7 @@ class Donors:
 
 @pytest.fixture
 def slow(lasting: Members) -> Members:
-    """Two members whose state transfers last, and none of the third, which will join them."""
+    """Two members with slow state transfers, and an empty third that will join them."""
     if 3 in lasting.started:
         lasting.wipe(3)
     lasting.born(1, 2)
@@ -66,7 +66,7 @@ def slow(lasting: Members) -> Members:
 
 
 def in_the_middle(members: Members, donors: Donors) -> None:
-    """Until the third member receives data."""
+    """Waits until the third member receives data."""
     received = "cat /proc/[0-9]*/comm | grep -q mbstream && du -s /var/lib/mysql/.sst"
     eventually("a donor", donors.somebody, 60)
     eventually("data is received", lambda: bool(members.inside(3, received, check=False)), 60)
@@ -83,7 +83,7 @@ def free_again(members: Members, donors: Donors) -> float:
 
 
 def writes_pass(members: Members) -> None:
-    """Nothing of the transfer is left: no lock of the backup's, no pause of the provider's."""
+    """Asserts that the transfer has left neither a backup lock nor a paused provider."""
     for n in (1, 2):
         members.sql(n, "CREATE OR REPLACE TABLE mysql.after (i INT PRIMARY KEY) ENGINE=InnoDB", seconds=10)
         members.sql(n, "INSERT INTO mysql.after VALUES (1)", seconds=10)
@@ -92,7 +92,7 @@ def writes_pass(members: Members) -> None:
 
 @contextmanager
 def cut(members: Members, n: int) -> Iterator[None]:
-    """No packet comes in or goes out, and nobody is told."""
+    """Silently drops all packets to and from the member."""
     process = docker("inspect", "--format", "{{.State.Pid}}", members.name(n))
 
     def drop(action: str) -> None:
@@ -151,7 +151,7 @@ def test_twenty_joiners_that_end_in_the_middle(slow: Members) -> None:
     assert donors.looks > 20
 
 
-#: A session that holds the lock until it is told to let go.
+#: A session that holds the lock until it is signalled.
 LOCK = """
 {
     echo "FLUSH TABLES WITH READ LOCK; SELECT 'locked';"
@@ -161,8 +161,8 @@ LOCK = """
 """
 
 
-def test_a_donor_that_cannot_tell_its_end(lasting: Members) -> None:
-    """Two reasons to be one end while nobody has the quorum; Galera tells of a single one afterwards."""
+def test_a_donor_that_cannot_report_the_end_of_its_transfer(lasting: Members) -> None:
+    """Two reasons for being a donor end while there is no quorum; Galera later reports only one."""
     lasting.born(1, 2, 3)
     lasting.root_client(3, "SET GLOBAL wsrep_desync = ON")
     docker("exec", "--detach", lasting.name(3), "bash", "-c", LOCK)

@@ -1,4 +1,4 @@
-"""What members would do each on its own: events run on one of them, and tables that differ are named."""
+"""Per-member behaviour: events run on only one member, and tables that differ are reported."""
 
 import itertools
 import time
@@ -34,14 +34,14 @@ DELIMITER ;
 def members(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Members]:
-    """Three members that were born with a dump: its events lie enabled in the data of each."""
+    """Three members bootstrapped with a dump, whose events are enabled in the data of each."""
     for made in closed_at_the_end(Members(tmp_path_factory.mktemp("events")), request):
         (made.scratch / "user.cnf").write_text("[mysqld]\nevent_scheduler = ON\n")
         scripts = f"{NOTES}/birth/initdb.d"
         made.in_volume(1, f"mkdir -p {scripts} && cat >{scripts}/10-jobs.sql <<'END'\n{DUMP}\nEND")
         made.born(1, 2, 3)
         goes_on(made, 1)
-        made.sql(1, "TRUNCATE jobs.run")  # what came due while the cluster was born is of no interest
+        made.sql(1, "TRUNCATE jobs.run")  # ignore what came due during the bootstrap
         yield made
 
 
@@ -66,7 +66,7 @@ def runners(members: Members, n: int) -> list[str]:
 
 
 def goes_on(members: Members, n: int, event: str = "dumped") -> None:
-    """Until it has run twice more."""
+    """Waits until the event has run twice more."""
     enough = len(runs(members, n, event)) + 2
     eventually(f"{event} runs", lambda: len(runs(members, n, event)) >= enough)
 
@@ -84,7 +84,7 @@ def test_an_event_of_a_dump_runs_on_one_member(members: Members) -> None:
     assert [members.sql(n, "SELECT @@event_scheduler")[0][0] for n in (1, 2, 3)] == ["ON", "OFF", "OFF"]
 
 
-def test_what_is_said_to_another_member_counts(members: Members) -> None:
+def test_a_statement_on_another_member_takes_effect(members: Members) -> None:
     body = "INSERT INTO jobs.run (event, member) VALUES ('made', @@wsrep_node_name)"
     members.sql(3, f"CREATE EVENT jobs.made ON SCHEDULE EVERY 1 SECOND DO {body}")
     goes_on(members, 1, "made")

@@ -1,4 +1,4 @@
-"""Init scripts and dumps as people have them, given to one real member, one offer after another."""
+"""Typical init scripts and dumps, given to one real member in successive bootstrap attempts."""
 
 import base64
 import gzip
@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 DRAFT = f"{NOTES}/birth.draft"
 
-# The script, its text, and what the member says of it. Nothing of it is left for the next one.
+# The script, its text, and the member's error. A failed attempt leaves nothing for the next.
 REFUSED: list[tuple[str, str, str]] = [
     (
         "10 shop.sql",
@@ -34,7 +34,7 @@ REFUSED: list[tuple[str, str, str]] = [
     ),
 ]
 
-# A server from elsewhere: its own root, accounts that nobody wants here, objects of people who are gone.
+# A dump of another server: its own root, unwanted accounts, and objects whose definers are gone.
 ELSEWHERE = """
 here="--no-defaults --datadir=/tmp/old"
 mariadb-install-db $here --user=mysql --skip-test-db --auth-root-authentication-method=normal >/dev/null
@@ -61,7 +61,7 @@ kill %1 && wait
 """
 
 GIVEN: dict[str, bytes] = {
-    # after a dump of everything, whose accounts count already
+    # follows a full dump, whose accounts are already in effect
     "20-shop.sql": b"/*!40014 SET FOREIGN_KEY_CHECKS=0 */;\nCREATE TABLE `customer` (`name` VARCHAR(20));\n",
     "21 Größe.SQL": "\ufeffINSERT INTO customer\r\nVALUES ('Björn 😀');\r\n".encode(),
     "22-packed.sql": gzip.compress(b"DELIMITER //\r\nCREATE PROCEDURE q()\r\nBEGIN SELECT 1; END//\r\n"),
@@ -119,7 +119,7 @@ SEEN: list[tuple[str, tuple[tuple[object, ...], ...]]] = [
 
 
 def offer(members: Members, files: dict[str, bytes], notes: dict[str, str] | None = None) -> None:
-    """What `ClusterBirth` lays into the volume, beside what lies in the draft already."""
+    """Writes what `ClusterBirth` would into the volume, in addition to what the draft already has."""
     for name, text in files.items():
         to = f"'{DRAFT}/initdb.d/{name}'"
         docker(
@@ -141,7 +141,7 @@ def offer(members: Members, files: dict[str, bytes], notes: dict[str, str] | Non
     )
 
 
-def test_each_offer_is_tried_once_and_the_last_one_is_the_cluster(members: Members) -> None:
+def test_each_permit_is_tried_once_and_the_last_one_creates_the_cluster(members: Members) -> None:
     (members.scratch / "user.cnf").write_text(
         "[mysqld]\ndefault_time_zone = 'Europe/Berlin'\nenforce_storage_engine = InnoDB\n"
         "[mysql]\ninit-command = SET @chosen = 'by my.cnf'\n"

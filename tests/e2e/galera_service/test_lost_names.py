@@ -93,7 +93,7 @@ def test_a_killed_member_returns_at_another_address(balancers: Balancers) -> Non
 
 
 def test_all_are_killed_and_one_known_address_is_enough(balancers: Balancers) -> None:
-    """Members 1 and 2 move, and hear of each other through member 3. Nobody bootstraps without member 1."""
+    """Members 1 and 2 move, and find each other through member 3. Nobody bootstraps without member 1."""
     members = balancers.members
     uuid, before, kept = members.uuid(1), addresses(members), members.address(3)
     with Ledger(members, ALL) as ledger:

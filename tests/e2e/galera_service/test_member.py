@@ -1,4 +1,4 @@
-"""One member and its surroundings: stopping, health, partitions, init scripts, secrets, births cut short."""
+"""One member and its environment: stopping, health, partitions, init scripts, secrets, killed bootstraps."""
 
 import subprocess
 import time
@@ -85,10 +85,10 @@ def promote(members: Members, n: int) -> str:
 
 @pytest.fixture
 def torn(members: Members) -> Members:
-    """One of three was promoted while the others were Primary out of its sight: two components now.
+    """A split brain: one of three members was promoted while the others were Primary and unreachable.
 
-    They have stopped looking for each other. Before, Galera itself would abort one of them, and not always
-    the one that was left behind.
+    The two components have stopped looking for each other. Before that, Galera itself would abort one of
+    them, and not always the one that was left behind.
     """
     members.born(1, 2, 3)
     members.begun_anew(1, 2, 3)
@@ -169,7 +169,7 @@ def test_init_scripts_run_once(members: Members) -> None:
     "after",
     [0.4, 1.2, 2.0, 3.4, *(pytest.param(seconds, marks=pytest.mark.long) for seconds in (0.8, 1.6, 2.6))],
 )
-def test_killed_during_birth(members: Members, after: float) -> None:
+def test_killed_during_the_initial_bootstrap(members: Members, after: float) -> None:
     members.start(1, permit="permit-1")
     time.sleep(after)
     members.kill(1)
@@ -191,7 +191,7 @@ def test_no_password_in_sight(members: Members) -> None:
         assert secret not in seen
 
 
-def test_the_user_cannot_take_over_what_the_product_owns(members: Members) -> None:
+def test_the_user_cannot_override_our_options(members: Members) -> None:
     (members.scratch / "user.cnf").write_text(
         "[mariadbd]\nwsrep_cluster_name=mine\nwsrep_on=OFF\ndatadir=/tmp\nbinlog_format=STATEMENT\nmax_connections=77\n"
     )
@@ -201,7 +201,7 @@ def test_the_user_cannot_take_over_what_the_product_owns(members: Members) -> No
 
 
 def test_a_binary_log_in_a_directory_that_the_image_lacks(members: Members) -> None:
-    """It decides on transactions after a crash: a container that is made anew has to find it."""
+    """Crash recovery needs the binary log, so a new container has to find it."""
     (members.scratch / "user.cnf").write_text(
         "[mysqld]\nlog_bin = /var/log/mysql/mariadb-bin\nlog_bin_index = /var/log/mysql/mariadb-bin.index\n"
         "expire_logs_days = 10\n"
@@ -217,11 +217,11 @@ def test_a_binary_log_in_a_directory_that_the_image_lacks(members: Members) -> N
     assert members.sql(2, "SHOW DATABASES LIKE 'app'") == (("app",),)
 
 
-def test_a_cluster_born_without_time_zones_learns_them(members: Members) -> None:
-    """As one of an earlier release is; each of its members when it starts the next time.
+def test_a_cluster_created_without_time_zones_loads_them(members: Members) -> None:
+    """Clusters of earlier releases have none; each member loads them at its next start.
 
-    A member that has just become Primary may look for them while they are emptied. It looks at the names, so
-    these go last: whenever it loads them, all tables are whole afterwards.
+    A member that has just become Primary may check for them while the test empties the tables. It checks the
+    names, so those are emptied last: whenever it loads the zones, all tables are complete afterwards.
     """
     members.born(1, 2)
     tables = ("time_zone", "time_zone_transition", "time_zone_transition_type", "time_zone_name")

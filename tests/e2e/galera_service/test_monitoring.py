@@ -1,7 +1,7 @@
-"""Monitoring of real members: everybody answers, and each alert comes by its cause and goes with it.
+"""Monitoring of real members: every target answers, and each alert fires and resolves with its cause.
 
-Expressions and scrape intervals are as shipped; the rules' patience is in seconds. Alerts whose causes take
-whole servers are in services/test_alerts.py.
+Expressions and scrape intervals are as shipped; the rules' `for` durations are in seconds. Alerts whose
+causes take whole servers are in services/test_alerts.py.
 """
 
 import json
@@ -24,7 +24,7 @@ from tests.e2e.galera_service.watching import ETCD_BYTES, PASSWORD, Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]
 
-#: So slow that the smallest database takes more than a minute: a donor is looked at every 15 s.
+#: So slow that the smallest database takes more than a minute, since a donor is scraped every 15 s.
 _SLOW = "[sst]\ninno-backup-opts='--throttle=8'\n"
 #: How long it may take on a busy machine.
 _SLOW_SECONDS = 600
@@ -53,7 +53,7 @@ def diary(watching: Watching) -> Iterator[Diary]:
     print(f"\n{made}")
 
 
-def test_everybody_answers(watching: Watching) -> None:
+def test_every_target_answers(watching: Watching) -> None:
     names = ["galera-1", "galera-2", "galera-3"]
     for figure, value in (("mysql_up", 1), ("mysql_global_status_wsrep_cluster_size", 3)):
         wanted = dict.fromkeys(names, value)
@@ -62,7 +62,7 @@ def test_everybody_answers(watching: Watching) -> None:
         )
 
 
-def test_the_page_is_shut_without_its_password(watching: Watching) -> None:
+def test_the_page_needs_its_password(watching: Watching) -> None:
     stranger = replace(watching.figures, password="guessed")
     for ask in (partial(stranger.of, "up"), stranger.page):
         with pytest.raises(urllib.error.HTTPError, match="401"):
@@ -88,7 +88,7 @@ def test_the_page_is_shut_without_its_password(watching: Watching) -> None:
         ),
     ],
 )
-def test_a_browser_shows_how_all_are(watching: Watching, shown: dict[str, str], words: str) -> None:
+def test_a_browser_shows_every_members_state(watching: Watching, shown: dict[str, str], words: str) -> None:
     eventually(words, lambda: words in watching.figures.page(**shown), 90)
 
 
@@ -102,8 +102,8 @@ def test_the_dashboards_have_something_to_show(watching: Watching) -> None:
     eventually("an answer to every query", lambda: not lacking(), 90)
 
 
-def test_grafana_gets_figures_and_dashboards(watching: Watching) -> None:
-    """By a stand-in, which reads what it is told as Grafana's makers describe it."""
+def test_grafana_gets_metrics_and_dashboards(watching: Watching) -> None:
+    """Uses a fake Grafana, which reads its provisioning files as Grafana's documentation describes."""
     watching.start_grafana(Monitoring().grafana_image)
     eventually("the data source", lambda: "Prometheus answers with" in watching.grafana_says(PASSWORD))
     boards = {json.loads(file.read_text())["title"] for file in DASHBOARDS.iterdir()}
@@ -114,7 +114,7 @@ def test_grafana_gets_figures_and_dashboards(watching: Watching) -> None:
 
 
 def said_to_status(watching: Watching) -> set[tuple[str, str]]:
-    """The alerts that fire, and of whom they are."""
+    """The firing alerts and their instances, as `status` gets them."""
     prometheus = f"{watching.members.prefix}-prometheus"
     answer = docker("exec", "--interactive", prometheus, *alerts.QUESTION, stdin=alerts.LOGIN)
     return {(one.name, one.of) for one in alerts.read_alerts(answer)}
@@ -139,7 +139,7 @@ def paused(watching: Watching, *roles: str) -> Iterator[None]:
         docker("unpause", *names)
 
 
-def test_who_watches_is_watched(watching: Watching, diary: Diary) -> None:
+def test_monitoring_monitors_itself(watching: Watching, diary: Diary) -> None:
     diary.caused("the program that asks the members paused", "MembersUnseen")
     diary.caused("the program that watches a server paused", "ServerUnseen")
     with paused(watching, "members", "server"):
@@ -149,12 +149,12 @@ def test_who_watches_is_watched(watching: Watching, diary: Diary) -> None:
     assert diary.strangers == set()
 
 
-def test_status_tells_what_alertmanager_cannot(watching: Watching, diary: Diary) -> None:
+def test_status_reports_what_alertmanager_cannot(watching: Watching, diary: Diary) -> None:
     diary.caused("Alertmanager paused", "AlertsUnsent")
     with paused(watching, "alerts"):
         eventually("an alert", lambda: said_to_status(watching) == {("AlertsUnsent", "alertmanager")}, 120)
     eventually("no alert", lambda: said_to_status(watching) == set(), 120)
-    # Only now: awake again, Alertmanager first takes what it was told while it was paused.
+    # Only now: once resumed, Alertmanager first processes what it received while it was paused.
     diary.healed("AlertsUnsent")
     diary.await_gone("AlertsUnsent", seconds=300)
     assert diary.strangers == set()
@@ -190,7 +190,7 @@ def test_what_surrounds_the_members(watching: Watching, diary: Diary) -> None:
 
 
 def fill_etcd(watching: Watching) -> None:
-    """By the size that it tells: its file grows by more than the keys, and a full one takes no more."""
+    """Fills etcd by its reported size: its file grows by more than the keys, and a full one takes no more."""
     value = "v" * 100_000
     for number in range(ETCD_BYTES // len(value)):
         (told,) = json.loads(watching.etcdctl("endpoint", "status", "--write-out=json"))
@@ -313,7 +313,7 @@ def test_two_histories(watching: Watching, diary: Diary) -> None:
     diary.caused("the same, while it starts", "MemberDown")
     members.start(3, permit="permit-3", more=["GALERA_CLUSTER_NAME=other"])
     members.synced(3, size=1)
-    # Its data are new. Without the account nobody would see which history they are of.
+    # Its data is new. Without the account, monitoring could not see its cluster UUID.
     watching.let_in(3)
     diary.await_came("TwoClusters", "ClusterTooSmall")
     assert diary.alarms.there()["ClusterTooSmall"] is False
@@ -327,7 +327,7 @@ def test_two_histories(watching: Watching, diary: Diary) -> None:
 
 
 def test_nobody_takes_the_messages(watching: Watching, diary: Diary) -> None:
-    """The last one: the alert stays for ten minutes after the last message that failed."""
+    """The last test, since the alert stays for ten minutes after the last failed message."""
     diary.caused("nobody takes mail and posts any more", "AlertsUnsent", "CertificateEnds")
     docker("stop", f"{watching.members.prefix}-letterbox")
     watching.certificate_ends(days=20)

@@ -1,4 +1,4 @@
-"""What members do on MariaDB, on Percona XtraDB Cluster; skipped where its image cannot be had."""
+"""The members' tests on Percona XtraDB Cluster; skipped if its image is unavailable."""
 
 import os
 import subprocess
@@ -19,11 +19,11 @@ SAME = (
     test_member.test_health_and_stop,
     test_member.test_a_member_cut_off_waits_and_heals,
     test_member.test_no_password_in_sight,
-    test_recovery.test_birth_join_and_crash_of_all,
+    test_recovery.test_bootstrap_join_and_crash_of_all,
     test_recovery.test_one_member_dies,
     test_recovery.test_all_stopped_at_once,
     test_recovery.test_one_volume_wiped_after_a_crash_of_all,
-    test_recovery.test_a_silent_member_holds_the_others_until_it_is_declared_absent,
+    test_recovery.test_an_unreachable_member_blocks_the_others_until_it_is_declared_absent,
 )
 
 

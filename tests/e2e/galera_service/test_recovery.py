@@ -1,4 +1,4 @@
-"""Birth, joining, and coming back from every kind of end, on the real image."""
+"""The initial bootstrap, joining, and recovery from every kind of stop, in the real image."""
 
 import threading
 import time
@@ -10,7 +10,7 @@ from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eve
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
-def test_birth_join_and_crash_of_all(lasting: Members) -> None:
+def test_bootstrap_join_and_crash_of_all(lasting: Members) -> None:
     lasting.born(1, 2, 3)
     uuid = lasting.uuid(1)
     with Ledger(lasting, (1, 2, 3)) as ledger:
@@ -48,7 +48,7 @@ def test_the_majority_dies_and_comes_back(lasting: Members) -> None:
 
 
 def test_members_on_a_machine_that_is_far_too_slow(members: Members) -> None:
-    """No answer comes within a second; they hear one another all the same."""
+    """No answer comes within a second, but the members still reach each other."""
     members.born(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
@@ -69,7 +69,7 @@ def test_members_on_a_machine_that_is_far_too_slow(members: Members) -> None:
 
 
 @pytest.mark.parametrize("order", [(1, 2, 3), (3, 2, 1), (2, 3, 1)])
-def test_stopped_in_order_and_started_in_any_order(lasting: Members, order: tuple[int, ...]) -> None:
+def test_stopped_gracefully_and_started_in_any_order(lasting: Members, order: tuple[int, ...]) -> None:
     lasting.born(1, 2, 3)
     uuid = lasting.uuid(1)
     for n in (1, 2, 3):
@@ -139,7 +139,7 @@ def test_null_position_marked_safe(members: Members) -> None:
     ledger.verify(1, 2, 3)
 
 
-def test_a_silent_member_holds_the_others_until_it_is_declared_absent(members: Members) -> None:
+def test_an_unreachable_member_blocks_the_others_until_it_is_declared_absent(members: Members) -> None:
     members.born(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
@@ -152,8 +152,8 @@ def test_a_silent_member_holds_the_others_until_it_is_declared_absent(members: M
     ledger.verify(1, 2)
 
 
-def test_who_was_left_behind_does_not_mix_in(members: Members) -> None:
-    """Declared absent with rows nobody else has, it comes back: its rows go by the operator's word alone."""
+def test_a_member_that_was_left_behind_does_not_mix_its_data_in(members: Members) -> None:
+    """It was declared absent with rows that no other member has. Only an override discards them."""
     members.born(1, 2, 3)
     uuid = members.uuid(1)
     members.sql(3, "CREATE TABLE mysql.lonely (id INT PRIMARY KEY) ENGINE=InnoDB")
@@ -174,7 +174,7 @@ def test_who_was_left_behind_does_not_mix_in(members: Members) -> None:
     assert members.sql(3, "SELECT MIN(id) FROM mysql.lonely") == ((10,),)
 
 
-def test_data_of_another_cluster_is_not_thrown_away(members: Members) -> None:
+def test_data_of_another_cluster_is_not_discarded(members: Members) -> None:
     members.born(1)
     members.kill(1)
     members.start(2, permit="permit-2")
@@ -188,7 +188,7 @@ def test_data_of_another_cluster_is_not_thrown_away(members: Members) -> None:
     assert members.uuid(1) == other
 
 
-def test_two_histories_and_nobody_primary(members: Members) -> None:
+def test_two_uuids_and_no_primary(members: Members) -> None:
     members.born(1)
     mine = members.uuid(1)
     members.kill(1)
@@ -213,7 +213,7 @@ def test_a_joiner_killed_in_its_sst(members: Members) -> None:
 
 
 def test_a_joiner_whose_donor_loses_its_power(members: Members) -> None:
-    """Nothing tells it: its half of the connection stays open."""
+    """The joiner gets no signal: its half of the connection stays open."""
     begin_a_slow_sst(members)
     for n in (1, 2):
         docker("network", "disconnect", members.prefix, members.name(n))

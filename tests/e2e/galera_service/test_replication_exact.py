@@ -1,4 +1,5 @@
-"""Replication stops at what it cannot apply exactly, single tables are copied again, and a cutover is proven.
+"""Replication stops at what it cannot apply exactly, single tables are copied again, and a cutover is
+verified.
 
 The tests follow one MariaDB source, whose machine runs in local time, in order.
 """

@@ -1,4 +1,4 @@
-"""The rules of alerts by Prometheus' own judge: which of them fire for what, and none when all is well."""
+"""The alert rules under promtool: which of them fire for what, and that none fires on a healthy stack."""
 
 import json
 import re
@@ -73,17 +73,17 @@ WELL = {
 
 
 def series(metric: str, n: int) -> str:
-    """That of one member."""
+    """The series of one member."""
     return f"{metric}{list(_MEMBERS)[n - 1]}"
 
 
 def disk(*, avail: str, free: str) -> dict[str, str]:
-    """What users may take of it, and what is not taken."""
+    """A disk's series. avail: what users may still take. free: what is unused."""
     return {f"node_filesystem_avail_bytes{_DISK}": avail, f"node_filesystem_free_bytes{_DISK}": free}
 
 
 def gone(*numbers: int) -> dict[str, str]:
-    """Servers with all that was on them."""
+    """The series of lost servers and of everything on them."""
     dead = [list(one)[n - 1] for one in (_SERVERS, _ETCD) for n in numbers]
     return {
         **{f"up{one}": "0x600" for one in dead},
@@ -93,7 +93,7 @@ def gone(*numbers: int) -> dict[str, str]:
 
 
 def unanswered(mysql_up: str, up: str) -> dict[str, str]:
-    """No member has figures of its own for the last ten minutes."""
+    """No member has metrics of its own for the last ten minutes."""
     rest = {
         one: f"{values.removesuffix('x600')}x590 _x10" for one, values in WELL.items() if "'galera-" in one
     }
@@ -105,10 +105,10 @@ def unanswered(mysql_up: str, up: str) -> dict[str, str]:
     return {**rest, **known}
 
 
-#: Nobody takes SQL, and so neither writes nor visitors.
+#: No member accepts SQL, so there is no writer and no site.
 _STANDSTILL = {**unanswered("1x590 0x10", "1x600"), _WRITER: "1x590 0x10", _SITE: "2x590 0x10"}
 
-#: What is otherwise, and which alerts are there after ten hours. "_" is no figure.
+#: The series that differ from a healthy stack's, and the alerts after ten hours. "_" is a missing sample.
 CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "all is well": ({}, set()),
     "a member down": (

@@ -170,7 +170,7 @@ def unsuspected(members: Members) -> Iterator[None]:
 
 
 def lagging(members: Members, n: int) -> Callable[[], float]:
-    """Tells when called for how long the member has paused the cluster at one position, at most."""
+    """Returns a function that gives the longest time for which the member has paused the cluster."""
     began: dict[str, float] = {}
     longest, over = [0.0], threading.Event()
 

@@ -30,7 +30,7 @@ def laid(members: Members, tmp_path: Path) -> Path:
 
 
 def until(members: Members, n: int, authority: str) -> str:
-    """The end of the certificate that a client sees who trusts the authority alone. Raises OSError."""
+    """The expiry of the certificate that a client sees if it trusts only this CA. Raises OSError."""
     with pymysql.connect(
         host=members.address(n),
         user="root",
@@ -60,7 +60,7 @@ def test_clients_verify_a_member_and_see_its_new_certificate_without_a_restart(
         assert until(members, 1, ours.certificate).startswith(f"{ours.now + timedelta(days=200):%b}")
         with pytest.raises(pymysql.OperationalError, match="certificate verify failed"):
             until(members, 1, another.certificate)
-        cursor.execute("SELECT 1")  # who was connected before still is
+        cursor.execute("SELECT 1")  # existing connections stay
 
     with sql(OnServer(members.address(1), ours.certificate), 3306, members.password) as connection:
         assert values(connection, "SHOW SESSION STATUS LIKE 'Ssl_cipher'")["Ssl_cipher"]
@@ -91,7 +91,7 @@ printf 'ssl\\n' >>/tmp/agent.cnf
 "$(program mariadb mysql)" --defaults-file=/tmp/agent.cnf --host=127.0.0.1 --protocol=tcp \\
     -NBe "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
 """
-#: As a member looks at its own server.
+#: The way in which a member polls its own server.
 OWN_LOOK = "mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -NBe \"SHOW STATUS LIKE 'Ssl_cipher'\""
 
 
@@ -106,7 +106,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
     ours = Authority(laid)
 
     def refused() -> bool:
-        """A client without TLS, by the server's own word."""
+        """Whether the server itself refuses a client without TLS."""
         words: dict[str, Any] = {
             "host": members.address(1),
             "user": "root",
@@ -139,7 +139,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
         ours.put("clients", "required\n")
         eventually("they are refused", refused)
         everybody_else()
-        cursor.execute("SELECT 1")  # who was connected before still is
+        cursor.execute("SELECT 1")  # existing connections stay
     members.stop(1)
     members.start(1, more=["GALERA_TLS_CLIENTS=optional"])
     members.synced(1)
@@ -164,9 +164,9 @@ def is_said(members: Members) -> bool:
 
 
 def comes_back(members: Members, n: int, transfer: str, more: list[str]) -> bytes:
-    """Stop a member and start it; what crosses the network until it has all that was written meanwhile.
+    """Restarts a member, and returns the traffic until it has caught up.
 
-    transfer: by which it has to come, "SST" or "IST".
+    transfer: how it has to catch up, "SST" or "IST".
     """
     members.stop(n)
     if transfer == "SST":
@@ -186,7 +186,7 @@ def comes_back(members: Members, n: int, transfer: str, more: list[str]) -> byte
 def test_replication_and_transfers_change_over_and_back_while_clients_write(
     members: Members, laid: Path, image: str
 ) -> None:
-    """Those in clear text show that the word would be heard."""
+    """The plain-text rounds show that the capture would find the marker word."""
     members.image = image
     ours = Authority(laid)
     ours.lay("clients.pem")
@@ -201,11 +201,11 @@ def test_replication_and_transfers_change_over_and_back_while_clients_write(
             more = [f"GALERA_TLS_{whose}={mode}" for whose in ("CLIENTS", "MEMBERS") if mode != "none"]
             for n, transfer in ((3, "IST"), (2, "SST"), (1, "IST")):
                 heard = comes_back(members, n, transfer, more)
-                if mode != "optional":  # then it depends on who was faster with the first word
+                if mode != "optional":  # then it depends on which side sent first
                     assert (WORD.encode() in heard) is (mode == "none"), f"{transfer} with TLS {mode}"
             if mode != "optional":
                 assert is_said(members) is (mode == "none")
-            if mode == "required":  # the next ones join by the new certificate
+            if mode == "required":  # later joiners use the new certificate
                 ours.lay("members.pem", days=200)
                 for n in (1, 2, 3):
                     taken_up = functools.partial(says, members, n, "certificates: members.pem")

@@ -1,4 +1,4 @@
-"""A configuration tried by the very image: what its server refuses is told by line, and nothing is left."""
+"""A configuration validated in the real image: a rejected option is reported by line, and nothing is left."""
 
 import re
 import subprocess
@@ -89,7 +89,8 @@ def test_lines_that_a_server_takes() -> None:
     ],
 )
 def test_the_line_that_a_server_refuses(lines: list[str], line: int, words: str) -> None:
-    """By an option's value, by the cluster alone, and by its name behind one that the data is made with."""
+    """Rejected for its value, only in a cluster, and by name after an option that the data is created
+    with."""
     verdict = tried(*lines)
     assert verdict.line == line
     assert words in verdict.words
@@ -115,7 +116,7 @@ def test_what_the_data_of_running_members_refuses(members: Members) -> None:
     assert "cannot be changed: it is 0" in names.words
 
 
-def test_a_trial_ends_with_whoever_asked_for_it() -> None:
+def test_a_validation_ends_with_its_caller() -> None:
     here = Here()
     asked = threading.Thread(target=_asked_in_vain, args=(here,))
     asked.start()
@@ -135,6 +136,6 @@ def _asked_in_vain(here: Here) -> None:
         tried_on(here, {"member": "nobody"}, props("[mysqld]"))
 
 
-def test_room_that_lacks_is_no_refusal() -> None:
+def test_a_full_disk_is_no_rejection() -> None:
     with pytest.raises(NotTriedError, match="exceeds available storage"):
         tried("[mysqld]", GALERA_GCACHE_MB="90000000")

@@ -1,4 +1,4 @@
-"""From one line of MariaDB to another, member by member, while clients write."""
+"""A rolling upgrade from one MariaDB release series to another, while clients write."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.e2e.galera_service.members import IMAGE, Ledger, Members, eventually
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 NEXT = "mariadb:11.8"
-#: By the word of MariaDB's own tool, whose end says yes with 1.
+#: Asks MariaDB's own tool, whose exit status 1 means yes.
 IS_UPGRADED = """
 [ "$(cat /dev/shm/galera-swarm/tables)" = fit ] || exit
 ! ls /var/lib/mysql/mysql/galera_swarm_upgrade* 2>&- || exit
@@ -18,13 +18,13 @@ mariadb-upgrade --user=root --check-if-upgrade-is-needed >&2 || echo yes
 
 
 def upgraded(members: Members, n: int) -> None:
-    """Until the server's own tables are those of its release, and nothing is left of their upgrade."""
+    """Waits until the system tables match the server's release, and the upgrade has left nothing behind."""
     eventually(f"galera-{n}'s own tables fit", lambda: members.inside(n, IS_UPGRADED, check=False) == "yes")
     accounts = "SELECT COUNT(*) FROM mysql.global_priv WHERE User = 'galera_swarm_upgrade'"
     assert members.sql(n, accounts) == ((0,),)
 
 
-def test_members_of_another_line_one_after_another(members: Members) -> None:
+def test_members_move_to_another_release_series_one_at_a_time(members: Members) -> None:
     build_image(NEXT)
     members.born(1, 2)
     with Ledger(members, (1,)) as ledger:
@@ -41,7 +41,7 @@ def test_members_of_another_line_one_after_another(members: Members) -> None:
         assert members.status(2)["wsrep_replicated"] == "0", "the upgrade is nobody else's concern"
     ledger.verify(1, 2)
 
-    # An older server gets nothing from those that are left. With its turn it does.
+    # An older server gets no data from the remaining members. Once upgraded, it does.
     members.stop(1)
     members.image = IMAGE
     members.start(1)
@@ -51,7 +51,7 @@ def test_members_of_another_line_one_after_another(members: Members) -> None:
     members.synced(1, 2)
     upgraded(members, 1)
 
-    # There is no way back, and who tries it leaves the others alone.
+    # A downgrade is refused, and does not disturb the other members.
     members.stop(1)
     members.image = IMAGE
     members.start(1)

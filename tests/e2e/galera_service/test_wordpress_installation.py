@@ -1,4 +1,4 @@
-"""The installation of WordPress on one member: cut off and begun anew, never over what somebody made."""
+"""Installing WordPress on one member: interrupted and restarted, and never over an existing site."""
 
 import json
 import subprocess
@@ -53,7 +53,7 @@ class Site:
     replica: str
 
     def install(self, *, cut_at: str = "", by: str = "") -> dict[str, Any]:
-        """What the installation says of itself, or `failed`."""
+        """The installation's own report, or `failed`."""
         cut = (f"--env=CUT_AT={cut_at}", f"--env=CUT_BY={by}") if cut_at else ()
         done = subprocess.run(
             [
@@ -131,7 +131,7 @@ def _files(scratch: Path, database: str) -> dict[str, Path]:
 
 @pytest.fixture(scope="module")
 def whole(site: Site) -> dict[str, str]:
-    """The rows of an installation that nothing came between."""
+    """The rows of an uninterrupted installation."""
     site.empty()
     assert site.install()["did"] == ["installed"]
     assert site.install()["did"] == [], "repeated, it changes nothing"
@@ -156,7 +156,7 @@ def whole(site: Site) -> dict[str, str]:
         ("COMMIT", "ROLLBACK AND NO SUCH CLAUSE"),
     ],
 )
-def test_an_installation_that_is_cut_off_anywhere_is_begun_anew(
+def test_an_installation_that_is_interrupted_anywhere_starts_again(
     site: Site, whole: dict[str, str], cut_at: str, by: str
 ) -> None:
     site.empty()

@@ -1,4 +1,4 @@
-"""Who takes the writes of the load balancers: two of them, three members, all plain containers."""
+"""The choice of the writer, with two load balancers and three members as plain containers."""
 
 import contextlib
 import subprocess
@@ -68,16 +68,16 @@ def test_the_oldest_member_takes_the_writes_and_does_not_get_them_back(balancers
         assert ledger.lost_on(Endpoint(f"galera-{number}", members.address(number), 3306)) == set()
 
 
-def test_whoever_comes_while_nobody_takes_the_writes_waits_for_the_next_writer(balancers: Balancers) -> None:
-    """As in the moment when a load balancer has heard the old writer's answer and not yet the new one's."""
+def test_a_client_that_connects_while_there_is_no_writer_waits_for_the_next(balancers: Balancers) -> None:
+    """That happens when a load balancer has the old writer's answer, but not yet the new one's."""
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     claim = "/dev/shm/galera-swarm/writer"
     with Ledger(balancers.doors, members.password, name="gap", pings=True) as ledger:
         writes(ledger, 20)
         held = [connect(door, members.password) for door in balancers.doors]
-        # Longer than the 0.5 s in which a load balancer hears of it. The next claim comes up to 0.4 s later,
-        # and has to be heard, too, before a client's patience of 2 s ends.
+        # Longer than the 0.5 s in which a load balancer notices. The next claim comes up to 0.4 s later, and
+        # must also be noticed before a client's timeout of 2 s.
         now = "${EPOCHREALTIME/[.,]/}"
         gap = f"until=$(({now} + 800000)); while (({now} < until)); do rm -f {claim}; done"
         withdrawn = subprocess.Popen(["docker", "exec", members.name(number), "bash", "-c", gap])
@@ -89,10 +89,10 @@ def test_whoever_comes_while_nobody_takes_the_writes_waits_for_the_next_writer(b
     assert ledger.refusals == []
 
 
-def test_members_that_stop_in_order_refuse_no_write(balancers: Balancers) -> None:
+def test_members_that_stop_gracefully_refuse_no_write(balancers: Balancers) -> None:
     """In the worst order that a swarm may choose: always the writer.
 
-    Nobody who has had its turn takes writes before the last one goes: no newer server writes to an older.
+    No restarted member takes writes before the last one stops, so no newer server writes to an older one.
     """
     members, waiting = balancers.members, {"galera-1", "galera-2", "galera-3"}
     balancers.agreed()
@@ -114,7 +114,7 @@ def test_members_that_stop_in_order_refuse_no_write(balancers: Balancers) -> Non
         assert ledger.lost_on(Endpoint(f"galera-{number}", members.address(number), 3306)) == set()
 
 
-def test_a_member_that_is_told_to_stop_once_more_goes_on_handing_over(balancers: Balancers) -> None:
+def test_a_second_stop_signal_does_not_interrupt_the_drain(balancers: Balancers) -> None:
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     twice = "kill 1; until [ -e /dev/shm/galera-swarm/draining ]; do sleep 0.02; done; kill 1"
@@ -128,7 +128,7 @@ def test_a_member_that_is_told_to_stop_once_more_goes_on_handing_over(balancers:
     assert ledger.refusals == []
 
 
-def test_a_member_whose_secret_is_roots_password_of_before_refuses_no_write_when_it_stops(
+def test_a_member_with_an_outdated_root_password_refuses_no_write_when_it_stops(
     balancers: Balancers,
 ) -> None:
     members = balancers.members
@@ -150,13 +150,13 @@ def test_a_member_whose_secret_is_roots_password_of_before_refuses_no_write_when
 
 
 def set_roots_password(balancers: Balancers, password: str) -> None:
-    """Of the root that members are, on the socket; who comes over TCP is another account."""
+    """Sets the password of root@localhost, which members use; root over TCP is another account."""
     balancers.agreed()
     said = f"ALTER USER root@localhost IDENTIFIED BY '{escape_string(password)}'"
     ask(balancers.doors[0], balancers.members.password, said)
 
 
-def test_a_load_balancer_that_stops_in_order_refuses_no_write(balancers: Balancers) -> None:
+def test_a_load_balancer_that_stops_gracefully_refuses_no_write(balancers: Balancers) -> None:
     balancers.agreed()
     password = balancers.members.password
     with Ledger(balancers.doors, password, name="walked", pings=True, finds_another_door=True) as ledger:
@@ -185,14 +185,14 @@ def fill(held: contextlib.ExitStack, door: Endpoint) -> None:
 
 
 def look_of(members: Members, number: int) -> int:
-    """The newest session by which a member sees whether it serves clients; 0 if there is none."""
+    """The newest session in which a member polls its own server; 0 if there is none."""
     asked = (
         "SELECT IFNULL(MAX(id), 0) FROM information_schema.processlist WHERE user = 'galera_swarm_monitor'"
     )
     return int(members.sql(number, asked)[0][0])
 
 
-def test_a_members_looks_get_in_anew_without_another_client(balancers: Balancers) -> None:
+def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) -> None:
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     sessions: dict[str, set[int]] = {}
@@ -212,13 +212,13 @@ def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balanc
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     door = balancers.doors[0]
-    # A user without the right to the seat that a full member keeps for its administrator.
+    # A user without access to the connection that a full member reserves for its administrator.
     members.sql(number, "CREATE USER IF NOT EXISTS visitor@'%' IDENTIFIED BY 'a-word'")
     with contextlib.ExitStack() as held:
         kept = held.enter_context(contextlib.closing(connect(door, "a-word", user="visitor")))
         with pytest.raises(pymysql.err.OperationalError, match="Too many connections"):
             fill(held, door)
-        # By then one of the member's own looks had to get in anew.
+        # By then the member's own poller has had to reconnect.
         before = look_of(members, number)
         eventually("another look", lambda: look_of(members, number) > before)
         balancers.await_checks(number, "yes ")
@@ -228,7 +228,7 @@ def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balanc
     assert balancers.agreed() == f"galera-{number}"
 
 
-def test_writes_that_go_back_to_who_was_frozen_take_their_sessions_along(balancers: Balancers) -> None:
+def test_writes_that_return_to_a_thawed_member_take_their_sessions_along(balancers: Balancers) -> None:
     members = balancers.members
     oldest = balancers.agreed()
     number = int(oldest.removeprefix("galera-"))

@@ -1,4 +1,4 @@
-"""Prometheus and whom it asks, as plain containers beside plain members, told what a stack tells them."""
+"""Prometheus and its targets as plain containers beside plain members, configured as in a stack."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -31,12 +31,12 @@ from tests.e2e.galera_service.members import Members, docker
 SECTION = Monitoring(enabled=True)
 PASSWORD = "the-page's-word"
 _ACCOUNT_WORD = "a-word-of-its-own"
-#: The most that its etcd takes.
+#: The quota of its etcd.
 ETCD_BYTES = 4 << 20
 RECEIVER_IMAGE = Aerospike().agent_image
 #: Where the container finds the library of the letterbox.
 _LIBRARIES = Path(aiosmtpd.__file__).parents[1]
-#: Whom Alertmanager believes.
+#: The CA that Alertmanager trusts.
 _TRUSTED = "/trusted.pem"
 
 
@@ -89,11 +89,11 @@ class Watching:
         self._run("prometheus", SECTION.image, arguments, files)
 
     def let_in(self, number: int) -> None:
-        """Makes the account with which members are asked, in the cluster of this one."""
+        """Creates the monitoring account in this member's cluster."""
         self.members.root_client(number, f"CREATE USER {ACCOUNT}@'%' IDENTIFIED BY '{_ACCOUNT_WORD}'")
 
     def start_grafana(self, image: str) -> None:
-        """Beside it, told what a stack tells it."""
+        """Starts Grafana, configured as in a stack."""
         build_image(image)
         files = {
             **{path: grafana.dashboard(name) for name, path in grafana.dashboards().items()},
@@ -108,7 +108,7 @@ class Watching:
         self._run("grafana", image, (grafana.START,), files, "--entrypoint=/bin/sh", *given)
 
     def restart_grafana(self, password: str) -> None:
-        """With another password in its file."""
+        """Restarts Grafana with another password in its file."""
         (self.scratch / f"grafana-{Path(grafana.WORD).name}").write_text(password)
         docker("restart", "--time", "1", f"{self.members.prefix}-grafana")
 
@@ -132,7 +132,7 @@ class Watching:
         )
 
     def _letterbox(self) -> dict[str, str]:
-        """Takes mail and posts; returns Alertmanager's files for that."""
+        """Starts the receiver for mail and posts; returns Alertmanager's files for it."""
         name, keys = f"{self.members.prefix}-letterbox", _Keys.of(f"{self.members.prefix}-letterbox")
         here = Path(letterbox.__file__)
         build_image(RECEIVER_IMAGE)
@@ -156,7 +156,7 @@ class Watching:
         return {config.RECEIVERS: file, _TRUSTED: keys.authority}
 
     def _etcd(self) -> dict[str, str]:
-        """A member that answers nobody without a certificate; returns Prometheus' files for that."""
+        """Starts an etcd that requires client certificates; returns Prometheus' files for it."""
         keys = _Keys.of(f"{self.members.prefix}-etcd")
         door = f"https://0.0.0.0:{CLIENT_PORT}"
         arguments = (
@@ -202,14 +202,14 @@ class Watching:
         self.balancers.close()
 
     def etcdctl(self, *words: str) -> str:
-        """As a client of etcd that has a certificate."""
+        """Runs etcdctl with a client certificate."""
         name = f"{self.members.prefix}-etcd"
         door = f"--endpoints=https://{name}:{CLIENT_PORT}"
         keys = ("--cacert=/authority", "--cert=/certificate", "--key=/key")
         return docker("exec", name, "/usr/local/bin/etcdctl", door, *keys, *words)
 
     def certificate_ends(self, *, days: int) -> None:
-        """As Prometheus is told it by a run of the program."""
+        """Gives Prometheus a certificate's expiry, as a run of the program does."""
         (self.scratch / f"prometheus-{Path(config.FACTS).name}").write_text(_facts(days=days))
         docker("kill", "--signal=HUP", f"{self.members.prefix}-prometheus")
 
@@ -230,7 +230,7 @@ class Watching:
             return ""
 
     def up(self) -> set[float]:
-        """What Prometheus says of whom it asks; nothing while it only begins to run."""
+        """The values of `up` for all targets; empty while Prometheus is starting."""
         try:
             return set(self.figures.of("up").values())
         except OSError:
@@ -242,14 +242,14 @@ class Watching:
         return Alarms(url=self._page("alerts", config.ALERTS_PORT), password=PASSWORD)
 
     def letters(self) -> list[dict[str, Any]]:
-        """What has come to the letterbox by now."""
+        """The messages that the receiver has got so far."""
         lines = docker("logs", f"{self.members.prefix}-letterbox").splitlines()
         return [json.loads(line) for line in lines if line.startswith("{")]
 
 
 @dataclass(frozen=True, kw_only=True)
 class _Keys:
-    """An authority, and what a server and a client of it have."""
+    """A CA, with a server's and a client's certificate."""
 
     authority: str
     server: str

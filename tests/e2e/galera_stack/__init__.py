@@ -1,1 +1,1 @@
-"""Stacks of the real program, their Galera members in births, changes, accidents."""
+"""Stacks of the real program: their Galera members through bootstraps, changes and faults."""

@@ -1,4 +1,4 @@
-"""A stack with the database alone. Servers are dear to prepare: the modules beside this file share them."""
+"""A stack with only the database. Servers are slow to prepare, so the modules here share them."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,7 @@ from tests.e2e.stack import Stack, dev_config, temporary_stack
 NAME = "spine"
 #: The newer generation; the stacks of the other directories are of the older one.
 SYSTEM, IMAGE = "DEBIAN_13_64", "mariadb:11.8"
-#: Those of which the tests beside this file have their own idea.
+#: The keys that the tests here set themselves.
 _TESTS_OWN = {"clusterName", "members", "myCnf", "port", "rootPassword"}
 
 

@@ -23,7 +23,7 @@ SECRET = (
 
 
 def give_an_ended_one(cluster: Cluster, place: Path) -> None:
-    """To all members at once, as if they had started after its end."""
+    """Gives all members an expired certificate at once, as if they had started after its expiry."""
     Authority(place, days=-1).lay("ended", days=-2)
     cluster.on(
         cluster.members[0],

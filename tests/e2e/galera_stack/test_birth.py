@@ -1,4 +1,4 @@
-"""A stack is born although `pulumi up` is killed: as if nothing had happened."""
+"""The first `pulumi up` is killed at every stage, and the stack still comes up as if nothing had happened."""
 
 import functools
 import signal
@@ -21,7 +21,7 @@ def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_p
     run.wait_for("an order", lambda: ordered("spine-") != before)
     run.kill(signal.SIGKILL)
 
-    # Ctrl-C lets the engine finish what is under way, so it comes second.
+    # Ctrl-C lets Pulumi finish its running steps, so it comes second.
     for how in (signal.SIGKILL, signal.SIGINT):
         run = stack.start("up", "--yes", "--skip-preview")
         run.wait_for("host preparation", functools.partial(run.said, "-preparation", "packages"))
@@ -45,7 +45,7 @@ def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_p
 
 
 def _mended_after_its_refusal(stack: Stack, script: Path) -> None:
-    """The run that meets a faulty script ends at once, with the server's words; the next one goes on."""
+    """A run with a faulty script fails at once with the server's error; the next run continues."""
     text = "CREATE DATABASE by_script; USE by_script;\nCREATE TABLE t (n INT);\nINSERT INTO t VALUES (1{});\n"
     script.write_text(text.format(", 2"))
     stack.set("database.initScripts", str(script.parent))
@@ -62,12 +62,12 @@ def _up_until_synced(stack: Stack, member: str, how: signal.Signals) -> None:
 
 
 def _door_of_the_first() -> Endpoint:
-    """As the cloud knows it: the stack has no outputs before its first `up` has ended."""
+    """The first member's address from the cloud, since the stack has no outputs before its first `up`."""
     (guest,) = [one for one in control("guests") if one["hostname"] == "spine-1"]
     return Endpoint("galera-1", guest["privateIp"], 3306)
 
 
 def _root_password() -> str:
-    """As the member has it."""
+    """Root's password, read from the member."""
     container = "$(docker ps -q --filter label=com.docker.swarm.service.name=galera-1)"
     return on_node("spine-1", f"docker exec {container} cat /run/secrets/galera_root_password")

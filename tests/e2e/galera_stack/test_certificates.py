@@ -1,4 +1,4 @@
-"""Certificates of a deployed database: another authority without a pause, and an end nobody has prevented."""
+"""Certificates of a deployed database: a CA rotation without a pause, and certificates that have expired."""
 
 import subprocess
 from pathlib import Path
@@ -87,7 +87,7 @@ def test_a_certificate_of_ones_own_comes_and_goes_without_a_restart(
 
 
 @pytest.mark.long
-def test_another_authority_comes_in_three_steps_under_writing_clients(
+def test_the_ca_is_rotated_in_three_steps_under_writing_clients(
     stack: Stack, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     old, before = stack.outputs()["database"]["authority"], cluster.containers()
@@ -118,7 +118,7 @@ def test_another_authority_comes_in_three_steps_under_writing_clients(
         assert (cluster.containers() != before) is restarts
 
 
-def test_certificates_that_have_all_ended_are_made_good_by_one_up(
+def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     stack: Stack, cluster: Cluster, tmp_path: Path
 ) -> None:
     all_ended(stack, cluster, tmp_path, "members")

@@ -1,4 +1,4 @@
-"""What nobody asked for in the config: a change by hand, past the program, or a plugin's own idea of one."""
+"""Drift: changes made by hand, bypassing the program, and differences that only a plugin sees."""
 
 from typing import Any
 
@@ -60,7 +60,7 @@ def test_a_change_by_hand_is_repaired_one_member_after_another(stack: Stack, clu
         cluster.on(first, f"docker service update --detach --env-add BY_HAND=1 {member.name}")
         cluster.await_fallen()
         cluster.await_synced(timeout=600)
-    # The proofs are not refreshed: nothing but the engine's own step tells them of the restart.
+    # The readiness checks are not refreshed, so only Pulumi's own step shows them the restart.
     stack.run("refresh", "--yes", "--skip-preview", "--target", "**service:Service::*")
     planned = {urn.split("::")[-1] for urns in stack.changes().values() for urn in urns}
     assert {f"{member.name}-synced" for member in cluster.members} <= planned

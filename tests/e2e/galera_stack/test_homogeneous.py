@@ -1,4 +1,4 @@
-"""Mode `homogeneous`: equal members that find each other through etcd, from their birth to their last change.
+"""Mode `homogeneous`: equal members that find each other through etcd, from bootstrap to the last change.
 
 The tests of this module share one stack and run in order; each leaves all its members Synced.
 """
@@ -68,7 +68,7 @@ def histories(cluster: Cluster) -> set[str]:
 
 @contextmanager
 def stopped(cluster: Cluster, *members: Member) -> Iterator[None]:
-    """Members stopped in order, one after another; etcd runs on."""
+    """Stops members gracefully, one after another; etcd keeps running."""
     try:
         for member in members:
             cluster.stop(member)
@@ -81,7 +81,7 @@ def says(cluster: Cluster, member: Member, words: str) -> bool:
     return words in cluster.evidence(member, 30)
 
 
-def test_equal_members_are_born_and_registered(stack: Stack, cluster: Cluster) -> None:
+def test_equal_members_are_bootstrapped_and_registered(stack: Stack, cluster: Cluster) -> None:
     outputs = stack.outputs()
     assert (outputs["database"]["mode"], outputs["database"]["size"]) == ("homogeneous", 3)
     assert [member.name for member in cluster.members] == [f"galera-equal-{number}" for number in (1, 2, 3)]
@@ -112,7 +112,7 @@ def test_equal_members_change_over_from_tls_and_back(stack: Stack, cluster: Clus
     changes_over_and_back(stack, cluster)
 
 
-def test_equal_members_take_another_authority_and_etcds_too(
+def test_equal_members_rotate_their_ca_and_etcds_too(
     stack: Stack, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Of the three steps only the last one restarts them."""
@@ -128,10 +128,10 @@ def test_equal_members_take_another_authority_and_etcds_too(
 
 
 @pytest.mark.parametrize("ended", [("members", "etcd"), ("etcd",)], ids=["all", "those for etcd"])
-def test_certificates_of_equal_members_have_ended(
+def test_certificates_of_equal_members_have_expired(
     stack: Stack, cluster: Cluster, tmp_path: Path, ended: tuple[str, ...]
 ) -> None:
-    """etcd refuses them, so that none of them may begin."""
+    """etcd refuses them, so none of them may bootstrap."""
     all_ended(stack, cluster, tmp_path, *ended)
     for member in cluster.members:
         refusal = functools.partial(says, cluster, member, "etcd does not answer")
@@ -167,8 +167,8 @@ def test_a_frozen_server_loses_its_entry_and_comes_back(cluster: Cluster) -> Non
     print(f"frozen: its entry ended after {gone:.1f} s; thawed: {back:.1f} s to all Synced")
 
 
-def test_two_wiped_volumes_and_a_missing_member_are_no_birth(cluster: Cluster) -> None:
-    """All are stopped in order for it, the one that keeps its data last."""
+def test_two_wiped_volumes_and_a_missing_member_cause_no_new_cluster(cluster: Cluster) -> None:
+    """All members are stopped gracefully first, the one that keeps its data last."""
     keeper, *others = cluster.members
     with witnessed(cluster, [keeper.endpoint]):
         with stopped(cluster, *others, keeper):

@@ -1,7 +1,6 @@
-"""Servers are lost for good: cancelled past the program, with everything on them.
+"""Servers are lost permanently: cancelled behind the program's back, with everything on them.
 
-The first is the hardest one to lose, since the engine speaks to the swarm through it. The way back is that of
-the runbooks.
+The first is the hardest to lose, since Pulumi reaches the swarm through it. Recovery follows the runbooks.
 """
 
 import os
@@ -19,7 +18,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 LOST = "spine-1"
 
 
-def test_the_first_server_is_lost_for_good_and_another_takes_its_place(stack: Stack) -> None:
+def test_the_first_server_is_lost_permanently_and_another_takes_its_place(stack: Stack) -> None:
     stack.up()
     before, orders = stack.outputs(), ordered("spine-")
     cluster = Cluster.of(before)

@@ -1,4 +1,4 @@
-"""What the docker plugin says of a network with options, which takes no swarm and no kernel that encrypts."""
+"""The docker plugin's diff of a network with options, which needs no swarm and no encrypting kernel."""
 
 import subprocess
 from collections.abc import Iterator, Mapping
@@ -21,7 +21,7 @@ EVERY = {"network.mtu": 1400, "network.encrypted": True}
 
 @pytest.fixture(scope="module")
 def plugin() -> Iterator[provider_pb2_grpc.ResourceProviderStub]:
-    """The plugin as the engine has it, with no engine behind it."""
+    """The plugin as Pulumi runs it, without a Docker daemon behind it."""
     name = f"resource-docker-v{plugin_versions()['docker']}"
     command = [str(PULUMI_HOME / "plugins" / name / "pulumi-resource-docker"), "127.0.0.1:1"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:

@@ -1,4 +1,4 @@
-"""The main way, in the order in which a user walks it: up, clean diffs, changes, faults, scale, down."""
+"""The main path, in the order in which a user takes it: up, clean diffs, changes, faults, scale, down."""
 
 import signal
 from pathlib import Path
@@ -54,7 +54,7 @@ def test_a_user_of_the_configuration_has_its_grants_and_no_more(stack: Stack) ->
             ask(endpoint, password, "SELECT user FROM mysql.user", user="demo")
 
 
-def test_neighbours_reach_published_ports_alone(stack: Stack) -> None:
+def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
     """Also those of a container beside the stack's own, on a network of its own."""
     run = "docker run -d --name own --network own -p 8090:7777 --entrypoint socat"
     on_node(
@@ -85,7 +85,7 @@ def test_no_secret_is_in_a_log_or_in_the_open_state(stack: Stack) -> None:
 
 
 def test_a_line_that_the_server_refuses_ends_up_before_any_member_is_touched(stack: Stack) -> None:
-    """The next test mends it."""
+    """The next test corrects the line."""
     outputs = stack.outputs()
     containers = [_container(endpoint, outputs["databaseRootPassword"]) for endpoint in endpoints_of(outputs)]
     stack.set("database.myCnf", f"{_TAKEN}default_time_zone = 'Mars/Crater'\n")
@@ -100,7 +100,7 @@ def test_a_line_that_the_server_refuses_ends_up_before_any_member_is_touched(sta
 
 
 def _container(endpoint: Endpoint, password: str) -> str:
-    """Another one after each start of the member."""
+    """An ID that changes with each start of the member."""
     return str(ask(endpoint, password, "SELECT @@hostname")[0][0])
 
 

@@ -88,7 +88,7 @@ def deployed_by(release: str, directory: Path, *services: str) -> Iterator[Stack
 
 
 def volumes_and_networks(cluster: Cluster) -> set[tuple[str, str]]:
-    """The named volumes and overlay networks of each server, with what tells one from its replacement."""
+    """The named volumes and overlay networks of each server, with IDs that a replacement would change."""
     # Not Docker's CreatedAt: in 20.10 it moves with the volume's content.
     listed = (
         "cd /var/lib/docker/volumes &&"
@@ -132,7 +132,7 @@ def test_the_rows_of_7c108cc_stay_and_no_server_is_touched(tmp_path: Path) -> No
         cluster = Cluster.of(stack.outputs())
         assert cluster.ask(cluster.members[-1], _ROWS) == [("größer",), (None,)]
 
-        # The rest of the main way, for the older generation of servers and members.
+        # The rest of the main path, for the older generation of servers and members.
         with witnessed(cluster):
             cluster.kill(*cluster.members)
             cluster.await_fallen()

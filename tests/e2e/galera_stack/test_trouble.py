@@ -28,7 +28,7 @@ HOST = {
     "logMaxFiles": 2,
 }
 MOMENT_SECONDS = 8.0
-"""Shorter than what SSH and the engine wait for a silent server."""
+"""Shorter than the time for which SSH and Pulumi wait for an unreachable server."""
 _HERE = {"hostname": "trouble-*"}
 _ORDER = {**_HERE, "method": "placeOrder", "kind": "drop"}
 
@@ -69,7 +69,7 @@ def _hidden() -> Iterator[None]:
         assert sandbox("fault", "node", SERVER, "unhide").returncode == 0
 
 
-def test_an_order_that_never_arrives_is_told_and_not_counted(stack: Stack, before: int) -> None:
+def test_an_order_that_never_arrives_is_reported_and_not_counted(stack: Stack, before: int) -> None:
     with faults({**_ORDER, "when": "before"}):
         refused = stack.up(check=False)
     assert refused.returncode != 0
@@ -126,7 +126,7 @@ def test_its_host_and_its_database_are_what_the_config_says(stack: Stack) -> Non
     assert "db.sandbox.test" in on_node(SERVER, f"docker exec $({member}) cat /etc/resolv.conf")
 
 
-def test_a_change_that_did_not_come_to_its_end_is_taken_back_and_its_member_waited_for(stack: Stack) -> None:
+def test_an_unfinished_change_is_reverted_and_its_member_waited_for(stack: Stack) -> None:
     outputs = stack.outputs()
     stack.set("database.maxConnections", 300)
     run = stack.start("up", "--yes", "--skip-preview")

@@ -1,4 +1,4 @@
-"""Another line of MariaDB rolls through a stack while a client writes, and nobody goes back."""
+"""A new MariaDB release series rolls through a stack while a client writes; a downgrade is refused."""
 
 import signal
 import time
@@ -18,7 +18,7 @@ OLD, NEW = "mariadb:10.11", "mariadb:11.8"
 #: Seconds without a write, on a machine that may be busy.
 PAUSE_SECONDS = 30.0
 HOSTNAMES = ("next-1", "next-2", "next-3")
-#: Ends a member whose server runs from the new image, and tells that it has.
+#: Kills a member whose server runs from the new image, and reports that.
 _TRIP = f"""
 c=$(docker ps --filter label=com.docker.swarm.service.name --format '{{{{.Image}}}} {{{{.ID}}}}' |
     sed -n 's/^{NEW} //p')
@@ -27,7 +27,7 @@ c=$(docker ps --filter label=com.docker.swarm.service.name --format '{{{{.Image}
 
 
 def refused(stack: Stack, image: str | None) -> str:
-    """What `up` says that must not touch anybody."""
+    """The output of an `up` that must be refused without touching any member."""
     stack.set("database.image", image)
     done = stack.up(check=False)
     assert done.returncode != 0
@@ -35,17 +35,17 @@ def refused(stack: Stack, image: str | None) -> str:
 
 
 def containers(endpoints: list[Endpoint], password: str) -> list[object]:
-    """Others after each start of a member."""
+    """IDs that change with each start of a member."""
     return [ask(endpoint, password, "SELECT @@hostname, @@version") for endpoint in endpoints]
 
 
 def trip_the_first() -> None:
-    """The swarm goes no further with the roll of a service whose task has ended like that."""
+    """Kills the first upgraded member. The swarm pauses the update of a service whose task ends like that."""
     await_condition("a new server", lambda: any(on_node(name, _TRIP) for name in HOSTNAMES), 900, every=1.0)
 
 
 def crash_in_the_middle(stack: Stack) -> None:
-    """A run, and the first member with it, while that one's own tables are half upgraded."""
+    """Kills a run and the first member, while that member's system tables are half upgraded."""
     run = stack.start("up", "--yes", "--skip-preview")
     end = "! pidof mariadb-upgrade || kill -9 $(pidof mariadbd)"
 

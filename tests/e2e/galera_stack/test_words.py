@@ -1,4 +1,4 @@
-"""What only the operator can tell a parked member, by the commands of the runbooks."""
+"""The operator's overrides for a parked member, through the commands in the runbooks."""
 
 import pytest
 
@@ -19,7 +19,7 @@ def await_parked(cluster: Cluster, member: Member, why: str) -> None:
     await_condition(f"{member.name} says: {why}", lambda: why in cluster.evidence(member), 180, every=1.0)
 
 
-def test_a_member_discards_strange_data_and_takes_the_clusters(stack: Stack, cluster: Cluster) -> None:
+def test_a_member_discards_foreign_data_and_takes_the_clusters(stack: Stack, cluster: Cluster) -> None:
     first, _, last = cluster.members
     with witnessed(cluster):
         cluster.stop(last)
@@ -36,7 +36,9 @@ def test_a_member_discards_strange_data_and_takes_the_clusters(stack: Stack, clu
     assert "strange.db" not in cluster.on(last, f"ls {VOLUME}")
 
 
-def test_members_that_have_lost_their_last_view_begin_by_consent(stack: Stack, cluster: Cluster) -> None:
+def test_members_that_have_lost_their_last_view_are_bootstrapped_by_force(
+    stack: Stack, cluster: Cluster
+) -> None:
     with witnessed(cluster):
         cluster.stop(*cluster.members)
         for member in cluster.members:

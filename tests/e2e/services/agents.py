@@ -1,4 +1,4 @@
-"""What Consul's agents on the servers say: names over DNS, the API, since when they run."""
+"""Queries to Consul's agents on the servers: names over DNS, the API, and their start times."""
 
 import socket
 import struct
@@ -35,7 +35,7 @@ def names(server: str, name: str) -> set[str]:
 
 
 def resolves(hostname: str, name: str) -> set[str]:
-    """What a server's own resolver says, past SSH."""
+    """The addresses from a server's own resolver, bypassing SSH."""
     said = on_node(hostname, f"getent ahostsv4 {name} || true")
     return {line.split()[0] for line in said.splitlines() if line.strip()}
 

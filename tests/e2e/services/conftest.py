@@ -1,4 +1,4 @@
-"""A stack with etcd and Consul. Servers are dear to prepare: the modules beside this file share them."""
+"""A stack with etcd and Consul. Servers are slow to prepare, so the modules here share them."""
 
 from collections.abc import Iterator
 from pathlib import Path

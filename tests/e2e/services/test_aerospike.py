@@ -1,7 +1,7 @@
 """Aerospike on a real swarm: two nodes, four of another edition, a lost server, two again, and away.
 
-The tests share one stack and run in order. The server is the stand-in of `sandbox/images/aerospike`, unless a
-registry gives the real image: what these tests ask is the same of both.
+The tests share one stack and run in order. The server is the fake in `sandbox/images/aerospike`, unless a
+registry gives the real image: these tests apply to both.
 """
 
 import os
@@ -77,7 +77,7 @@ def hosts_of(outputs: dict[str, Any]) -> list[str]:
 
 
 def lost(hosts: list[str]) -> int:
-    """Partitions whose last copy went away, which the stand-in counts and the real server cannot tell."""
+    """Partitions that lost their last copy, which the fake counts and the real server cannot report."""
     return max(number(facts(host), "stand_in_partitions_lost") for host in hosts)
 
 
@@ -88,7 +88,7 @@ def inside(hostname: str, service: str, command: str) -> str:
 
 
 def told(host: str) -> list[str]:
-    """The addresses among a node's seeds: what the agent told it."""
+    """The addresses among a node's seeds, which the agent gave it."""
     known = seeds(info(host, CONFIG)[CONFIG])
     return [name for name, _ in known if name[0].isdigit()]
 
@@ -121,7 +121,7 @@ def test_a_second_preview_and_one_after_refresh_show_no_change(stack: Stack) -> 
     assert stack.changes() == {}
 
 
-def test_the_files_lie_as_secrets_with_their_modes(stack: Stack) -> None:
+def test_the_files_are_mounted_as_secrets_with_their_modes(stack: Stack) -> None:
     listed = inside(f"{NAME}-1", "aerospike-1", "stat -c '%a %U %n' /run/secrets/aerospike.conf")
     assert listed == "440 root /run/secrets/aerospike.conf"
     where = agent_server()

@@ -1,6 +1,6 @@
-"""Alerts whose causes take whole servers, or services that only a stack has, seen to come and to end.
+"""Alerts whose causes take whole servers, or services that only a stack has, firing and resolving.
 
-Expressions and scrape intervals are as shipped; the rules' patience is in seconds. All others are in
+Expressions and scrape intervals are as shipped; the rules' `for` durations are in seconds. All others are in
 galera_service/test_monitoring.py. The tests share one stack and run in order.
 """
 
@@ -48,7 +48,7 @@ def outputs(stack: Stack) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def diary(outputs: dict[str, Any]) -> Iterator[Diary]:
-    """With hasty rules in the place of the shipped ones."""
+    """An alert diary, with the shipped rules replaced by faster ones."""
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=120)
     rules = base64.b64encode(hasty_rules().encode()).decode()
@@ -66,7 +66,7 @@ def diary(outputs: dict[str, Any]) -> Iterator[Diary]:
 
 
 def test_a_port_that_a_program_has_is_named(stack: Stack, outputs: dict[str, Any]) -> None:
-    """Before a member is touched, whatever else has changed."""
+    """It is reported before a member is touched, whatever else has changed."""
     cluster = Cluster.of(outputs)
     before = cluster.containers()
     with listening(LAST, 9191) as process:
@@ -97,7 +97,7 @@ def test_a_rule_that_does_not_parse_is_named(stack: Stack, outputs: dict[str, An
 
 @contextmanager
 def listening(hostname: str, port: int) -> Iterator[str]:
-    """A program on the server that has this port meanwhile; its process."""
+    """Runs a program that occupies this port on the server; yields its process."""
     listen = f"IO::Socket::INET->new(Listen => 1, LocalPort => {port}) and sleep 900"
     process = on_node(hostname, f"perl -MIO::Socket::INET -e '{listen}' >/dev/null 2>&1 & echo $!")
     try:
@@ -117,13 +117,15 @@ def test_monitoring_costs_little(outputs: dict[str, Any]) -> None:
     assert cost.processor <= 5
 
 
-def test_every_figure_of_the_dashboards_is_there(outputs: dict[str, Any], diary: Diary) -> None:
+def test_every_metric_of_the_dashboards_is_there(outputs: dict[str, Any], diary: Diary) -> None:
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     chosen = {"member": "galera-1", "server": FIRST}
     await_condition("an answer to every query", lambda: not figures.unanswered(**chosen), timeout=120)
 
 
-def test_engines_tell_of_their_containers_and_their_swarm(outputs: dict[str, Any], diary: Diary) -> None:
+def test_docker_daemons_report_their_containers_and_their_swarm(
+    outputs: dict[str, Any], diary: Diary
+) -> None:
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     running = 'engine_daemon_container_states_containers{state="running"}'
     await_condition(
@@ -168,7 +170,7 @@ def test_services_that_fail(outputs: dict[str, Any], diary: Diary) -> None:
 
 
 def age_backups(cluster: Cluster, days: int) -> None:
-    """All that the agents know of backups is older; a job that hangs keeps them from taking another one."""
+    """Backdates the agents' records of backups; a hanging job keeps them from taking another."""
     notebook, member = "mysql.galera_swarm_backup", cluster.members[0]
     hangs = f"REPLACE INTO {notebook} VALUES ('job', 'hangs/1', UNIX_TIMESTAMP() + 3600, '')"
     hangs += ", ('unproven', 'hangs', UNIX_TIMESTAMP() + 1, 'a table differs')"
@@ -179,10 +181,10 @@ def age_backups(cluster: Cluster, days: int) -> None:
 
 @contextmanager
 def frozen_engine(hostname: str) -> Iterator[None]:
-    """Docker's engine does nothing any more, and the containers run on.
+    """Freezes the Docker daemon, while its containers keep running.
 
-    Nobody finds them by name any more, but a connection that is there may go on, as that of Prometheus to the
-    program that watches the server. So the server is not always silent.
+    Their names no longer resolve, but an existing connection may continue, such as that of Prometheus to the
+    server's exporter. So the server does not always become unreachable.
     """
     on_node(hostname, "kill -STOP $(pidof dockerd)")
     try:
@@ -219,7 +221,7 @@ def test_two_of_three_servers_lost(outputs: dict[str, Any], diary: Diary) -> Non
     diary.caused("the power of two servers off", *causes, *followers)
     docker("kill", node_container(FIRST), node_container(SECOND))
     diary.await_came(*causes)
-    # Each server is asked at moments of its own, and rules that wait for minutes do not see that.
+    # Each server is scraped at its own times, which rules that wait for minutes would not notice.
     quiet = {"MemberDown", "LoadBalancerDown", "NoWriter", "SiteDown", "ClusterTooSmall"}
     await_condition("one message for one accident", lambda: diary.told().isdisjoint(quiet), timeout=60)
     assert sandbox("up").returncode == 0

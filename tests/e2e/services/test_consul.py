@@ -58,7 +58,7 @@ def test_keys_are_written_with_the_token_and_refused_without(stack: Stack) -> No
     assert api("services-3", "/v1/kv/greeting?raw")[0] == 403
 
 
-def test_the_api_speaks_tls_by_the_stacks_own_authority(stack: Stack) -> None:
+def test_the_api_uses_tls_with_the_stacks_own_ca(stack: Stack) -> None:
     consul = stack.outputs()["consul"]
     for door in consul["endpoints"]:
         assert https_status(door, ssl.create_default_context(cadata=consul["authority"])) == 200
@@ -80,7 +80,7 @@ def test_no_secret_is_in_a_log_an_environment_or_the_open_state(stack: Stack) ->
         assert token not in seen_on(hostname)
 
 
-def test_neighbours_reach_published_ports_alone(stack: Stack) -> None:
+def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
     """Those of the database and of etcd. Consul's agents have the servers' own network."""
     assert only_published_ports_answer(stack.outputs()) == {"etcd", "galera"}
 
@@ -147,7 +147,7 @@ def test_one_server_lost_leaves_a_leader_keys_and_names(stack: Stack) -> None:
     Cluster.of(stack.outputs()).await_recovered()
 
 
-def test_all_agents_killed_at_once_come_back_as_who_they_were(stack: Stack) -> None:
+def test_all_agents_killed_at_once_come_back_with_their_identities(stack: Stack) -> None:
     token, where = stack.outputs()["consulToken"], addresses(stack)
     before = {hostname: node_id(hostname, token) for hostname in SERVERS}
     assert len(set(before.values())) == len(SERVERS)

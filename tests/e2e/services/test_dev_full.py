@@ -24,7 +24,7 @@ from tests.e2e.stack import ROOT, Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
-#: What `make status` says of a service that does not do all that it should.
+#: What `status` shows for a service that is degraded.
 _UNWELL = re.compile(
     r"does not answer|unreachable|not running|no leader|unhealthy|learner|apart|answers [45]\d\d|starting"
     r"|\bnone\b|\b0/[1-9]|NOSPACE|CORRUPT|expired|renewal due|not seen"
@@ -58,7 +58,7 @@ def status(stack: Stack) -> subprocess.CompletedProcess[str]:
 
 
 def is_whole(shown: subprocess.CompletedProcess[str]) -> bool:
-    """All members Synced, and nothing unwell in the lines of the other services."""
+    """All members are Synced, and no other service is degraded."""
     return shown.returncode == 0 and not _UNWELL.search(shown.stdout)
 
 
@@ -72,14 +72,14 @@ def test_everything_is_up_and_on_one_screen(stack: Stack, outputs: dict[str, Any
         assert f"{heading} " in shown.stdout, shown.stdout
 
 
-def test_everything_has_its_figures(outputs: dict[str, Any]) -> None:
+def test_everything_has_its_metrics(outputs: dict[str, Any]) -> None:
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
     await_condition("everybody answers", lambda: set(figures.of("up").values()) == {1.0}, timeout=60)
     chosen = {"member": "shop-1", "server": "full-1"}
     await_condition("an answer to every query", lambda: not figures.unanswered(**chosen), timeout=90)
 
 
-def test_neighbours_reach_published_ports_alone(outputs: dict[str, Any]) -> None:
+def test_neighbours_reach_only_published_ports(outputs: dict[str, Any]) -> None:
     wanted = {"etcd", "load-balancer", "wordpress"}
     wanted |= {REACHING[section]["clusterName"] for section in ("database", "aerospike")}
     site = REACHING["wordpress"]["port"]
@@ -113,7 +113,7 @@ def test_a_server_killed_with_all_that_runs_on_it_comes_back_to_all_of_it(
 def test_a_replaced_server_gets_all_that_ran_on_it(
     stack: Stack, outputs: dict[str, Any], number: int
 ) -> None:
-    """The first server is the hardest: the engine speaks to the swarm through it, and uploads lie there."""
+    """The first server is the hardest: Pulumi reaches the swarm through it, and it holds the uploads."""
     before, password = stack.outputs(), outputs["databaseRootPassword"]
     hostname = before["servers"][number - 1]["hostname"]
     kept = [one for index, one in enumerate(endpoints_of(before)) if index != number - 1]

@@ -36,9 +36,7 @@ def test_three_members_vote_and_each_answers_with_what_another_took(stack: Stack
         assert [keys.get(f"through/{n}", endpoint) for n in range(3)] == list(keys.endpoints)
 
 
-def test_only_a_certificate_of_the_stacks_authority_opens_it(
-    stack: Stack, keys: Keys, tmp_path: Path
-) -> None:
+def test_only_a_certificate_of_the_stacks_ca_is_accepted(stack: Stack, keys: Keys, tmp_path: Path) -> None:
     outputs = stack.outputs()
     own = dict(
         AuthorityProvider().create({"common_name": "other", "valid_days": 9, "renew_days": 1}).outs or {}

@@ -1,6 +1,6 @@
-"""Certificates near their end are renewed by the next `up`, under clients that must not notice.
+"""Certificates near their expiry are renewed by the next `up`, under clients that must not notice.
 
-Those that have all expired, the authority's among them, are renewed by one `up` too.
+Certificates that have all expired, including the CA's, are also renewed by one `up`.
 """
 
 import json
@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 LIFE = timedelta(minutes=10)
 
 
-def test_certificates_near_their_end_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
+def test_certificates_near_their_expiry_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
     where = addresses(stack)
     doors = {(urlsplit(one).hostname or "", urlsplit(one).port or 0) for one in keys.endpoints}
     doors |= {(address, 8501) for address in where.values()}
@@ -50,7 +50,7 @@ def test_certificates_near_their_end_are_renewed_member_by_member(stack: Stack, 
 
 
 def _ends_tomorrow(resource: dict[str, Any]) -> None:
-    """A certificate of a member, client or agent; the authority stays as it is."""
+    """Makes a member's, client's or agent's certificate expire tomorrow; the CA stays as it is."""
     if resource["type"].endswith("pki:Certificate"):
         resource["outputs"]["expires"] = (datetime.now(UTC) + timedelta(days=1)).isoformat()
 
@@ -71,7 +71,7 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     stack.up(timeout=1500)
     assert {door: _end(door) for door in doors} == dict.fromkeys(doors, soon)
     await_condition("their end", lambda: datetime.now(UTC) > soon, LIFE.total_seconds(), every=1.0)
-    for hostname in where:  # What was connected before stays so: from now on nobody is.
+    for hostname in where:  # existing connections would survive, so end them
         on_node(hostname, "kill -9 $(pidof etcd) $(pidof consul)")
     await_condition("them all again", lambda: {_end(door) for door in doors} == {soon}, 180, every=1.0)
     status = _status(stack)
@@ -112,9 +112,9 @@ def _status(stack: Stack) -> str:
 
 
 def _signed_until(stack: Stack, end: datetime) -> Callable[[dict[str, Any]], None]:
-    """The authorities and all that they have signed, with the keys they have, but ending at another time.
+    """Re-signs the CAs and all their certificates with the same keys, but another expiry.
 
-    When they end stays recorded as it was, so that nothing is due for renewal.
+    The recorded expiry stays as it was, so that nothing is due for renewal.
     """
     state = json.loads(stack.run("export", "--show-secrets").stdout)["deployment"]["resources"]
     outs = {
@@ -152,7 +152,7 @@ def _signed_until(stack: Stack, end: datetime) -> Callable[[dict[str, Any]], Non
 
 
 def _recorded(resource: dict[str, Any], end: datetime) -> None:
-    """As it would be recorded had these been made in the ordinary way."""
+    """Records the expiry as if the certificates had been issued normally."""
     if resource["type"].endswith(("pki:Authority", "pki:Certificate")):
         resource["outputs"]["expires"] = end.isoformat()
 

@@ -1,4 +1,4 @@
-"""A whole stack goes back to a moment, and what is left in the store of a lost one goes into a new one.
+"""A whole stack is restored to a moment, and a lost stack's repository is restored into a new stack.
 
 The tests of this module share one stack and run in order.
 """
@@ -41,7 +41,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 def make(stack: Stack, target: str, **words: str) -> str:
-    """What a command of the documentation says."""
+    """The output of a command from the manual."""
     given = (f"{name}={value}" for name, value in words.items())
     done = subprocess.run(
         ["make", "--no-print-directory", target, f"STACK={stack.name}", *given],
@@ -58,7 +58,7 @@ def make(stack: Stack, target: str, **words: str) -> str:
 
 
 def newest(outputs: dict[str, Any]) -> Stored:
-    """The last backup that is in the store."""
+    """The newest backup in the repository."""
     with agents_of(outputs) as agents:
         return stored(ask_any(agents, "backups"))[0]
 
@@ -71,14 +71,14 @@ def back_up(stack: Stack, outputs: dict[str, Any]) -> None:
 
 
 def in_store(outputs: dict[str, Any]) -> datetime:
-    """Until when one can restore, once that is all that was written by now."""
+    """Waits until everything written so far is archived; returns the latest restorable time."""
     now = datetime.now(UTC)
     await_condition("the log in the store", lambda: newest(outputs).until > now, timeout=90, every=2)
     return newest(outputs).until
 
 
 def more_rows(ledger: Ledger, count: int = 50) -> set[int]:
-    """All that were acknowledged, once there are so many more."""
+    """Waits for that many more acknowledged rows, and returns all of them."""
     wanted = len(ledger.acknowledged) + count
     await_condition("rows", lambda: len(ledger.acknowledged) >= wanted, timeout=60)
     return set(ledger.acknowledged)
@@ -126,7 +126,7 @@ def test_back_to_a_transaction_before_a_table_was_dropped_and_a_password_changed
         back_up(stack, outputs)
         kept = more_rows(ledger)
         gtid = last_gtid(cluster)
-        until = len(ledger.acknowledged) + 1  # one may be on its way
+        until = len(ledger.acknowledged) + 1  # one may be in flight
         more_rows(ledger)
         cluster.ask(cluster.members[0], f"ALTER USER demo@'%' IDENTIFIED BY '{password}'")
         cluster.ask(cluster.members[0], "DROP TABLE ledger.entries")
@@ -142,8 +142,8 @@ def test_back_to_a_transaction_before_a_table_was_dropped_and_a_password_changed
     all_is_as_the_stack_has_it(stack, outputs)
 
 
-def test_a_new_stack_has_what_the_store_of_a_lost_one_has(stack: Stack, tmp_path: Path) -> None:
-    """Of the old one there is the directory, as it was when its server stood still, and its password."""
+def test_a_new_stack_has_what_the_repository_of_a_lost_one_has(stack: Stack, tmp_path: Path) -> None:
+    """Only the old stack's repository directory, as it was when its server stopped, and password remain."""
     before = stack.outputs()
     cluster = Cluster.of(before)
     with Ledger(cluster.endpoints, cluster.password) as ledger:

@@ -1,4 +1,4 @@
-"""The proof that a service runs, on services that a user might bring: one that runs, one that cannot."""
+"""The readiness check of a service, on services that a user might add: one that runs, one that cannot."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -61,7 +61,7 @@ def seen(props: dict[str, Any]) -> tuple[str, int]:
     return outs["state"], int(outs["running"])
 
 
-def test_a_container_that_ends_again_and_again_is_named_with_its_own_words(stack: Stack) -> None:
+def test_a_crash_looping_container_is_reported_with_its_own_log(stack: Stack) -> None:
     with service("broken", "echo no such table; exit 3"), pytest.raises(SwarmError) as refused:
         RunningServiceProvider().create(inputs(stack, "broken"))
     said = str(refused.value)

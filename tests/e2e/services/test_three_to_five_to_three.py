@@ -82,7 +82,7 @@ def test_switched_off_the_data_of_etcd_is_all_that_is_left(stack: Stack) -> None
 
 
 def _voting_agents(hostname: str) -> int:
-    """How many servers Consul counts, by the word of one agent."""
+    """How many servers Consul counts, according to one agent."""
     return len(json.loads(api(hostname, "/v1/status/peers")[1]))
 
 

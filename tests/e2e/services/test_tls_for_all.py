@@ -1,4 +1,4 @@
-"""A whole stack whose database refuses clients without TLS: everything that belongs to it goes on to work.
+"""A whole stack whose database refuses clients without TLS: everything that belongs to it keeps working.
 
 The tests of this module share one stack and run in order.
 """
@@ -35,8 +35,8 @@ KEYS = {
     "backup": {"enabled": True, "to": {"server": "demands-2"}},
     "monitoring": {"enabled": True, "server": "demands-1"},
 }
-#: Longest time without a page on a busy machine, while replicas start anew one after another.
-#: A site that the members refuse would be away until the next change.
+#: The longest time without a page on a busy machine, while replicas restart one after another. A site that
+#: the members refuse would be down until the next change.
 AWAY_SECONDS = 60.0
 
 
@@ -70,7 +70,7 @@ def serves_clear_text(cluster: Cluster, member: Member) -> bool:
 
 
 def await_served(cluster: Cluster, wanted: str) -> None:
-    """Members look for what is wanted of clients every few seconds."""
+    """Waits until the members enforce that setting; they check it every few seconds."""
     for member in cluster.members:
         await_condition(
             f"{wanted} on {member.name}",
@@ -80,7 +80,7 @@ def await_served(cluster: Cluster, wanted: str) -> None:
 
 
 def all_is_well(stack: Stack, outputs: dict[str, Any]) -> None:
-    """The site, the backups, the figures, the one screen, and a plan without changes."""
+    """Checks the site, the backups, the metrics, the status, and that a preview shows no change."""
     for page in pages(outputs):
         with urlopen(f"{page}/?feed=rss2", timeout=60) as answer:
             assert b"<channel>" in answer.read()
@@ -119,7 +119,7 @@ class Visit:
 
 @contextmanager
 def visited(pages: Sequence[str]) -> Iterator[Visit]:
-    """Somebody reads what only the database knows, again and again, on one server after another."""
+    """Keeps requesting a page that needs the database, from one server after another."""
     visit, ended = Visit(), threading.Event()
 
     def read() -> None:
@@ -183,7 +183,7 @@ def test_clear_text_is_served_again_and_refused_again(
 def test_with_a_server_down_it_stays_as_it_was(
     stack: Stack, outputs: dict[str, Any], cluster: Cluster
 ) -> None:
-    """Its member would come back with what it had been told, and refuse a site that has changed meanwhile."""
+    """Its member would return with its old setting, and refuse a site that has changed meanwhile."""
     *others, away = cluster.members
     with switched_off(away):
         left = pages(outputs, away.hostname)

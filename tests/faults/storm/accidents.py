@@ -1,4 +1,4 @@
-"""What can happen to members, each kind of it as one frozen description that a seed draws."""
+"""The faults of a storm, each a frozen description that is drawn from a seed."""
 
 import random
 import subprocess
@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from tests.e2e.galera_service.members import docker
 from tests.faults.storm.supervised import NUMBERS, Supervised
 
-#: Words after which it hurts most: a position is recovered, a vote, a bootstrap, a join, an IST, an SST.
+#: Log lines after which a fault hurts most: a recovered position, a vote, a bootstrap, a join, an IST, an
+#: SST.
 MOMENTS = (
     r"galera-swarm: This member holds ",
     r"galera-swarm: (parked|waiting) for ",
@@ -37,7 +38,7 @@ done
 
 @dataclass(frozen=True, kw_only=True)
 class Accident:
-    """What happens to whom, after how long a pause or after which word."""
+    """One fault: its kind, its members, and the pause or log line that triggers it."""
 
     kind: str
     whom: tuple[int, ...]
@@ -51,7 +52,7 @@ class Accident:
 
 
 def drawn(chance: random.Random) -> Accident:
-    """The next accident of this seed."""
+    """The next fault of this seed."""
     kind = chance.choices(
         ("server", "container", "transfer", "stop", "freeze", "cut", "link"), (8, 8, 2, 2, 2, 2, 2)
     )[0]
@@ -71,7 +72,7 @@ def drawn(chance: random.Random) -> Accident:
 
 
 class Accidents:
-    """Makes them happen."""
+    """Injects the faults."""
 
     def __init__(self, supervised: Supervised) -> None:
         self.supervised = supervised
@@ -104,7 +105,7 @@ class Accidents:
         self.counts[accident.kind] = self.counts.get(accident.kind, 0) + len(accident.whom)
 
     def heal(self) -> None:
-        """Everything that lasts, and was not ended where it began, ends."""
+        """Ends every fault that is still in effect."""
         for lasting in self._lasting:
             lasting.join()
         self._lasting.clear()
@@ -135,7 +136,7 @@ class Accidents:
             docker("unpause", *names, check=False)
 
     def _cut(self, accident: Accident) -> None:
-        """Each of them alone: it reaches no other member, but clients reach it."""
+        """Isolates each member: it reaches no other member, but clients reach it."""
         network = self.supervised.members.prefix
         gateway = docker("network", "inspect", "--format", "{{(index .IPAM.Config 0).Gateway}}", network)
         with self.supervised.attendance.without(*accident.whom):

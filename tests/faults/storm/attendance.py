@@ -1,4 +1,4 @@
-"""Whether a majority of the members is there, and a clock that stands still while none is."""
+"""Whether a majority of the members is up, and a clock that stops while it is not."""
 
 import contextlib
 import threading
@@ -8,9 +8,9 @@ from pathlib import Path
 
 
 class Attendance:
-    """A member is there while its container runs, and is neither frozen nor cut off from the others.
+    """A member is up while its container runs, and is neither frozen nor cut off from the others.
 
-    `clock` tells the seconds in which a majority was there: what the members need beyond an accident itself.
+    `clock` counts the seconds in which a majority was up, which is the recovery time beyond the fault itself.
     """
 
     def __init__(self, numbers: tuple[int, ...], processes: Mapping[int, int]) -> None:
@@ -34,7 +34,7 @@ class Attendance:
 
     @contextlib.contextmanager
     def without(self, *numbers: int) -> Iterator[None]:
-        """These are frozen or cut off meanwhile."""
+        """Counts these members as frozen or cut off during the block."""
         self._apart += numbers
         try:
             yield

@@ -26,7 +26,7 @@ def measured(request: pytest.FixtureRequest) -> list[Figure]:
 
 @pytest.fixture(scope="session")
 def image() -> None:
-    """The sandbox is what provides the members' image; its servers are not needed."""
+    """The sandbox provides the members' image; its servers are not needed."""
     build_image(IMAGE)
 
 
@@ -41,7 +41,7 @@ def members(image: None, tmp_path: Path) -> Iterator[Members]:
 
 @pytest.fixture
 def supervised(members: Members, tmp_path: Path) -> Iterator[Supervised]:
-    """Nobody runs yet; who is released is started, and started again after every end."""
+    """No member runs yet. A released member is started, and restarted whenever it exits."""
     ears = Ears(tmp_path)
     chance = random.Random(0)  # noqa: S311 - how long the pauses before a start are
     try:

@@ -1,4 +1,4 @@
-"""Writers that remember what was acknowledged to them, and what every member must hold of it afterwards."""
+"""Writers that record their acknowledged transactions, which every member must hold afterwards."""
 
 import itertools
 import threading
@@ -38,7 +38,7 @@ class StormLedger:
     members: Members
     numbers: tuple[int, ...]
     clock: Callable[[], float] = time.monotonic
-    """By which the pauses are measured."""
+    """The clock that measures the pauses."""
     pauses: list[tuple[float, float]] = field(default_factory=list)
     """Each time of a second and more without an acknowledged row, and the machine's time at its end."""
     acknowledged: list[Entry] = field(default_factory=list)
@@ -91,7 +91,7 @@ class StormLedger:
             self.pauses.append((pause, time.time()))
 
     def verify(self) -> str:
-        """Every acknowledged entry is on every member, under its number; all hold the same; says what."""
+        """Asserts that all members hold the same data, with every acknowledged entry; returns a summary."""
         eventually("all members have applied the same", self._level, 60)
         contents = {n: tuple(self.members.sql(n, statement) for statement in _CONTENT) for n in self.numbers}
         assert len(set(contents.values())) == 1, f"the members hold different content: {contents}"
@@ -116,7 +116,7 @@ class StormLedger:
         return len(marks) == 1 and None not in marks
 
     def await_rows(self, more: int, seconds: float) -> None:
-        """Until so many more are acknowledged."""
+        """Waits until that many more rows are acknowledged."""
         wanted, until = len(self.acknowledged) + more, time.monotonic() + seconds
         while len(self.acknowledged) < wanted:
             assert time.monotonic() < until, f"no {more} rows acknowledged within {seconds} s"

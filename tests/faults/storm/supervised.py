@@ -1,4 +1,4 @@
-"""Members that are started again after every end, as the swarm does it, and heard all the time."""
+"""Members that are restarted whenever they exit, as in a swarm, and whose logs are followed."""
 
 import contextlib
 import random
@@ -16,7 +16,7 @@ NUMBERS = (1, 2, 3)
 
 
 class Ears:
-    """Keeps every word of every container in a file for each member, and wakes who waits for one of them."""
+    """Writes each member's container logs to a file, and wakes whoever waits for a line."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
@@ -25,7 +25,7 @@ class Ears:
         self._followers: list[subprocess.Popen[bytes]] = []
 
     def follow(self, member: int, container: str) -> None:
-        """From the container's first word to its last."""
+        """Follows a container's log from its first line to its last."""
         follower = subprocess.Popen(
             ["docker", "logs", "--follow", "--timestamps", container],
             stdout=subprocess.PIPE,
@@ -56,7 +56,7 @@ class Ears:
             kept.write(f"{stamp} {text}\n")
 
     def await_word(self, pattern: str, seconds: float) -> bool:
-        """Until somebody says from now on what the pattern finds."""
+        """Waits until any member logs a new line that matches the pattern."""
         wanted, until = re.compile(pattern), time.monotonic() + seconds
         with self._heard:
             seen = len(self._lines)
@@ -109,13 +109,13 @@ class Supervised:
         self._down -= set(numbers)
 
     def born(self, seconds: float) -> None:
-        """All of them in one cluster, one after the other."""
+        """Bootstraps a cluster of all members, one after the other."""
         for n in NUMBERS:
             self.release(n)
             self.members.synced(n, size=n, seconds=seconds)
 
     def says(self, n: int, text: str, seconds: float) -> None:
-        """Until the member has said so, in whichever of its containers."""
+        """Waits until the member has logged the text, in any of its containers."""
         eventually(
             f"galera-{n} says {text!r}",
             lambda: self.ears.count(rf"^galera-{n}: .*galera-swarm: .*{re.escape(text)}") > 0,
@@ -124,7 +124,7 @@ class Supervised:
 
     @contextlib.contextmanager
     def held_down(self, *numbers: int) -> Iterator[None]:
-        """What ends meanwhile is not started again before the end of this."""
+        """Members that exit during the block are not restarted until it ends."""
         self._down |= set(numbers)
         try:
             yield
@@ -150,7 +150,7 @@ class Supervised:
         return shown.endswith("true")
 
     def process(self, n: int) -> int:
-        """The machine's number of the member's first process; 0 if it does not run."""
+        """The host PID of the member's first process; 0 if it does not run."""
         shown = docker("inspect", "--format", "{{.State.Pid}}", self.members.name(n), check=False)
         return int(shown) if shown.isdigit() else 0
 
@@ -163,7 +163,7 @@ class Supervised:
             thread.join()
 
     def notes(self, n: int) -> str:
-        """What lies in the member's volume, for a human."""
+        """The state files in the member's volume, for a failure report."""
         look = (
             f"cd {NOTES} && for f in view lineage vote born operator/*; do"
             ' [ ! -f $f ] || echo "$f: $(cat $f)"; done; cat ../grastate.dat; df -h . | tail -n 1'

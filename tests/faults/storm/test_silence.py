@@ -1,4 +1,4 @@
-"""Members that do not hear one another, or remember what is no longer so."""
+"""Members that cannot reach each other, or whose recorded state is stale."""
 
 import time
 
@@ -39,7 +39,7 @@ def primary(members: Members, n: int) -> bool:
 def test_cut_off(
     members: Members, supervised: Supervised, ledger: StormLedger, whom: tuple[int, ...]
 ) -> None:
-    """One alone leaves two that go on; two or three alone leave nobody. Nobody starts anything anew."""
+    """With one member cut off, two continue; with two or three, none does. No member bootstraps."""
     uuid = members.uuid(1)
     accidents = Accidents(supervised)
     with ledger:
@@ -65,7 +65,7 @@ def test_cut_off(
 def test_a_stale_member_that_claims_to_be_safe(
     members: Members, supervised: Supervised, ledger: StormLedger
 ) -> None:
-    """Stopped first, with an old view, and marked safe by somebody: it waits for those who went on."""
+    """It stopped first, has an old view and was marked safe by hand, but it waits for the others."""
     with ledger:
         ledger.await_rows(20, seconds=120)
         with supervised.held_down(*NUMBERS):

@@ -1,8 +1,8 @@
-"""Random ends of members at random moments, again and again; then all are well again and nothing is lost.
+"""Random faults at random moments, round after round; afterwards all members recover and nothing is lost.
 
-GALERA_SWARM_STORM_SEED repeats the accidents of a storm (what comes of them depends on the machine as well),
-GALERA_SWARM_STORM_ROUNDS makes it longer, GALERA_SWARM_STORM_HEALING gives a busy machine more seconds.
-What was said meanwhile is kept in the directory that a failure names.
+GALERA_SWARM_STORM_SEED repeats a storm's faults (their effects also depend on the machine),
+GALERA_SWARM_STORM_ROUNDS makes it longer, and GALERA_SWARM_STORM_HEALING gives a busy machine more seconds.
+The logs are kept in the directory that a failure names.
 """
 
 import os
@@ -21,7 +21,7 @@ from tests.faults.storm.supervised import NUMBERS, Ears, Supervised
 
 SEED = int(os.environ.get("GALERA_SWARM_STORM_SEED") or random.SystemRandom().randrange(10**6))
 ROUNDS = int(os.environ.get("GALERA_SWARM_STORM_ROUNDS") or 4)
-#: By then all are Synced again, without a word of an operator. A loaded machine needs most of it.
+#: All members must be Synced again by then, without the operator. A loaded machine needs most of it.
 HEALING_SECONDS = float(os.environ.get("GALERA_SWARM_STORM_HEALING") or 150)
 
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(300 + (150 + 2 * HEALING_SECONDS) * ROUNDS)]
@@ -41,7 +41,7 @@ class Storm:
         self.ledger = StormLedger(members, NUMBERS, clock=self.supervised.attendance.clock)
 
     def healed(self) -> float:
-        """Until all are Synced together; tells how long that took."""
+        """Waits until all members are Synced together; returns how long that took."""
         self.accidents.heal()
         begun = time.monotonic()
         try:
@@ -58,7 +58,7 @@ class Storm:
         return "\n".join([f"seed {SEED}, log files in {self.ears.directory}", *said])
 
     def birth(self) -> None:
-        """All at once, the first with the permit, under fire."""
+        """The initial bootstrap under faults: all members start at once, the first with the permit."""
         self.supervised.release(*NUMBERS)
         for _ in range(self.chance.randint(0, 3)):
             self.accidents.happen(drawn(self.chance))
@@ -67,7 +67,7 @@ class Storm:
         self.ledger.prepare()
 
     def round(self, number: int, most: int = 7) -> None:
-        """Two accidents or more, and then all has to be well again by itself."""
+        """Two faults or more, after which the cluster has to recover by itself."""
         self.ledger.pauses.clear()
         with self.ledger:
             self.ledger.await_rows(20, seconds=120)
@@ -92,9 +92,8 @@ class Storm:
         self.longest_pause = max([self.longest_pause, *(seconds for seconds, _ in self.ledger.pauses)])
 
     def wipe(self, n: int) -> None:
-        """Its volume is gone. Not before the others have gone on without it: until then a write that it
-        acknowledged may be on no other disk, and no database survives the loss of its only copy.
-        """
+        """Wipes a member's volume, but only once the others have continued without it. Until then, a write
+        that it acknowledged may be on no other disk, and no database survives the loss of its only copy."""
         others = [other for other in NUMBERS if other != n]
         self.ears.note(f"now: wipe {n}")
         with self.supervised.held_down(n):
@@ -105,7 +104,7 @@ class Storm:
 
 @pytest.fixture
 def storm(members: Members, tmp_path: Path) -> Iterator[Storm]:
-    """A cluster that has survived its birth."""
+    """A cluster that has survived its initial bootstrap."""
     made = Storm(members, tmp_path)
     print(f"seed {SEED}, {ROUNDS} rounds, log files in {tmp_path}")
     try:
@@ -125,7 +124,7 @@ def test_storm(storm: Storm) -> None:
 
 
 def test_one_accident_after_another(storm: Storm, measured: list[Figure]) -> None:
-    """The second one meets members that recover from the first: how long is nothing written then?"""
+    """The second fault hits members that are recovering from the first. Measures the write pause."""
     for number in range(1, ROUNDS + 1):
         storm.round(number, most=2)
     measured.append(

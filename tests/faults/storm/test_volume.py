@@ -1,6 +1,5 @@
-"""A member's data volume is full, while the cluster writes and while it recovers. Nothing is lost, the member
-says what is wrong, and with room again all heals by itself.
-"""
+"""A member's data volume fills up, under writes and during recovery. Nothing is lost, the member reports the
+cause, and the cluster recovers by itself once there is space."""
 
 import contextlib
 from collections.abc import Iterator
@@ -35,7 +34,7 @@ def whole_cluster(small: Members, supervised: Supervised) -> StormLedger:
 
 
 def write_ballast(members: Members, n: int, rows: int) -> set[int]:
-    """Rows too large for what is left in a table's file; tells which were taken."""
+    """Writes rows too large for the free space in a table's file; returns those that were accepted."""
     taken = set()
     for number in range(rows):
         with contextlib.suppress(pymysql.Error):
@@ -97,7 +96,7 @@ def test_one_full_while_all_recover(
 
 
 def test_all_full_and_all_killed(small: Members, supervised: Supervised, whole_cluster: StormLedger) -> None:
-    """They run in step, so they fill up in step. Who counts is written down all the same."""
+    """They fill up together, since they apply the same writes. The view is still recorded."""
     uuid = small.uuid(1)
     with whole_cluster as ledger:
         ledger.await_rows(20, seconds=120)
