@@ -1,9 +1,9 @@
-# What needs a person, and nothing else. `help` names the section that says what to do.
+# Alerts only for what needs a person. `help` names the runbook section.
 groups:
   - name: knowledge
     rules:
-      # A server answers by whatever is reached there over the swarm's network. Consul is on the servers' own, where it also
-      # answers beside an engine that does nothing any more.
+      # A server counts as reachable if any target on it answers over the swarm's network. Consul does not count: it
+      # uses the host's network, and answers even if Docker is frozen.
       - record: galera_swarm_server_answers
         expr: max by (server) (up{job=~"server|load-balancer|etcd|prometheus", server!=""} or mysql_up)
       # `up`, `restore` and `patch` renew this while they run (operations/planned_work.py).
@@ -12,20 +12,21 @@ groups:
       # For each program, a value that falls only when it restarts.
       - record: galera_swarm_falls_on_restart
         expr: -process_start_time_seconds or -haproxy_process_start_time_seconds or mysql_global_status_uptime
-      # One sample for each restart. It is judged a minute later, when planned work has surely been scraped.
+      # One sample for each restart, evaluated a minute later, when any planned work has been scraped.
       - record: galera_swarm_unplanned_restart
         expr: >-
           galera_swarm_falls_on_restart offset 1m < last_over_time(galera_swarm_falls_on_restart[1h] offset 61s)
           unless on () galera_swarm_planned_work
-      # As `df` counts: what is kept back, for root or by a quota, is neither taken nor left.
+      # As `df` counts: space that is reserved, for root or by a quota, is neither used nor available.
       - record: galera_swarm_disk_left
         expr: >-
           node_filesystem_avail_bytes
           / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes)
   - name: database
     rules:
-      # Of a member that takes connections and never answers, or whose server is gone, there is no mysql_up. One that is in
-      # the cluster while another one is a donor, or was so lately, receives its data, which may take hours.
+      # There is no mysql_up for a member that accepts connections and never answers, or whose server is gone. A
+      # member that is in the cluster while another is or recently was a donor is receiving an SST, which may take
+      # hours.
       - alert: MemberDown
         expr: >-
           (mysql_up == 0 or up{job="member"} == 0 and on () max(up{job="member"}) == 1)
@@ -35,7 +36,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} on {{ $labels.server }} does not answer SQL"
           help: docs/runbooks/cluster.md#a-member-is-down-or-parked
-      # One program asks them all. Where it has no answer of any, it is mostly that program which is down.
+      # One exporter queries all members. If it reports none of them, it is usually the exporter that is down.
       - alert: MembersUnseen
         expr: max(up{job="member"}) == 0
         for: 5m
@@ -54,7 +55,7 @@ groups:
         annotations:
           summary: The cluster has only {{ $value }} members
           help: docs/runbooks/cluster.md#a-member-is-down-or-parked
-      # Each member of a component has its size: their reciprocal values make one for every Primary component.
+      # Each member reports its component's size, so the reciprocals add up to 1 for every Primary component.
       - alert: TwoClusters
         expr: >-
           count(count by (wsrep_cluster_state_uuid)
@@ -126,7 +127,7 @@ groups:
           help: docs/runbooks/cluster.md#quorum-is-lost
   - name: backups
     rules:
-      # One agent archives the log, and for the others it is late. Who has said nothing for long counts for nothing.
+      # One agent archives the log, and the others report it as late. Agents with stale metrics are ignored.
       - alert: BackupOverdue
         expr: >-
           min by (what) (galera_swarm_backup_late
@@ -195,8 +196,8 @@ groups:
           help: docs/runbooks/servers.md#a-disk-is-filling-up
   - name: messages
     rules:
-      # Told by the other receiver, if there are two, and by `make status`. Alertmanager tries for five minutes before it counts
-      # a message as failed, and then begins anew.
+      # Reported by the other receiver, if there are two, and by `status`. Alertmanager retries for five minutes
+      # before it counts a message as failed, and then starts again.
       - alert: AlertsUnsent
         expr: >-
           up{job="alertmanager"} == 0
@@ -231,7 +232,7 @@ groups:
         annotations:
           summary: Consul has no leader and rejects writes
           help: docs/runbooks/services.md#consul-has-no-leader
-      # A new one may have its images pulled for an hour, unless it has answered already.
+      # A new service gets an hour to pull its images, unless it has already answered.
       - alert: SiteDown
         expr: >-
           max(haproxy_backend_active_servers{proxy="site"}) == 0
@@ -241,7 +242,7 @@ groups:
         annotations:
           summary: The WordPress site is down
           help: docs/runbooks/services.md#a-service-is-down
-      # Who ends again and again may answer too often for the alerts above.
+      # A crash-looping program may answer too often for the alerts above.
       - alert: KeepsRestarting
         expr: count_over_time(galera_swarm_unplanned_restart[1h]) > 3
         for: 1m
