@@ -92,14 +92,15 @@ def test_the_repository_does_not_open(
 
 
 def test_the_repository_is_full(backed_up: Members, agents: Agents) -> None:
-    """restic would keep retrying; the agent gives up, and the member gets its clients back."""
+    """restic 0.19 fails at once. Older releases keep retrying, so the agent gives up for them."""
     build_image(Backup().store_image)
     agents.start(3, more=["BACKUP_STREAM_SECONDS=20"])
     try:
         with rest_server(backed_up, "1m") as url, writing(backed_up):
             agents.secret("repository", url)
             status, said = agents.run(3, "take")
-            assert (status, "the backup repository has taken nothing for 20 s" in said) == ("1", True), said
+            causes = ("507 Insufficient Storage", "the backup repository has taken nothing for 20 s")
+            assert (status, any(cause in said for cause in causes)) == ("1", True), said
     finally:
         agents.secret("repository", "/store")
         agents.start(1, 2, 3)  # an agent may still use the removed repository
