@@ -82,6 +82,7 @@ def open_secrets(context: Context) -> Iterator[Problem]:
         secrets["database.replicateFrom.password"] = source.password
     for index, user in enumerate(config.database.users):
         secrets[f"database.users[{index}].password"] = user.password
+        secrets[f"database.users[{index}].previousPassword"] = user.previous_password
     for index, account in enumerate(config.host.registry_auth):
         secrets[f"host.registryAuth[{index}].password"] = account.password
     for key, secret in secrets.items():

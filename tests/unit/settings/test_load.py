@@ -74,6 +74,13 @@ def test_a_key_in_clear_is_refused(tmp_path: Path) -> None:
         load("dev", root=tmp_path)
 
 
+def test_a_previous_password_in_clear_is_refused(tmp_path: Path) -> None:
+    user = {"name": "shop", "password": "the-new-password", "previousPassword": "the-old-password"}
+    hand_over(spoil({"database.users": [user]}), secret=("cloud",))
+    with pytest.raises(pulumi.RunError, match=r"previousPassword: is in plain text"):
+        load("dev", root=tmp_path)
+
+
 def test_a_key_in_clear_beside_something_encrypted_is_refused(tmp_path: Path) -> None:
     (tmp_path / "Pulumi.dev.yaml").write_text(
         "config:\n  galera-swarm:cloud:\n    username:\n      secure: v1:x\n    apiKey: in-clear\n"
