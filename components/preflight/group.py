@@ -117,7 +117,6 @@ class Group:
             server_id = _new_id(server, private_ip, server_id)
         # A disk that is missing at a reboot must not make host preparation run again.
         is_measured = server and (name in self._new or server.facts.one("disk") == "mounted")
-        mounts = server.facts.all("encrypted-mount") if server else before.get("encryptedMounts")
         record = {
             "login": login.as_output(),
             "serverId": server_id,
@@ -126,7 +125,6 @@ class Group:
             "mtu": self.mtu,
             "dataDisk": self._entries[name].data_disk or "",
             "diskGb": server.facts.disk_gb if server and is_measured else before.get("diskGb"),
-            **({"encryptedMounts": list(mounts)} if mounts else {}),
             "ports": [str(port) for port in ports_of(self._settings.config, name)],
             "order": order_of(self._settings.config),
         }
@@ -170,9 +168,6 @@ class Group:
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
-        if locked := rules.locked_disk(server, disk_of(settings, name), thorough=thorough):
-            yield locked
-            return  # the other checks would judge the empty mount point
         members = sum(one.server.name == name for one in settings.members)
         yield from hardware.room(server, self._sizes, {} if is_new else self._sizes_before, members)
         if is_new or thorough:

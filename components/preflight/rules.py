@@ -10,7 +10,6 @@ from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from providers.existing import UNINSTALL
-from providers.existing.mounts import HOW_TO_MOUNT
 from settings import Settings
 from settings.ports import OpenPort
 from settings.sizing import SYSTEM_MB
@@ -91,9 +90,6 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     elif found.startswith("ours") and found != f"ours {plan.filesystem}":
         problem = f"dataDisk {device} holds data of an earlier deployment on {found.split()[1]}"
         yield Finding(name, "disk", problem, f"set host.dataDisk.filesystem to {found.split()[1]}")
-    elif "crypto_LUKS" in found:
-        fix = "unlock it, and name the opened device, /dev/mapper/NAME"
-        yield Finding(name, "disk", f"dataDisk {device} holds a LUKS container", fix)
     elif found.split(" ")[0] not in ("blank", "ours", "interrupted", "undecided"):
         fix = f"name another disk, or erase it with `wipefs -a {device}` if nothing on it is needed"
         yield Finding(name, "disk", f"dataDisk {device} holds {found.removeprefix('foreign ')}", fix)
@@ -103,14 +99,6 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     elif facts.info.get("DockerRootDir", DATA_ROOT) != DATA_ROOT:
         problem = f"Docker keeps its data in {facts.info['DockerRootDir']}, so dataDisk would stay unused"
         yield Finding(name, "disk", problem, "remove dataDisk")
-
-
-def locked_disk(server: Contact, plan: DiskPlan, *, thorough: bool) -> Finding | None:
-    """Docker waits for a mount, and every call to it would hang. Of a plain disk, only `doctor` says so."""
-    is_encrypted = server.facts.all("encrypted-mount") or plan.device.startswith("/dev/mapper/")
-    if (awaited := server.facts.all("awaited-mount")) and (thorough or is_encrypted):
-        return Finding(server.name, "disk", f"Docker waits for {', '.join(awaited)}", HOW_TO_MOUNT)
-    return None
 
 
 def ports(server: Contact, wanted: Sequence[OpenPort]) -> Iterator[Finding]:
@@ -214,9 +202,9 @@ def firewall(server: Contact, settings: Settings) -> Iterator[Finding]:
     """The rules of a prepared server are still in place."""
     if settings.host.firewall and server.facts.one("prepared") and not server.facts.one("filtered"):
         problem = "the stack's firewall rules are gone, so its ports may be open to everybody"
-        first = "install nftables and " if "firewalld" in server.facts.all("firewall") else ""
-        fix = f"{first}run `sudo /usr/local/sbin/galera-swarm-firewall` there"
-        yield Finding(server.name, "firewall", problem, fix)
+        yield Finding(
+            server.name, "firewall", problem, "run `sudo /usr/local/sbin/galera-swarm-firewall` there"
+        )
 
 
 def _swarm_state(server: Contact) -> str:

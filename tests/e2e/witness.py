@@ -25,7 +25,10 @@ class Witness:
 
     def await_writes(self, timeout: float = 60.0) -> float:
         """Wait for ten acknowledged rows from now on; the seconds it took."""
-        return self.ledger.await_writes(10, timeout)
+        before = len(self.ledger.acknowledged)
+        return await_condition(
+            "ten acknowledged rows", lambda: len(self.ledger.acknowledged) >= before + 10, timeout, every=0.02
+        )
 
 
 @contextmanager
@@ -36,7 +39,9 @@ def witnessed(cluster: Cluster, doors: list[Endpoint] | None = None) -> Iterator
     """
     with Ledger(doors or cluster.endpoints, cluster.password) as ledger:
         witness = Witness(ledger)
-        ledger.await_writes(ROWS_BEFORE)
+        await_condition(
+            "the first rows", lambda: len(ledger.acknowledged) >= ROWS_BEFORE, timeout=60, every=0.02
+        )
         ledger.longest_pause_seconds = 0.0
         yield witness
         witness.await_writes()

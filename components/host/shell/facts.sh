@@ -5,7 +5,6 @@
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 tell() { sed "s/^/$1 /"; }
-runs_systemd() { [ -d /run/systemd/system ]; }
 
 tell_system() {
   local tool
@@ -18,7 +17,7 @@ tell_system() {
   tell machine </etc/machine-id
   tell claim <"$state_dir/claim"
   [ ! -s "$state_dir/prepared" ] || echo yes | tell prepared
-  ! runs_systemd || timedatectl show -p NTPSynchronized --value | tell synchronized
+  [ ! -d /run/systemd/system ] || timedatectl show -p NTPSynchronized --value | tell synchronized
   awk '/^MemTotal:/ { print "memory", int($2 / 1024) } /^MemAvailable:/ { print "available", int($2 / 1024) }' /proc/meminfo
   getconf _NPROCESSORS_ONLN | tell cores
   for tool in ip ss flock ping; do command -v "$tool" >/dev/null || echo "$tool" | tell lacks; done
@@ -36,20 +35,7 @@ tell_network() {
   ! systemctl -q is-active firewalld || echo firewalld | tell firewall
   sed -n 's/^src=\([^ ]*\) .*/counted \1/p' /proc/net/xt_recent/*
   # Only where it was installed: listing rules would load kernel modules.
-  [ ! -x "$firewall_path" ] || { iptables -w 5 -S INPUT; nft list tables; } | grep -e '-j GALERA-SWARM-INPUT' -e 'inet galera-swarm$' | tell filtered
-}
-
-# The mount points of those paths that lie on dm-crypt, also through LVM or RAID. The root filesystem cannot be late, and Docker's unit
-# requires a data disk already.
-encrypted_mounts() {
-  local path
-  runs_systemd || return 0
-  for path; do
-    path="$(readlink -m "$path")"
-    until [ "$path" = / ] || mountpoint -q "$path"; do path="$(dirname "$path")"; done
-    [ "$path" != / ] && { [ "$disk_plan" = none ] || [ ! "$path" -ef "$data_root" ]; } || continue
-    ! lsblk -snro TYPE "$(findmnt -nvo SOURCE -M "$path" | tail -n 1)" | grep -qx crypt || echo "$path"
-  done
+  [ ! -x "$firewall_path" ] || iptables -w 5 -S INPUT | grep -e '-j GALERA-SWARM-INPUT' | tell filtered
 }
 
 # A docker command would start a daemon that is stopped, through its socket.
@@ -72,9 +58,6 @@ tell_engine() {
   fi
   find "$root/volumes" -mindepth 3 -maxdepth 3 -name grastate.dat -printf '%P\n' | cut -d / -f 1 | tell galera-volume
   (cd "$root/volumes" && grep -H . -- */_data/.galera-swarm/view) | tell view
-  # What is listed stays: a locked disk cannot be seen.
-  { grep . "$mounts_file"; encrypted_mounts "${root:-$data_root}"{,/volumes} /var/lib/containerd; } | sort -u | tell encrypted-mount
-  eval "$awaited_mounts" | tell awaited-mount
   until [ -d "$root" ]; do root="$(dirname "$root")"; done
   df -P -m "$root" | awk 'NR == 2 { print "free", $4 }'
   # A data disk is measured as a device, since it is not mounted at first.
