@@ -207,6 +207,8 @@ def a_locked_table(members: Members) -> Iterator[None]:
     """
     members.sql(1, "CREATE DATABASE IF NOT EXISTS shop")
     members.sql(1, "CREATE TABLE IF NOT EXISTS shop.orders (id INT AUTO_INCREMENT PRIMARY KEY)")
+    # On a busy machine, the writes of one second do not fill a queue of the default length.
+    members.sql(3, "SET GLOBAL wsrep_provider_options = 'gcs.fc_limit=1'")
     over = threading.Event()
 
     def write() -> None:
@@ -227,6 +229,7 @@ def a_locked_table(members: Members) -> Iterator[None]:
             yield
         finally:
             over.set()
+            members.sql(3, "SET GLOBAL wsrep_provider_options = 'gcs.fc_limit=16'")
     for client in clients:
         client.result()
 
