@@ -27,6 +27,7 @@ from providers.etcd import (
     EtcdRestartCheckArgs,
 )
 from providers.pki import Certificate
+from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 
 VOLUME = "etcd-data"
@@ -238,6 +239,7 @@ class Etcd(pulumi.ComponentResource):
         return [SwarmFile(f"{name}-certificate", certificate, child), SwarmFile(f"{name}-key", key, child)]
 
 
+@renamed_keyword("ground", "infra")
 def declare_etcd(infra: Infrastructure) -> Etcd:
     """Declare the stack's etcd cluster on its first servers."""
     settings = infra.settings
@@ -267,6 +269,7 @@ def declare_etcd(infra: Infrastructure) -> Etcd:
     )
 
 
+@renamed_keyword("ground", "infra")
 def export_etcd(infra: Infrastructure, etcd: Etcd) -> None:
     """Issue a client certificate and export etcd's outputs. Call it last: they list all client
     certificates."""

@@ -10,11 +10,13 @@ import pulumi
 from components.galera import Cluster
 from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, SwarmService, SwarmServiceArgs
+from providers.renamed import renamed_keyword
 
 NAME = "network-anchor"
 _NOBODY = "65534"
 
 
+@renamed_keyword("ground", "infra")
 def declare_network_anchor(infra: Infrastructure, galera: Cluster) -> SwarmService:
     """Runs the members' image, which every server has. It changes after them, so never at the same time."""
     return SwarmService(

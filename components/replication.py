@@ -15,6 +15,7 @@ from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
+from providers.renamed import renamed_keyword
 from providers.replication import PROGRAM, ReplicationStarted, ReplicationStartedArgs, agent_name
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
@@ -133,6 +134,7 @@ def agent_config(
     return json.dumps(config)
 
 
+@renamed_keyword("ground", "infra")
 def declare_replication(
     infra: Infrastructure, galera: Cluster, accounts: pulumi.Resource
 ) -> Replication | None:

@@ -27,6 +27,7 @@ from components.swarm_service import Health, Port, ReadinessCheck, SwarmService,
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
 from providers.patience import DATA_SECONDS
+from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from providers.topology import KeptCopies
@@ -251,6 +252,7 @@ class Aerospike(pulumi.ComponentResource):
         )
 
 
+@renamed_keyword("ground", "infra")
 def declare_aerospike(infra: Infrastructure) -> Aerospike:
     """Declare the Aerospike cluster on the first servers, and export its output."""
     settings = infra.settings

@@ -10,10 +10,12 @@ from components.galera import Cluster
 from components.galera.ordered import Galera
 from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure
+from providers.renamed import renamed_keyword
 from settings import Settings
 from settings.model.backup import BackupStore
 
 
+@renamed_keyword("ground", "infra")
 def declare_backup(
     infra: Infrastructure,
     galera: Cluster,

@@ -34,6 +34,7 @@ from providers.consul import (
     WorkingConsul,
     WorkingConsulArgs,
 )
+from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from providers.swarm import HostNetwork, HostNetworkArgs
@@ -240,6 +241,7 @@ def named_in_certificates(settings: Settings) -> dict[str, str]:
     return {"datacenter": consul.datacenter, "domain": consul.domain} if consul.enabled else {}
 
 
+@renamed_keyword("ground", "infra")
 def declare_consul(infra: Infrastructure, galera: Cluster) -> Consul:
     """Declare Consul from the stack's settings, and export its outputs."""
     settings, consul = infra.settings, infra.settings.consul

@@ -16,6 +16,7 @@ from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
 from components.infrastructure import Infrastructure
 from providers.galera import InitScripts
+from providers.renamed import renamed_keyword
 from settings import Settings, sizing
 from settings.binary_log import SERVER_ID_VARIABLE
 from settings.existing import recorded_numbers
@@ -27,6 +28,7 @@ Cluster = Galera | HomogeneousGalera
 _ETCD_PORT = 2379
 
 
+@renamed_keyword("ground", "infra")
 def declare_database(
     infra: Infrastructure, etcd: Etcd | None, after: Sequence[pulumi.Resource] = ()
 ) -> Cluster:

@@ -10,6 +10,7 @@ from components.container_parts import Volume
 from components.infrastructure import Infrastructure, ServiceHost
 from providers.galera import TlsDemand, TlsFiles, TlsFilesArgs
 from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
+from providers.renamed import renamed_keyword
 from settings.model import database_names
 
 #: Where the members look (services/galera/tls.sh).
@@ -73,6 +74,7 @@ class MemberTls:
         ]
 
 
+@renamed_keyword("ground", "infra")
 def member_tls(infra: Infrastructure) -> MemberTls | None:
     """The members' TLS setup from the settings; None without TLS."""
     tls, name = infra.settings.database.tls, infra.settings.database.cluster_name
@@ -94,6 +96,7 @@ def _volume(cluster_name: str) -> str:
     return f"{cluster_name}-tls"
 
 
+@renamed_keyword("ground", "infra")
 def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[TlsDemand]:
     """With `clients: required`, make members refuse plaintext clients once `after` is ready."""
     database = infra.settings.database
@@ -108,6 +111,7 @@ def demand_tls(infra: Infrastructure, after: Sequence[pulumi.Resource]) -> list[
     return demands
 
 
+@renamed_keyword("ground", "infra")
 def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     """The CA certificate with which clients verify the members; None if they need none."""
     tls = infra.settings.database.tls
@@ -120,6 +124,7 @@ def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     return tls.authority and pem.written(pem.certificates(tls.authority))
 
 
+@renamed_keyword("ground", "infra")
 def trusted_by_own_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
     """The CA certificate with which the program and agents verify the members; None if they cannot.
 

@@ -31,6 +31,7 @@ from components.load_balancer.virtual_ip import declare_virtual_ip
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs
 from providers.load_balancer import ServingBalancer, ServingBalancerArgs
+from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.model.load_balancer import ALIAS
@@ -208,6 +209,7 @@ def programs(plan: BalancerPlan) -> dict[str, str]:
     return texts
 
 
+@renamed_keyword("ground", "infra")
 def declare_load_balancer(
     infra: Infrastructure, galera: Cluster, site: SitePlan | None = None
 ) -> LoadBalancer:

@@ -8,6 +8,7 @@ import pulumi
 
 from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
+from providers.renamed import renamed_keyword
 
 SERVICE, PORT = "monitoring-engine", 9323
 #: The socket on the server and in the container. A daemon restart recreates both socket and containers.
@@ -19,6 +20,7 @@ COMMAND = (
 )
 
 
+@renamed_keyword("ground", "infra")
 def relay_engines(infra: Infrastructure, image: pulumi.Input[str], parent: pulumi.Resource) -> None:
     """One relay on each server. image: the members', which is there already, and has socat."""
     for host in infra.hosts.values():

@@ -18,6 +18,7 @@ from components.monitoring.component import MEMBERS, SERVER, Monitoring, Monitor
 from components.monitoring.config import Target, Targets
 from components.monitoring.trial import Trial
 from providers.galera import DatabaseUser, DatabaseUserArgs
+from providers.renamed import renamed_keyword
 from settings.model import monitoring_place
 from settings.model.monitoring import ACCOUNT
 from settings.model.monitoring import Monitoring as MonitoringSection
@@ -27,6 +28,7 @@ from settings.model.monitoring import Monitoring as MonitoringSection
 _EXTRA_PORT = 3316
 
 
+@renamed_keyword("ground", "infra")
 def declare_monitoring(
     infra: Infrastructure, trial: Trial, galera: Cluster, balancer: LoadBalancer | None, consul: Consul | None
 ) -> Monitoring:

@@ -15,6 +15,7 @@ from providers.monitoring import (
     TriedRules,
     TriedRulesArgs,
 )
+from providers.renamed import renamed_keyword
 from settings.model import monitoring_place
 from settings.model.monitoring import Alerts
 from settings.receivers import receivers
@@ -28,6 +29,7 @@ class Trial:
     done: Sequence[pulumi.Resource]
 
 
+@renamed_keyword("ground", "infra")
 def try_monitoring(infra: Infrastructure) -> Trial:
     """Declare the checks. A port in use or rules that Prometheus refuses fail the run; an unreachable alert
     receiver is only reported."""

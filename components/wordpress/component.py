@@ -17,6 +17,7 @@ from components.load_balancer import WRITER_PORT, LoadBalancer, SitePlan
 from components.swarm_file import SwarmFile
 from components.swarm_service import Health, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from components.wordpress.files import INSIDE, PHP_SETTINGS, WEB_ROOT, DatabaseTrust, SiteFiles
+from providers.renamed import renamed_keyword
 from providers.ssh import SshInputs
 from providers.wordpress import InstalledSite, InstalledSiteArgs
 from settings import Settings
@@ -200,6 +201,7 @@ def _uploads_server(settings: Settings) -> str:
     return settings.wordpress.uploads.server or settings.servers[0].name
 
 
+@renamed_keyword("ground", "infra")
 def declare_wordpress(infra: Infrastructure, galera: Cluster, balancer: LoadBalancer) -> WordPressSite:
     """Declare the site, its database and its user, after the load balancer through which it connects."""
     settings, site = infra.settings, infra.settings.wordpress

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from providers.renamed import renamed_keyword
 from providers.ssh.agent import DEFAULT_KEYS, read_key
 from providers.ssh.target import Target
 from providers.ssh.tunnel import STARTER, socket_path
@@ -33,6 +34,7 @@ class Login:
     tunnel: str | None = None
 
     @classmethod
+    @renamed_keyword("told", "output")
     def from_output(cls, output: Mapping[str, Any]) -> "Login":
         """The inverse of `as_output`."""
         return cls(
