@@ -27,8 +27,8 @@ from providers.etcd import (
     EtcdRestartCheckArgs,
 )
 from providers.pki import Certificate
-from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
+from settings.renamed import renamed_keyword
 
 VOLUME = "etcd-data"
 #: The ports inside the container.

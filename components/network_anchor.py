@@ -10,7 +10,7 @@ import pulumi
 from components.galera import Cluster
 from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, SwarmService, SwarmServiceArgs
-from providers.renamed import renamed_keyword
+from settings.renamed import renamed_keyword
 
 NAME = "network-anchor"
 _NOBODY = "65534"

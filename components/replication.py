@@ -15,12 +15,12 @@ from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
-from providers.renamed import renamed_keyword
 from providers.replication import PROGRAM, ReplicationStarted, ReplicationStartedArgs, agent_name
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.binary_log import cluster_domain
 from settings.model.replication import ReplicationSource
+from settings.renamed import renamed_keyword
 
 _SOURCES = Path(__file__).resolve().parents[1] / "services" / "replication"
 _INSIDE = PROGRAM.rpartition("/")[0]

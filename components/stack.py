@@ -29,7 +29,6 @@ from components.server_plan import host_plan, registry_accounts
 from components.swarm import Swarm, SwarmArgs
 from components.swarm_api import refuse_hindrances, swarm_api
 from components.wordpress import declare_wordpress, kept_uploads, site_plan
-from providers.renamed import renamed_keyword
 from providers.topology import (
     TopologyArgs,
     TopologyGuard,
@@ -38,6 +37,7 @@ from providers.topology import (
     TopologySettledArgs,
 )
 from settings import Settings
+from settings.renamed import renamed_keyword
 
 #: Called with the settings, the planned topology, and a reference to the stack as last deployed.
 PlanCallback = Callable[[Settings, TopologyArgs, pulumi.StackReference], object]

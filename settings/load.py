@@ -9,7 +9,6 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
-from providers.renamed import renamed_keyword
 from settings import binary_log, datacenters, default_tls, running, sizing
 from settings.checks import Check
 from settings.deployed import deployed_resources
@@ -18,6 +17,7 @@ from settings.model import Settings
 from settings.parse import parse
 from settings.pin import refuse_outdated
 from settings.problems import NAMESPACE, report
+from settings.renamed import renamed_keyword
 from settings.stack_file import StackFileError, encrypted_keys, section
 
 #: The keys of an existing server that may be outputs of other resources.

@@ -5,11 +5,11 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
-from providers.renamed import renamed_keyword
 from settings import checks, datacenters, default_tls, existing, running, sizing
 from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
+from settings.renamed import renamed_keyword
 from settings.shape import read_shape
 
 

@@ -27,11 +27,11 @@ from components.swarm_service import Health, Port, ReadinessCheck, SwarmService,
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
 from providers.patience import DATA_SECONDS
-from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from providers.topology import KeptCopies
 from settings import Settings
+from settings.renamed import renamed_keyword
 
 _ROOT = Path(__file__).resolve().parents[2]
 _AGENT = _ROOT / "services" / "aerospike" / "discovery"

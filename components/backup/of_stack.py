@@ -10,9 +10,9 @@ from components.galera import Cluster
 from components.galera.ordered import Galera
 from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure
-from providers.renamed import renamed_keyword
 from settings import Settings
 from settings.model.backup import BackupStore
+from settings.renamed import renamed_keyword
 
 
 @renamed_keyword("ground", "infra")

@@ -34,12 +34,12 @@ from providers.consul import (
     WorkingConsul,
     WorkingConsulArgs,
 )
-from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from providers.swarm import HostNetwork, HostNetworkArgs
 from settings import Settings
 from settings.model.consul import DATABASE_SERVICE
+from settings.renamed import renamed_keyword
 
 _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "consul"
 

@@ -16,10 +16,10 @@ from components.galera.timeouts import galera_environment
 from components.galera.tls import member_tls
 from components.infrastructure import Infrastructure
 from providers.galera import InitScripts
-from providers.renamed import renamed_keyword
 from settings import Settings, sizing
 from settings.binary_log import SERVER_ID_VARIABLE
 from settings.existing import recorded_numbers
+from settings.renamed import renamed_keyword
 
 #: Either mode; both have the same outputs.
 Cluster = Galera | HomogeneousGalera

@@ -10,8 +10,8 @@ from components.container_parts import Volume
 from components.infrastructure import Infrastructure, ServiceHost
 from providers.galera import TlsDemand, TlsFiles, TlsFilesArgs
 from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
-from providers.renamed import renamed_keyword
 from settings.model import database_names
+from settings.renamed import renamed_keyword
 
 #: Where the members look (services/galera/tls.sh).
 _INSIDE = "/etc/galera-swarm/tls"

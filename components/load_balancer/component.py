@@ -31,11 +31,11 @@ from components.load_balancer.virtual_ip import declare_virtual_ip
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, SwarmService, SwarmServiceArgs
 from providers.load_balancer import ServingBalancer, ServingBalancerArgs
-from providers.renamed import renamed_keyword
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.model.load_balancer import ALIAS
 from settings.my_cnf import longest_idle_seconds
+from settings.renamed import renamed_keyword
 
 _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "load_balancer"
 _INSIDE = "/opt/galera-swarm"

@@ -7,7 +7,7 @@ import pulumi
 from components.host.virtual_ip import VirtualIpPlan, virtual_ip_script
 from components.infrastructure import Infrastructure
 from providers.load_balancer import VirtualIp, VirtualIpArgs
-from providers.renamed import renamed_keyword
+from settings.renamed import renamed_keyword
 
 
 @renamed_keyword("ground", "infra")

@@ -8,7 +8,7 @@ import pulumi
 
 from components.infrastructure import Infrastructure
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
-from providers.renamed import renamed_keyword
+from settings.renamed import renamed_keyword
 
 SERVICE, PORT = "monitoring-engine", 9323
 #: The socket on the server and in the container. A daemon restart recreates both socket and containers.

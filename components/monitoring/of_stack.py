@@ -18,10 +18,10 @@ from components.monitoring.component import MEMBERS, SERVER, Monitoring, Monitor
 from components.monitoring.config import Target, Targets
 from components.monitoring.trial import Trial
 from providers.galera import DatabaseUser, DatabaseUserArgs
-from providers.renamed import renamed_keyword
 from settings.model import monitoring_place
 from settings.model.monitoring import ACCOUNT
 from settings.model.monitoring import Monitoring as MonitoringSection
+from settings.renamed import renamed_keyword
 
 #: The members' extra port, which answers when clients have used up all connections
 #: (services/galera/flavor.sh).

@@ -15,10 +15,10 @@ from providers.monitoring import (
     TriedRules,
     TriedRulesArgs,
 )
-from providers.renamed import renamed_keyword
 from settings.model import monitoring_place
 from settings.model.monitoring import Alerts
 from settings.receivers import receivers
+from settings.renamed import renamed_keyword
 
 
 @dataclass(frozen=True, kw_only=True)

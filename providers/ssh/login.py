@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from providers.renamed import renamed_keyword
 from providers.ssh.agent import DEFAULT_KEYS, read_key
 from providers.ssh.target import Target
 from providers.ssh.tunnel import STARTER, socket_path
@@ -34,17 +33,16 @@ class Login:
     tunnel: str | None = None
 
     @classmethod
-    @renamed_keyword("told", "output")
-    def from_output(cls, output: Mapping[str, Any]) -> "Login":
+    def from_output(cls, told: Mapping[str, Any]) -> "Login":
         """The inverse of `as_output`."""
         return cls(
-            address=output["address"],
-            port=int(output.get("port") or 22),
-            user=output.get("user") or "root",
-            key_file=output.get("keyFile"),
-            host_key=output.get("hostKey"),
-            jump=cls.from_output(output["jumpHost"]) if output.get("jumpHost") else None,
-            tunnel=output.get("tunnel"),
+            address=told["address"],
+            port=int(told.get("port") or 22),
+            user=told.get("user") or "root",
+            key_file=told.get("keyFile"),
+            host_key=told.get("hostKey"),
+            jump=cls.from_output(told["jumpHost"]) if told.get("jumpHost") else None,
+            tunnel=told.get("tunnel"),
         )
 
     def as_output(self) -> dict[str, Any]:
