@@ -1,7 +1,7 @@
-"""The stack's configuration: read once, checked whole, handed to the program as plain frozen values.
+"""The stack's configuration, validated as a whole and passed to the program as frozen values.
 
-`load` is the only reader of `pulumi.Config` in the program. It reports every problem of a stack's
-configuration in one message, before anything is touched. `parse` does the same without the engine.
+`load` is the only reader of `pulumi.Config` in the program. It reports all problems in one message, before
+anything is touched. `parse` does the same without the Pulumi engine.
 """
 
 from settings.load import load

@@ -9,7 +9,7 @@ from settings.validation import checked, validate
 
 
 def main(arguments: list[str]) -> int:
-    """Runs one command; 0 when all is well, 1 when the configuration has problems."""
+    """Run one command. Returns 1 if the configuration has problems, otherwise 0."""
     parser = argparse.ArgumentParser(prog="python -m settings", description="The stack configuration.")
     commands = parser.add_subparsers(dest="command", required=True)
     check = commands.add_parser("check", help="check Pulumi.<stack>.yaml without running Pulumi")

@@ -14,7 +14,7 @@ _SERVICE = "docker:index/service:Service"
 #: With these, a transaction has the same GTID on all members. After a power cut the binary log decides what
 #: was committed, so it is synced.
 _LOGGED = {"log_slave_updates": "ON", "sync_binlog": "1", "wsrep_gtid_mode": "ON"}
-#: A member replicates only when its agent says so, and its container's host name changes with each start.
+#: Only the agent may start replication, and the default relay log is named after a host name that changes.
 _AS_REPLICA = {"skip_slave_start": "ON", "relay_log": "galera-swarm-relay"}
 #: A backup fails if the redo log wraps while the repository stalls: MariaDB's 96 MB last 20 s at 5 MB/s. So
 #: without `database.autoSize` it is as large as the buffer pool, up to this size.
@@ -37,10 +37,10 @@ def cluster_domain(text: str) -> int | None:
 def server_options(
     user_text: str, buffer_pool_mb: int = 0, *, server_id: int | None = None, is_replica: bool = False
 ) -> str:
-    """What the members' option file ends with, after the user's own text."""
-    said, number = option_names(user_text), server_id or 1
-    if "binlog_expire_logs_seconds" in said:
-        said.add("expire_logs_days")
+    """The options to append to the members' option file, after the user's text."""
+    given, number = option_names(user_text), server_id or 1
+    if "binlog_expire_logs_seconds" in given:
+        given.add("expire_logs_days")
     defaults = {
         "log_bin": "galera-swarm-log",
         "server_id": number,
@@ -53,7 +53,7 @@ def server_options(
             else {}
         ),
     }
-    chosen = {name: value for name, value in defaults.items() if name not in said} | _LOGGED
+    chosen = {name: value for name, value in defaults.items() if name not in given} | _LOGGED
     chosen |= _AS_REPLICA if is_replica or server_id else {}
     return "\n[mysqld]\n" + "".join(f"{name}={value}\n" for name, value in chosen.items())
 

@@ -1,9 +1,8 @@
-"""What SoftLayer offers, as far as the configuration can be judged without asking it.
+"""SoftLayer's offerings, for checking a configuration without calling the API.
 
-The lists of datacenters and flavors are those of IBM's documentation of classic virtual servers, of 2025 and
-2026. What is on a list can still be sold out, and what is not on it may be new: only what is known to
-be gone is refused. Sizes of disks have been the same for years, and one without a price is refused by the
-cloud when other things were made already: they are held against their list.
+Datacenters and flavors come from IBM's documentation of classic virtual servers (2025 and 2026). A listed one
+may be sold out and an unlisted one may be new, so only those known to be gone are refused. Disk sizes are
+enforced: they have not changed for years, and the cloud rejects a wrong one only after other resources exist.
 """
 
 import re
@@ -28,13 +27,13 @@ CLOSED_DATACENTERS = frozenset({
 })
 # fmt: on
 
-#: Datacenters that still run servers: from when nothing can be ordered there, and when they are taken away.
-#: IBM's "Data center closures" (github.com/ibm-cloud-docs/support).
+#: Datacenters that are closing: the day that orders stop, and the day of the closure. From IBM's "Data center
+#: closures" (github.com/ibm-cloud-docs/support).
 CLOSING_DATACENTERS: Final[Mapping[str, tuple[date, date]]] = {
     "che01": (date(2026, 12, 10), date(2027, 6, 10))
 }
 
-#: Products of which an operating system code begins with the name and that host preparation knows.
+#: The prefixes of the operating system codes that host preparation supports.
 PREPARED_PRODUCTS = frozenset({"DEBIAN", "UBUNTU", "ROCKYLINUX", "CENTOS"})
 
 #: The last day on which a system is sold, by the beginning of its code: IBM's "Lifecycle for operating
@@ -60,7 +59,7 @@ SOLD_UNTIL: Final[Mapping[str, date]] = {
 #: Earlier ends of sale, from IBM's "End of support considerations" for bare metal. Its pages disagree, so
 #: these are only warnings.
 MAYBE_SOLD_UNTIL: Final[Mapping[str, date]] = {"CENTOS_9": date(2026, 6, 6), "UBUNTU_22": date(2026, 6, 6)}
-#: What to order in the place of one that is sold no more.
+#: The system to recommend when one is no longer sold.
 SUCCESSORS: Final[Mapping[str, str]] = {
     "CENTOS": "ROCKYLINUX_9_64",
     "DEBIAN": "DEBIAN_13_64",
@@ -68,10 +67,10 @@ SUCCESSORS: Final[Mapping[str, str]] = {
     "UBUNTU": "UBUNTU_24_64",
 }
 
-#: Those whose kernels have no btrfs.
+#: Systems whose kernels have no btrfs.
 PRODUCTS_WITHOUT_BTRFS = frozenset({"ROCKYLINUX", "CENTOS"})
 
-#: What has a price for a server without a flavor, and for further disks of any server, local or SAN.
+#: Sizes that can be ordered for a server without a flavor, and for additional disks (local or SAN).
 CORES = (1, 2, 4, 6, 8, 12, 16, 24, 30, 32, 48, 56, 64)
 MEMORY_MB = tuple(
     1024 * gigabytes
@@ -114,7 +113,7 @@ class Flavor:
 
 
 def flavor(name: str) -> Flavor | None:
-    """What a flavor's name says; None when it has not the form `FAMILY_cpusXmemoryXdisk` (memory in GB)."""
+    """Parse a name of the form `FAMILY_cpusXmemoryXdisk` (memory in GB); None for any other name."""
     match = _FLAVOR.fullmatch(name)
     if match is None:
         return None

@@ -1,5 +1,4 @@
-"""MariaDB's character sets and the collation that each of them has by default (`SHOW CHARACTER SET`,
-10.11)."""
+"""MariaDB's character sets and their default collations (`SHOW CHARACTER SET` on 10.11)."""
 
 from typing import Final
 

@@ -1,6 +1,6 @@
-"""The collations of each character set, as the servers list them: MariaDB 10.11 and 11.8, and MySQL.
+"""The collations of each character set, as listed by MariaDB 10.11 and 11.8, and by MySQL.
 
-What a release of MariaDB lacks is told by its version; one that is not known counts as the newest.
+MariaDB's depend on its version. An unknown version counts as the newest.
 """
 
 from typing import Final
@@ -10,7 +10,7 @@ from settings.charsets import DEFAULT_COLLATIONS
 Version = tuple[int, int, int]
 
 NEWEST: Final[Version] = (999, 0, 0)
-#: From these releases on, MariaDB has the collations of Unicode 14, and takes the names of MySQL 8.
+#: The first MariaDB releases with the Unicode 14 collations, and with MySQL 8's collation names.
 UNICODE_14: Final[Version] = (10, 10, 1)
 NAMES_OF_MYSQL_8: Final[Version] = (11, 4, 5)
 
@@ -39,7 +39,7 @@ _LANGUAGES: Final = [
     "turkish",
     "vietnamese",
 ]
-#: Beside the default collation, the binary one, and those by languages.
+#: Collations other than the default, the binary one and the per-language ones.
 _FURTHER: Final = {
     "cp1250": "croatian_ci czech_cs polish_ci",
     "cp1251": "bulgarian_ci general_cs ukrainian_ci",
@@ -50,7 +50,7 @@ _FURTHER: Final = {
     "ucs2": "general_mysql500_ci",
     "utf8mb3": "general_mysql500_ci",
 }
-#: The languages in MySQL 8's names for which MariaDB has a collation of Unicode 14, with its word for them.
+#: MySQL 8's language codes, and MariaDB's names for them in its Unicode 14 collations.
 _OF_MYSQL_8: Final = {
     "": "",
     **{"cs_": "czech_", "da_": "danish_", "de_pb_": "german2_", "eo_": "esperanto_", "es_": "spanish_"},
@@ -101,7 +101,7 @@ def of_mysql(charset: str, _version: Version = NEWEST) -> frozenset[str]:
 
 
 def counterpart(collation: str, version: Version) -> str | None:
-    """What this release of MariaDB has in the place of a collation of MySQL 8; None for any other name."""
+    """The equivalent of a MySQL 8 collation in this release of MariaDB; None for any other name."""
     language, unicode_9, kind = collation.removeprefix("utf8mb4_").rpartition("0900_")
     if not unicode_9 or collation not in of_mysql("utf8mb4"):
         return None

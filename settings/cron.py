@@ -1,4 +1,4 @@
-"""Times as cron writes them: minute, hour, day of the month, month, day of the week."""
+"""Parses cron schedules: minute, hour, day of the month, month, day of the week."""
 
 import re
 from collections.abc import Sequence
@@ -20,23 +20,23 @@ _SHORT = {
     "@monthly": "0 0 1 * *",
 }
 _PART = re.compile(r"(?P<first>\*|\w+)(?:-(?P<last>\w+))?(?:/(?P<step>\d+))?")
-#: Where these fields are open, they do not decide on a day.
+#: A `*` in one of these fields leaves the choice of days to the other, so it is not expanded.
 _DAY, _WEEKDAY = 2, 4
 
 
 class CronError(ValueError):
-    """A text that is no schedule; the message goes on after its key."""
+    """An invalid schedule. The message is worded to follow the name of the key."""
 
 
 def expanded(text: str) -> str:
-    """The same schedule as five lists of numbers, such as `0,30 4 * 1,2,3 *`; the days stay `*` if open.
+    """Expand a schedule into five lists of numbers, such as `0,30 4 * 1,2,3 *`. A day field of `*` stays.
 
     Raises CronError.
     """
     fields = _SHORT.get(text.strip().lower(), text).split()
     if len(fields) != len(_FIELDS):
-        said = "must have five fields: minute, hour, day of the month, month, day of the week"
-        raise CronError(said)
+        message = "must have five fields: minute, hour, day of the month, month, day of the week"
+        raise CronError(message)
     return " ".join(_values(index, field) for index, field in enumerate(fields))
 
 
@@ -48,7 +48,7 @@ def _values(index: int, field: str) -> str:
     for part in field.split(","):
         match = _PART.fullmatch(part)
         if match is None:
-            raise CronError(_odd(name, part))
+            raise CronError(_invalid(name, part))
         first, last, step = match["first"], match["last"], int(match["step"] or 1)
         if first == "*":
             begin, end = lowest, highest
@@ -56,7 +56,7 @@ def _values(index: int, field: str) -> str:
             begin = _number(first, words, lowest)
             end = _number(last, words, lowest) if last else highest if match["step"] else begin
         if not lowest <= begin <= end <= highest or step < 1 or (first == "*" and last):
-            raise CronError(_odd(name, part))
+            raise CronError(_invalid(name, part))
         found |= set(range(begin, end + 1, step))
     if index == _WEEKDAY:
         found = {day % 7 for day in found}
@@ -64,11 +64,11 @@ def _values(index: int, field: str) -> str:
 
 
 def _number(text: str, words: Sequence[str], lowest: int) -> int:
-    """-1 for what is none."""
+    """Parse a number or a name; -1 if it is neither."""
     if text.lower() in words:
         return words.index(text.lower()) + lowest
     return int(text) if text.isascii() and text.isdigit() else -1
 
 
-def _odd(name: str, part: str) -> str:
+def _invalid(name: str, part: str) -> str:
     return f"has {part!r} for the {name}, which cron does not know"

@@ -42,9 +42,9 @@ def runs_unaware(resources: Sequence[Mapping[str, Any]]) -> bool:
 
 
 def kept(config: StackConfig, *, unaware: bool) -> StackConfig:
-    """The configuration without segments if the stack runs so and does not ask for them.
+    """Turn segments off if the stack runs without them and the configuration does not ask for them.
 
-    So adding or moving a server never restarts the other members.
+    This way, adding or moving a server never restarts the other members.
     """
     if not unaware or config.database.datacenter_aware is not None:
         return config

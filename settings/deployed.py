@@ -1,4 +1,4 @@
-"""What a stack runs, asked of the engine before its configuration is judged."""
+"""Reads the deployed resources from the Pulumi engine, before the configuration is validated."""
 
 from typing import Any
 
@@ -14,10 +14,10 @@ _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 
 
 def deployed_resources() -> list[dict[str, Any]]:
-    """Those that tell its images and its members' TLS; none for a new stack, whose state is empty.
+    """The resources that show the stack's images, TLS modes and existing servers; empty for a new stack.
 
-    `pulumi.runtime.invoke` would ask the same, and then unpack a whole state for a handful of names: a tenth
-    of a second in each run. Raises `pulumi.RunError`.
+    `pulumi.runtime.invoke` would make the same call, but deserialize the whole state, which costs 0.1 s in
+    each run. Raises `pulumi.RunError`.
     """
     here = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
     request = resource_pb2.ResourceInvokeRequest(tok=_READ_STATE)
@@ -26,11 +26,11 @@ def deployed_resources() -> list[dict[str, Any]]:
     try:
         answer = engine.Invoke(request)
     except grpc.RpcError as fault:
-        said = (
+        message = (
             f"cannot read which images stack {here} runs, which new defaults must not change:"
             f" {fault.details()}; check `galera-swarm run pulumi stack export --stack {here}`"
         )
-        raise pulumi.RunError(said) from fault
+        raise pulumi.RunError(message) from fault
     state = getattr(answer, "return").fields["outputs"].struct_value.fields
     resources: list[dict[str, Any]] = []
     for urn, held in state.items():

@@ -1,7 +1,6 @@
-"""YAML as the engine reads it: what its reader (Go's yaml.v3) makes of a plain word or number, and what it
-refuses that PyYAML would take.
+"""A YAML loader that agrees with the Pulumi engine's (Go's yaml.v3) on plain scalars and on what is invalid.
 
-`on`, `off`, `yes` and `no` are words, `12:30` and dates are text, `1e3` is the number 1000.
+Unlike in PyYAML, `on`, `off`, `yes`, `no`, `12:30` and dates are strings, and `1e3` is the number 1000.
 """
 
 import math
@@ -21,12 +20,12 @@ _WHOLE: Final = re.compile(
     r"(?P<sign>[-+]?)(?:(?P<base>0[xX]|0[oO]|0[bB]|0)(?=[0-9a-fA-F]))?(?P<digits>[0-9a-fA-F]+)"
 )
 _FLOAT: Final = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
-#: From here on the engine writes a number without a fraction in another form than a whole one.
+#: From this value on, the engine serializes whole numbers with an exponent.
 _LARGEST_WHOLE: Final = 1e21
 
 
 class KeyTwiceError(yaml.YAMLError):  # type: ignore[misc]
-    """A key stands twice in one mapping: `key`, in the lines `first` and `second`."""
+    """A mapping has `key` twice, in the lines `first` and `second`."""
 
     def __init__(self, key: str, first: int, second: int) -> None:
         super().__init__(f"{key} appears twice, in lines {first} and {second}")
@@ -34,7 +33,7 @@ class KeyTwiceError(yaml.YAMLError):  # type: ignore[misc]
 
 
 def number(text: str) -> int | float | None:
-    """The number that a plain word stands for, in the form in which the engine hands it on; None if none."""
+    """The number that a plain scalar stands for, as the engine passes it on; None if it is not a number."""
     if not re.match(r"[-+]?\.?[0-9]", text):
         return None
     plain = text if text.startswith(".") else text.replace("_", "")
@@ -61,17 +60,17 @@ def _whole(plain: str) -> int | None:
 
 
 class Loader(yaml.SafeLoader):  # type: ignore[misc]
-    """PyYAML's reader with the engine's idea of words and numbers."""
+    """PyYAML's safe loader with the engine's rules for plain scalars."""
 
     def scan_to_next_token(self) -> None:
-        """Past blanks, comments and line ends, and past tabs that stand for blanks within a line."""
+        """Skip spaces, comments and line breaks, and also tabs that separate tokens within a line."""
         super().scan_to_next_token()
         while self.peek() == "\t" and (self.flow_level or not self.allow_simple_key):
             self.forward()
             super().scan_to_next_token()
 
     def resolve(self, kind: type[yaml.Node], value: str | None, implicit: Any) -> str:
-        """The tag of a node that does not name one."""
+        """The tag of an untagged node."""
         if kind is yaml.ScalarNode and implicit[0] and value is not None:
             if value in _WORDS:
                 return _TAG + _WORDS[value]
@@ -79,7 +78,7 @@ class Loader(yaml.SafeLoader):  # type: ignore[misc]
         return str(super().resolve(kind, value, implicit))
 
     def compose_mapping_node(self, anchor: str | None) -> yaml.MappingNode:
-        """A mapping whose keys are text, each there once. Raises KeyTwiceError."""
+        """Compose a mapping with unique string keys. Raises KeyTwiceError."""
         node = super().compose_mapping_node(anchor)
         lines: dict[str, int] = {}
         for key, _ in node.value:
@@ -93,7 +92,8 @@ class Loader(yaml.SafeLoader):  # type: ignore[misc]
         return node
 
     def compose_scalar_node(self, anchor: str | None) -> yaml.ScalarNode:
-        """A word. One that was meant as key and value, with a blank that is none in between, is refused."""
+        """Compose a scalar, but reject `key: value` with a no-break space, which would be read as one
+        string."""
         node = super().compose_scalar_node(anchor)
         if node.style is None and ":\u00a0" in node.value:
             raise yaml.composer.ComposerError(
@@ -111,5 +111,5 @@ Loader.add_constructor(f"{_TAG}float", Loader._construct_number)
 
 
 def load(text: str | bytes) -> Any:
-    """What the text says. Raises `yaml.YAMLError` or `UnicodeDecodeError`."""
+    """Parse a YAML document. Raises `yaml.YAMLError` or `UnicodeDecodeError`."""
     return yaml.load(text, Loader=Loader)  # noqa: S506 -- it is a SafeLoader

@@ -18,7 +18,7 @@ Records = Mapping[str, Mapping[str, Any]]
 
 
 def records(resources: Sequence[Mapping[str, Any]]) -> Records:
-    """Those in a state's resources."""
+    """The records of existing servers in a state's resources."""
     found = [
         one.get("outputs") or {} for one in resources if one["type"] == _EXISTING and not one.get("delete")
     ]
@@ -26,13 +26,14 @@ def records(resources: Sequence[Mapping[str, Any]]) -> Records:
 
 
 def recorded_numbers(recorded: Records) -> dict[str, int]:
-    """By name, in order. From all records, since they differ after an interrupted run."""
+    """Each server's number by name, in order. Merges all records, since they differ after an interrupted
+    run."""
     found = {name: at for one in recorded.values() for at, name in enumerate(one["order"], 1) if name}
     return dict(sorted(found.items(), key=lambda item: item[1]))
 
 
 def order_of(config: StackConfig) -> list[str]:
-    """For the records: each name at its number, and an empty one where a server was removed."""
+    """The `order` of a record: each name at its number, and an empty name where a server was removed."""
     names = {server.number: server.name for server in config.servers.expanded}
     return [names.get(number, "") for number in range(1, max(names) + 1)]
 

@@ -1,7 +1,7 @@
-"""What the flavors of Galera differ in, as far as the configuration can tell: image, options, grants.
+"""The differences between Galera flavors that matter to the configuration: image, options and grants.
 
-Percona XtraDB Cluster is MySQL 8.0 or 8.4: the lists are those of its manuals (dev.mysql.com/doc/refman/8.4
-and docs.percona.com/percona-xtradb-cluster/8.4), the character sets and grants seen on MySQL's own server.
+Percona XtraDB Cluster is MySQL 8.0 or 8.4. Its lists come from the manuals (dev.mysql.com/doc/refman/8.4 and
+docs.percona.com/percona-xtradb-cluster/8.4); character sets and grants were observed on a MySQL server.
 """
 
 from collections.abc import Callable, Mapping
@@ -17,15 +17,14 @@ SstMethod = Literal["mariabackup", "xtrabackup-v2"]
 
 @dataclass(frozen=True, kw_only=True)
 class Flavor:
-    """One flavor.
+    """One flavor of Galera.
 
-    image: the default. repository: what the name of such an image ends with, where it says what it is.
-    oldest, newest: versions (as far as they are said) whose options and SST the members rely on.
-    without_galera: releases whose images have no Galera in them.
-    collations: each character set with its default. all_collations: those of a character set in a version.
-    server_mb: what the server takes besides its buffer pool
-        before the first client comes.
-    user_wsrep, owned: options beginning with `wsrep_` that are the user's, and further ones that are not.
+    image: the default. repository: the last part of the repository name of its official images.
+    oldest, newest: the range of versions whose options and SST the members rely on.
+    without_galera: releases whose images lack Galera.
+    collations: the default of each character set. all_collations: all of a character set in a version.
+    server_mb: the server's idle memory use, without the buffer pool.
+    user_wsrep: the `wsrep_` options that users may set. owned: additional options that they may not.
     """
 
     title: str

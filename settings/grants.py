@@ -1,4 +1,4 @@
-"""Names of databases, users and hosts, and the privileges of MariaDB 10.11 and MySQL 8.0, judged offline."""
+"""Offline validation of database, user and host names, and of the privileges of MariaDB 10.11 and MySQL 8."""
 
 import re
 from typing import Final
@@ -32,8 +32,7 @@ _OF_MARIADB: Final = {
     "FEDERATED ADMIN", "READ_ONLY ADMIN", "REPLICATION MASTER ADMIN", "REPLICATION SLAVE ADMIN", "SET USER",
     "SLAVE MONITOR",
 }
-#: What MySQL 8.0, 8.4 or both have beside what is common, and Percona XtraDB Cluster with them; all for the
-#: whole server.
+#: The privileges that only MySQL 8.0 or 8.4, and so Percona XtraDB Cluster, have. All of them are global.
 OF_MYSQL: Final = frozenset({
     "ALLOW_NONEXISTENT_DEFINER", "FLUSH_PRIVILEGES", "OPTIMIZE_LOCAL_TABLE", "SET_ANY_DEFINER",
     "TRANSACTION_GTID_TAG",
@@ -51,7 +50,7 @@ OF_MYSQL: Final = frozenset({
 
 #: Every privilege that can be granted on MariaDB, in SQL's spelling.
 PRIVILEGES: Final = frozenset(_TABLE | _DATABASE | _GLOBAL | {"ALL", "ALL PRIVILEGES", "USAGE"})
-#: What both flavors have.
+#: The privileges of both flavors.
 COMMON: Final = frozenset(_TABLE | _DATABASE | _GLOBAL) - _OF_MARIADB
 
 _NAME = r"[A-Za-z0-9_$\-]{1,64}"
@@ -63,12 +62,12 @@ _OBJECT = re.compile(rf"\*\.\*|{_PATTERN}\.(\*|{_NAME})")
 
 
 def is_database_name(name: str) -> bool:
-    """Whether a database can be called so without quoting trouble."""
+    """Whether this is a database name that needs no escaping."""
     return _DATABASE_NAME.fullmatch(name) is not None
 
 
 def is_user_name(name: str) -> bool:
-    """Whether an account can be called so."""
+    """Whether this is a valid user name."""
     return _USER_NAME.fullmatch(name) is not None
 
 

@@ -76,8 +76,8 @@ def _add_existing(raw: dict[str, Any], servers: Sequence[Mapping[str, Any]]) -> 
     for server in servers:
         outputs = {key: value for key, value in server.items() if isinstance(value, pulumi.Output)}
         if wrong := sorted(set(outputs) - set(_MAY_BE_PENDING)):
-            said = f"{', '.join(wrong)} cannot be an output; only {', '.join(_MAY_BE_PENDING)} can"
-            raise pulumi.RunError(said)
+            message = f"{', '.join(wrong)} cannot be an output; only {', '.join(_MAY_BE_PENDING)} can"
+            raise pulumi.RunError(message)
         name = str(server.get("name", ""))
         placeholder = {"host": f"{name}.invalid"} if "host" in outputs else {}
         plain.append({key: value for key, value in server.items() if key not in outputs} | placeholder)
@@ -100,10 +100,10 @@ def _read_all() -> dict[str, Any]:
 
 
 def _secret_keys(raw: dict[str, Any], stack: str, root: Path) -> set[str]:
-    """The keys that are encrypted in the stack's file.
+    """The keys that are encrypted in the stack file.
 
-    The engine tells only which sections hold something encrypted. What it is in them, the file tells; a
-    section that the file does not explain (configuration from elsewhere) counts as encrypted whole.
+    The engine reports only which sections contain a secret, so the keys are read from the file. A section
+    that the file does not account for (configuration from elsewhere) counts as encrypted entirely.
     """
     in_file = encrypted_keys(root / f"Pulumi.{stack}.yaml")
     found: set[str] = set()

@@ -1,7 +1,7 @@
-"""The option file text (`database.myCnf`), read as MariaDB reads it, to refuse what galera-swarm sets itself.
+"""Parses `database.myCnf` as MariaDB does, to refuse the options that galera-swarm sets itself.
 
-MariaDB splits at line feeds, takes `-` for `_` and capitals for small letters in names, ignores prefixes such
-as `loose-`, and completes a name that is cut short (measured with 10.11). None of these spellings gets past.
+MariaDB splits at line feeds, treats `-` as `_`, ignores case and prefixes such as `loose-`, and completes
+abbreviated names (measured with 10.11). All of these spellings are recognised here.
 """
 
 import re
@@ -35,11 +35,11 @@ SERVER_GROUPS: Final = frozenset({"mysqld", "server", "galera", "mariadb", "mari
 
 OURS: Final = "galera-swarm sets it itself"
 
-#: Options of a certificate that is not the user's to choose where the members get one.
+#: Options that users may not set while the members have a certificate from the stack.
 OWNED_WITH_TLS: Final = dict.fromkeys(("ssl", "ssl_cert", "ssl_key"), "database.tls.clients sets it")
 
-#: Options by which a copy for another member would travel in clear text, or by other certificates, though the
-#: members have TLS. MariaDB's script for copies reads the server's groups before its own.
+#: Options that would make SST run unencrypted, or with other certificates, although the members use TLS.
+#: MariaDB's SST script reads the server's groups before its own.
 OWNED_WITH_MEMBERS_TLS: Final = dict.fromkeys(
     ("encrypt", "ssl_mode", "tca", "tcapath", "tcert", "tkey"), "database.tls.members encrypts SST"
 )
@@ -104,11 +104,10 @@ OWNED: Final[dict[str, str]] = {
     **_SET_BY_KEY,
 }
 
-#: Options that MariaDB has under just this name, though an owned name begins with it.
+#: Real options whose names look like an abbreviation of an owned one.
 _WHOLE: Final = frozenset({"lc_messages"})
 
-#: Options beginning with `wsrep_` that change how the cluster works but not who is in it: the user's to set.
-#: These are what both flavors have.
+#: The `wsrep_` options of both flavors that users may set, because they do not affect membership.
 _USER_WSREP_OF_BOTH: Final = frozenset(
     {
         "wsrep_applier_threads",
@@ -137,7 +136,7 @@ _USER_WSREP_OF_BOTH: Final = frozenset(
     }
 )
 
-#: MariaDB's, with those that it has alone.
+#: The `wsrep_` options that users may set in MariaDB.
 USER_WSREP: Final = _USER_WSREP_OF_BOTH | {
     "wsrep_gtid_domain_id",
     "wsrep_gtid_mode",
@@ -145,7 +144,7 @@ USER_WSREP: Final = _USER_WSREP_OF_BOTH | {
     "wsrep_strict_ddl",
 }
 
-#: The same for Percona XtraDB Cluster 8.0, which ends at start when it meets an option it does not know
+#: The same for Percona XtraDB Cluster 8.0, which refuses to start with an unknown option
 #: (docs.percona.com/percona-xtradb-cluster/8.0/wsrep-system-index.html).
 USER_WSREP_OF_PERCONA: Final = _USER_WSREP_OF_BOTH | {
     "wsrep_applier_fk_checks",
@@ -156,10 +155,10 @@ USER_WSREP_OF_PERCONA: Final = _USER_WSREP_OF_BOTH | {
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.\-]*")
 _GROUP = re.compile(r"\[([A-Za-z0-9_.\-]+)\s*\]\s*([#;].*)?")
-#: A number or a truth with more behind it: MariaDB takes the truth for false then.
+#: A number or boolean followed by `;`, which starts no comment here: MariaDB reads such a boolean as false.
 _COMMENTED = re.compile(r"(?i:[0-9]+[kmgtpe]?|on|off|true|false)\s*;")
 _TYPOGRAPHIC = tuple("“”„‟\u2018\u2019\u201a«»")
-#: To MariaDB these words are no truth, and switch an option off. A few options take any word for a file.
+#: MariaDB does not know these words as booleans, and turns the option off. A few options read them as a file.
 _YES = re.compile(r"""(?i:['"]?(?:yes|y|enabled?)['"]?)\s*(?:#.*)?""")
 _NAMES_A_FILE = frozenset({"log_bin", "relay_log"})
 
@@ -176,14 +175,14 @@ class Option:
 
 @dataclass(frozen=True, kw_only=True)
 class Fault:
-    """Why a line cannot stay. The text never holds an option's value: it may be a password."""
+    """Why a line is refused. The text never includes an option's value, which may be a password."""
 
     line: int
     text: str
 
 
 def read(text: str) -> tuple[list[Option], list[Fault]]:
-    """Every option of an option file, and every line that is none."""
+    """Parse an option file into its options and its malformed lines."""
     options: list[Option] = []
     faults: list[Fault] = []
     group = ""
@@ -209,7 +208,7 @@ def read(text: str) -> tuple[list[Option], list[Fault]]:
 
 
 def plain_name(option: Option) -> str:
-    """Its name as the manual spells it."""
+    """The option's name in its canonical spelling."""
     return option.name.lower().replace("-", "_").removeprefix("loose_")
 
 
@@ -276,10 +275,10 @@ def _open_quote(value: str) -> bool:
 def owned(
     name: str, *, user_wsrep: Set[str] = USER_WSREP, more: Mapping[str, str] = MappingProxyType({})
 ) -> str | None:
-    """Why an option is not the user's to set, whatever its spelling; None when it is.
+    """Why users may not set an option, in any spelling; None if they may.
 
-    The answer says which key of the configuration to use instead, if there is one. user_wsrep, more: what
-    else is the user's, and what is not, in the flavor of Galera at hand (settings/flavors.py).
+    The reason names the configuration key to use instead, if there is one. user_wsrep, more: the allowed and
+    the additionally refused options of the flavor (settings/flavors.py).
     """
     ours = {**OWNED, **more}
     for candidate in _spellings(name):
@@ -296,9 +295,9 @@ def owned(
 
 
 def is_about_tls(option: Option) -> bool:
-    """Whether it says how the server, or a copy for another member, encrypts; whatever its spelling.
+    """Whether an option, in any spelling, configures TLS for the server or for SST.
 
-    So does what `OWNED_WITH_TLS` refuses, though it may be for clients alone.
+    Options in `OWNED_WITH_TLS` count even in a group for clients.
     """
     names = [*_spellings(option.name)]
     if option.group == "sst":
@@ -311,7 +310,7 @@ def is_about_tls(option: Option) -> bool:
 
 
 def _spellings(name: str) -> Iterator[str]:
-    """The name in one spelling, as it is and without each prefix that MariaDB takes off."""
+    """The normalised name, followed by its forms without each prefix that MariaDB strips."""
     rest = name.lower().replace("-", "_").lstrip("_")
     yield rest
     while True:
@@ -326,11 +325,11 @@ def _spellings(name: str) -> Iterator[str]:
 def faults(
     text: str, *, user_wsrep: Set[str] = USER_WSREP, more: Mapping[str, str] = MappingProxyType({})
 ) -> list[Fault]:
-    """Everything for which an option file text is refused, by line; the rest as in `owned`."""
+    """All reasons to refuse an option file, in line order. See `owned` for the keywords."""
     options, found = read(text)
     for option in options:
         if plain_name(option) == "wsrep_provider_options":
-            continue  # settings/provider_options.py judges it
+            continue  # checked in settings/provider_options.py
         reason = owned(option.name, user_wsrep=user_wsrep, more=more)
         if reason is not None and _NAME.fullmatch(option.name):
             found.append(Fault(line=option.line, text=f"sets {option.name}, which is not allowed: {reason}"))

@@ -10,7 +10,7 @@ from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
 from settings.renamed import renamed_keyword
-from settings.shape import read_shape
+from settings.shape import Shape, read_shape
 
 
 @renamed_keyword("further", "extra_checks")
@@ -40,10 +40,7 @@ def parse(
     (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
     existing servers, and whether members run without segments (`unaware`) or derived sizes (`fixed`).
     """
-    given: dict[str, Any] = {}
-    encrypted: list[str] = []
-    for section, value in raw.items():
-        _without_nulls_and_ciphers(given, section, value, (section,), encrypted)
+    given, encrypted = _plain_values(raw)
     from_environment = _take_credentials(given, environ or {}, encrypted)
     shape = read_shape(given)
     config, kept = running.kept(existing.in_order(shape.config, records or {}), images or {})
@@ -62,15 +59,7 @@ def parse(
         records=records or {},
         today=today or date.today(),
     )
-    unsure = {*shape.unsure, *encrypted}
-    if "servers.existing" in unsure:
-        unsure |= {"cloud", "servers"}
-    problems = shape.problems + checks.run(context, unsure)
-    wrong = {problem.key for problem in problems if problem.severity == "error"}
-    problems += checks.run(context, unsure | wrong, extra_checks)
-    problems = [problem for problem in problems if not any(covers(key, problem.key) for key in encrypted)]
-    order = [*StackConfig.model_fields]
-    problems.sort(key=lambda problem: _position(order, problem.key))
+    problems = _problems(shape, context, encrypted, extra_checks)
     if any(problem.severity == "error" for problem in problems):
         return problems
     note = running.told(kept, without_tls)
@@ -79,9 +68,33 @@ def parse(
     )
 
 
+def _problems(
+    shape: Shape, context: checks.Context, encrypted: Collection[str], extra_checks: Sequence[checks.Check]
+) -> list[Problem]:
+    """Run all checks. Returns the problems in the order of the sections, except those of encrypted keys."""
+    unsure = {*shape.unsure, *encrypted}
+    if "servers.existing" in unsure:
+        unsure |= {"cloud", "servers"}
+    problems = shape.problems + checks.run(context, unsure)
+    wrong = {problem.key for problem in problems if problem.severity == "error"}
+    problems += checks.run(context, unsure | wrong, extra_checks)
+    problems = [problem for problem in problems if not any(covers(key, problem.key) for key in encrypted)]
+    order = [*StackConfig.model_fields]
+    return sorted(problems, key=lambda problem: _position(order, problem.key))
+
+
 def _position(order: list[str], key: str) -> int:
     section = key.split(".")[0]
     return order.index(section) if section in order else len(order)
+
+
+def _plain_values(raw: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
+    """A copy of the configuration without null and encrypted values, and the keys of the encrypted ones."""
+    given: dict[str, Any] = {}
+    encrypted: list[str] = []
+    for section, value in raw.items():
+        _without_nulls_and_ciphers(given, section, value, (section,), encrypted)
+    return given, encrypted
 
 
 def _without_nulls_and_ciphers(

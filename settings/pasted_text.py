@@ -1,19 +1,19 @@
-"""The text of a file as shells and editors hand it over, brought back to what its author sees.
+"""Repairs the encoding of file contents that were pasted into the configuration.
 
-`pulumi config set … "$(cat my.cnf)"` takes a file as it lies there: with the invisible mark that Windows puts
-in front, or in UTF-16, as PowerShell's `>` writes it, of which the engine keeps what is UTF-8.
+`pulumi config set … "$(cat my.cnf)"` passes a file's bytes unchanged. They may start with a byte order mark,
+or be UTF-16 from PowerShell's `>`, of which the engine keeps only what is valid UTF-8.
 """
 
 from typing import Final
 
-#: What stands for a byte that was no UTF-8: nobody can tell any more which letter it was.
+#: Replaces a byte that was not valid UTF-8; the original character cannot be recovered.
 LOST: Final = "\ufffd"
-#: The mark in front of a file: as it is; read as Latin-1 or by Windows' code pages; that of UTF-16, lost.
+#: A byte order mark: intact, misread as Latin-1 or a Windows code page, or left over from UTF-16.
 _MARKS: Final = ("\ufeff", "ï»¿", "∩╗┐", "\u00b4╗┐", LOST * 2, "ÿþ", "þÿ")
 
 
 def as_written(text: str) -> str:
-    """The text without the mark and the zeros of its encoding, with line feeds where there are none."""
+    """Remove a byte order mark and UTF-16's zero bytes, and convert CR line endings if there is no LF."""
     mark = next((mark for mark in _MARKS if text.startswith(mark)), "")
     text = text.removeprefix(mark)
     for letters, zeros in ((text[::2], text[1::2]), (text[1::2], text[::2])):
@@ -23,6 +23,6 @@ def as_written(text: str) -> str:
 
 
 def runnable(text: str) -> str:
-    """The same of what a server runs: no program is called `/bin/sh` and a carriage return."""
+    """Like `as_written`, and also convert CRLF in a script, whose shebang line would otherwise fail."""
     text = as_written(text)
     return text.replace("\r\n", "\n") if text.startswith("#!") else text

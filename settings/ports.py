@@ -10,7 +10,7 @@ _ALSO_UDP = ("consul.ports.dns", "consul.ports.gossip")
 
 @dataclass(frozen=True, kw_only=True)
 class OpenPort:
-    """key: the setting that moves it; None for a fixed one. for_clients: else only the servers use it."""
+    """A port. key: the setting that changes it, None if fixed. for_clients: false if only servers use it."""
 
     number: int
     protocol: str = "tcp"
@@ -22,7 +22,7 @@ class OpenPort:
 
 
 def ports_of(config: StackConfig, server: str) -> list[OpenPort]:
-    """Those of the swarm, of the members on the server, and of the services that may run there."""
+    """The ports of the swarm, of the server's members, and of the services that may run on it."""
     found = [
         OpenPort(number=2377, for_clients=False),
         OpenPort(number=7946, for_clients=False),

@@ -1,4 +1,4 @@
-"""What is wrong with a stack's configuration, and how it is told to the user."""
+"""Problems of a stack's configuration, and their formatting."""
 
 import json
 from collections.abc import Iterable, Sequence
@@ -32,7 +32,8 @@ class Problem:
 
 
 def show(value: Any) -> str:
-    """A scalar as it stands in YAML; of a list or mapping only the kind, since a secret may hide inside."""
+    """Format a value for a message. Nested lists and mappings show only their type, as they may hold
+    secrets."""
     if isinstance(value, dict):
         return "(a mapping)"
     if isinstance(value, list | tuple):

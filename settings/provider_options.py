@@ -60,12 +60,12 @@ def faults(text: str) -> Iterator[my_cnf.Fault]:
         pairs = _pairs(option)
         whole, own = (pairs.get(f"evs.{name}_window", "") for name in ("send", "user_send"))
         if (whole or own) and not (whole.isdecimal() and own.isdecimal() and int(own) <= int(whole)):
-            said = "must set both evs.send_window and an evs.user_send_window that is no larger"
-            yield my_cnf.Fault(line=option.line, text=said)
+            message = "must set both evs.send_window and an evs.user_send_window that is no larger"
+            yield my_cnf.Fault(line=option.line, text=message)
         for key, value in pairs.items():
             if key not in ALLOWED:
                 reason = _SET_BY_KEY.get(key, f"the allowed ones are {', '.join(ALLOWED)}")
-                said = f"sets the provider option {key}, which is not allowed: {reason}"
-                yield my_cnf.Fault(line=option.line, text=said)
+                message = f"sets the provider option {key}, which is not allowed: {reason}"
+                yield my_cnf.Fault(line=option.line, text=message)
             elif not re.fullmatch(ALLOWED[key][0], value):
                 yield my_cnf.Fault(line=option.line, text=f"sets {key}, which must be {ALLOWED[key][1]}")

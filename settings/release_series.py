@@ -1,7 +1,7 @@
-"""Release lines of what a stack runs: until when their makers mend them, and where to go from there.
+"""The release series of the products in a stack: their end-of-life dates and upgrade paths.
 
-Read in December 2026. A date is the last day of repairs; a maker who names a month or a quarter means the end
-of it. A line that is not here is one of which nothing is known, and nothing is said of it.
+As of December 2026. A date is the last day of maintenance; where upstream names a month or a quarter, its
+last day is used. Series that are not listed get no warnings.
 """
 
 import re
@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from typing import Final
 
-#: How long before its end a line is spoken of.
+#: How long before its end-of-life a series gets a warning.
 NOTICE: Final = timedelta(days=90)
 
 Release = tuple[int, ...]
@@ -18,9 +18,12 @@ Release = tuple[int, ...]
 
 @dataclass(frozen=True, kw_only=True)
 class Series:
-    """One line. end: none where its maker has named none. then: the line to go to; the next, if no jump is
-    allowed. via: the release of this line that has to run before. mended: the first release without the hole
-    that `Product` names."""
+    """A release series, such as MariaDB 11.8.
+
+    end: its end-of-life, if announced. then: the series to upgrade to; the next one if none may be skipped.
+    via: the release of this series that must run first. `mended`: the first release with the fix for the
+    product's vulnerability.
+    """
 
     end: date | None = None
     then: str = ""
@@ -30,9 +33,12 @@ class Series:
 
 @dataclass(frozen=True, kw_only=True)
 class Product:
-    """title: its name. key: of the configuration, where its image is named. source: where its maker tells the
-    dates. image: a reference, with `{}` for the line. lines: by their first two numbers. hole: what a release
-    is open to that is older than `Series.mended`."""
+    """A product that a stack runs.
+
+    title: its name. key: the configuration key of its image. source: upstream's page with the dates. image: a
+    reference with `{}` for the series. lines: its series, by their first two numbers. `hole`: the
+    vulnerability of releases before `Series.mended`.
+    """
 
     title: str
     key: str
@@ -42,7 +48,7 @@ class Product:
     hole: str = ""
 
 
-def _line(end: str = "", then: str = "", mended: str = "", via: str = "") -> Series:
+def _series(end: str = "", then: str = "", mended: str = "", via: str = "") -> Series:
     return Series(end=date.fromisoformat(end) if end else None, then=then, via=via, mended=_numbers(mended))
 
 
@@ -59,25 +65,25 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         image="mariadb:{}",
         hole="remote command execution on every member by a joining peer (MDEV-39721)",
         lines={
-            "10.6": _line("2026-07-06", "10.11", "10.6.27"),
-            "10.7": _line("2023-02-09", "10.11"),
-            "10.8": _line("2023-05-20", "10.11"),
-            "10.9": _line("2023-08-22", "10.11"),
-            "10.10": _line("2023-11-17", "10.11"),
-            "10.11": _line("2028-02-16", "11.4", "10.11.18"),
-            "11.0": _line("2024-06-06", "11.4"),
-            "11.1": _line("2024-08-21", "11.4"),
-            "11.2": _line("2024-11-21", "11.4"),
-            "11.3": _line("2024-05-29", "11.4"),
-            "11.4": _line("2029-05-29", "11.8", "11.4.12"),
-            "11.5": _line("2024-11-21", "11.8"),
-            "11.6": _line("2025-02-13", "11.8"),
-            "11.7": _line("2025-05-12", "11.8"),
-            "11.8": _line("2028-06-04", "12.3", "11.8.8"),
-            "12.0": _line("2025-11-18", "12.3"),
-            "12.1": _line("2026-02-13", "12.3"),
-            "12.2": _line("2026-05-28", "12.3"),
-            "12.3": _line("2029-06-30"),
+            "10.6": _series("2026-07-06", "10.11", "10.6.27"),
+            "10.7": _series("2023-02-09", "10.11"),
+            "10.8": _series("2023-05-20", "10.11"),
+            "10.9": _series("2023-08-22", "10.11"),
+            "10.10": _series("2023-11-17", "10.11"),
+            "10.11": _series("2028-02-16", "11.4", "10.11.18"),
+            "11.0": _series("2024-06-06", "11.4"),
+            "11.1": _series("2024-08-21", "11.4"),
+            "11.2": _series("2024-11-21", "11.4"),
+            "11.3": _series("2024-05-29", "11.4"),
+            "11.4": _series("2029-05-29", "11.8", "11.4.12"),
+            "11.5": _series("2024-11-21", "11.8"),
+            "11.6": _series("2025-02-13", "11.8"),
+            "11.7": _series("2025-05-12", "11.8"),
+            "11.8": _series("2028-06-04", "12.3", "11.8.8"),
+            "12.0": _series("2025-11-18", "12.3"),
+            "12.1": _series("2026-02-13", "12.3"),
+            "12.2": _series("2026-05-28", "12.3"),
+            "12.3": _series("2029-06-30"),
         },
     ),
     "percona-xtradb-cluster": Product(
@@ -85,7 +91,7 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         key="database.image",
         source="https://www.percona.com/services/policies/percona-software-platform-lifecycle",
         image="percona/percona-xtradb-cluster:{}",
-        lines={"8.0": _line("2026-04-30", "8.4"), "8.4": _line("2032-04-30")},
+        lines={"8.0": _series("2026-04-30", "8.4"), "8.4": _series("2032-04-30")},
     ),
     "haproxy": Product(
         title="HAProxy",
@@ -93,34 +99,34 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         source="https://www.haproxy.org/",
         image="haproxy:{}",
         lines={
-            "2.6": _line("2027-06-30", "3.0"),
-            "2.7": _line("2024-03-31", "3.0"),
-            "2.8": _line("2028-06-30", "3.0"),
-            "2.9": _line("2025-03-31", "3.0"),
-            "3.0": _line("2029-06-30", "3.2"),
-            "3.1": _line("2026-03-31", "3.2"),
-            "3.2": _line("2030-06-30", "3.4"),
-            "3.3": _line("2027-03-31", "3.4"),
-            "3.4": _line("2031-06-30"),
+            "2.6": _series("2027-06-30", "3.0"),
+            "2.7": _series("2024-03-31", "3.0"),
+            "2.8": _series("2028-06-30", "3.0"),
+            "2.9": _series("2025-03-31", "3.0"),
+            "3.0": _series("2029-06-30", "3.2"),
+            "3.1": _series("2026-03-31", "3.2"),
+            "3.2": _series("2030-06-30", "3.4"),
+            "3.3": _series("2027-03-31", "3.4"),
+            "3.4": _series("2031-06-30"),
         },
     ),
-    # Only the newest line is sure to be mended, and images of the others are built no more.
+    # Only the newest series is guaranteed fixes, and images of the others are no longer built.
     "wordpress": Product(
         title="WordPress",
         key="wordpress.image",
         source="https://wordpress.org/documentation/article/supported-versions/",
         image="wordpress:{}-apache",
         lines={
-            "6.1": _line("2023-03-29", "7.1"),
-            "6.2": _line("2023-08-08", "7.1"),
-            "6.3": _line("2023-11-07", "7.1"),
-            "6.4": _line("2024-04-02", "7.1"),
-            "6.5": _line("2024-07-16", "7.1"),
-            "6.6": _line("2024-11-12", "7.1"),
-            "6.7": _line("2025-04-15", "7.1"),
-            "6.8": _line("2025-12-02", "7.1"),
-            "6.9": _line("2026-05-20", "7.1"),
-            "7.0": _line("2026-08-19", "7.1"),
+            "6.1": _series("2023-03-29", "7.1"),
+            "6.2": _series("2023-08-08", "7.1"),
+            "6.3": _series("2023-11-07", "7.1"),
+            "6.4": _series("2024-04-02", "7.1"),
+            "6.5": _series("2024-07-16", "7.1"),
+            "6.6": _series("2024-11-12", "7.1"),
+            "6.7": _series("2025-04-15", "7.1"),
+            "6.8": _series("2025-12-02", "7.1"),
+            "6.9": _series("2026-05-20", "7.1"),
+            "7.0": _series("2026-08-19", "7.1"),
         },
     ),
     "etcd": Product(
@@ -130,8 +136,8 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         image="quay.io/coreos/etcd:v{}",
         hole="unauthenticated memory exhaustion (CVE-2026-73500)",
         lines={
-            "3.6": _line(then="3.7.4", mended="3.6.14", via="3.6.17"),
-            "3.7": _line(mended="3.7.1"),
+            "3.6": _series(then="3.7.4", mended="3.6.14", via="3.6.17"),
+            "3.7": _series(mended="3.7.1"),
         },
     ),
     "consul": Product(
@@ -140,12 +146,12 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         source="https://support.hashicorp.com/hc/en-us/articles/360021185113",
         image="hashicorp/consul:{}",
         lines={
-            "1.18": _line("2025-05-06", "1.20"),
-            "1.19": _line("2025-10-27", "1.21"),
-            "1.20": _line("2026-05-24", "1.22"),
-            "1.21": _line("2026-10-31", "1.22"),
-            "1.22": _line("2026-10-31", "2.1"),
-            "2.0": _line(then="2.1"),
+            "1.18": _series("2025-05-06", "1.20"),
+            "1.19": _series("2025-10-27", "1.21"),
+            "1.20": _series("2026-05-24", "1.22"),
+            "1.21": _series("2026-10-31", "1.22"),
+            "1.22": _series("2026-10-31", "2.1"),
+            "2.0": _series(then="2.1"),
         },
     ),
     "prometheus": Product(
@@ -154,42 +160,43 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         source="https://prometheus.io/docs/introduction/release-cycle/",
         image="prom/prometheus:v{}",
         lines={
-            "2.53": _line("2025-07-31", "3.13.2"),
-            "3.5": _line("2026-07-31", "3.13.2"),
-            "3.13": _line("2027-07-31"),
+            "2.53": _series("2025-07-31", "3.13.2"),
+            "3.5": _series("2026-07-31", "3.13.2"),
+            "3.13": _series("2027-07-31"),
         },
     ),
 }
 
 
 def runs(reference: str) -> tuple[Product, str] | None:
-    """The product of an image and the release that its tag names ("10.11", "10.11.14"); None where the
-    reference does not tell."""
+    """The product of an image and the release in its tag ("10.11", "10.11.14"); None if either is unknown."""
     repository, _, tag = reference.partition("@")[0].rsplit("/", 1)[-1].partition(":")
-    said = re.match(r"v?(\d+\.\d+(?:\.\d+)?)(?!\d)", tag)
+    tagged = re.match(r"v?(\d+\.\d+(?:\.\d+)?)(?!\d)", tag)
     product = PRODUCTS.get(repository)
-    return (product, said[1]) if product and said else None
+    return (product, tagged[1]) if product and tagged else None
 
 
 def concerns(product: Product, release: str, today: date, *, is_new: bool = False) -> Iterator[str]:
-    """What its owner should know of a release, with what to write in its place; nothing when all is well.
+    """End-of-life and vulnerability warnings for a release, each with the image to use instead.
 
-    release: as `runs` has it, or as a server tells it. is_new: there is no data yet that has to follow.
+    release: from `runs`, or as a server reports it. is_new: no data exists yet, so steps can be skipped.
     """
     numbers = _numbers(re.split(r"[^\d.]", release, maxsplit=1)[0].strip("."))
     name = ".".join(map(str, numbers[:2]))
-    line = product.lines.get(name)
-    if line is None:
+    series = product.lines.get(name)
+    if series is None:
         return
-    if line.end is not None and today > line.end - NOTICE:
+    if series.end is not None and today > series.end - NOTICE:
         when = (
-            f"reached end-of-life on {line.end}" if today > line.end else f"reaches end-of-life on {line.end}"
+            f"reached end-of-life on {series.end}"
+            if today > series.end
+            else f"reaches end-of-life on {series.end}"
         )
-        way = [product.image.format(one) for one in _way(product, line, today)]
+        way = [product.image.format(one) for one in _way(product, series, today)]
         write = way[-1] if is_new else ", then ".join(way)
         yield f"{product.title} {name} {when} ({product.source}): use {write}"
-    if len(numbers) > 2 and numbers < line.mended:
-        mended = product.image.format(".".join(map(str, line.mended)))
+    if len(numbers) > 2 and numbers < series.mended:
+        mended = product.image.format(".".join(map(str, series.mended)))
         exact = ".".join(map(str, numbers))
         yield f"{product.title} {exact} is vulnerable to {product.hole}; use {mended} or newer"
 
@@ -201,28 +208,28 @@ def is_later(image: str, other: str) -> bool:
 
 
 def way(image: str, newest: str) -> list[str]:
-    """The images to write, one after the other, to go from one to the other of the same product."""
+    """The images to set, one after the other, to upgrade from `image` to `newest`."""
     begin, end = runs(image), runs(newest)
     if begin is None or end is None or begin[0] is not end[0]:
         return [newest]
     product, release = begin
-    found, line = [newest], _line_of(product, release)
-    if _numbers(release)[:2] < _numbers(end[1])[:2] and _numbers(release) < _numbers(line.via):
-        found.insert(0, product.image.format(line.via))
-    while line.then and _numbers(line.then)[:2] < _numbers(end[1])[:2]:
-        found.insert(-1, product.image.format(line.then))
-        line = _line_of(product, line.then)
+    found, series = [newest], _series_of(product, release)
+    if _numbers(release)[:2] < _numbers(end[1])[:2] and _numbers(release) < _numbers(series.via):
+        found.insert(0, product.image.format(series.via))
+    while series.then and _numbers(series.then)[:2] < _numbers(end[1])[:2]:
+        found.insert(-1, product.image.format(series.then))
+        series = _series_of(product, series.then)
     return found
 
 
-def _line_of(product: Product, release: str) -> Series:
+def _series_of(product: Product, release: str) -> Series:
     return product.lines.get(".".join(release.split(".")[:2]), Series())
 
 
-def _way(product: Product, line: Series, today: date) -> Iterator[str]:
-    """The lines to go through, up to one that is mended."""
-    while line.then:
-        yield line.then
-        line = _line_of(product, line.then)
-        if line.end is None or today <= line.end - NOTICE:
+def _way(product: Product, series: Series, today: date) -> Iterator[str]:
+    """The series to upgrade through, up to the first that is still maintained."""
+    while series.then:
+        yield series.then
+        series = _series_of(product, series.then)
+        if series.end is None or today <= series.end - NOTICE:
             return

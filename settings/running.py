@@ -1,4 +1,4 @@
-"""What a stack that exists runs: a default of a newer release is for new stacks, and upgrades nobody.
+"""Keeps a deployed stack on the images that it runs: newer defaults apply only to new stacks.
 
 The images are read from the `PinnedImage` resources in the state (`components/infrastructure.py`).
 """
@@ -17,7 +17,7 @@ _PINNED = "pulumi-python:dynamic/swarm:PinnedImage"
 _SERVICE = "docker:index/service:Service"
 #: No service runs these images: programs are copied out of them.
 _COPIED_FROM = ("backup.image", "backup.agentImage")
-#: Types of the resources that tell what runs.
+#: The resource types that show which images run.
 TELLING = frozenset({_PINNED, _SERVICE})
 
 #: Images by the keys that name them, as in `database.image`.
@@ -26,7 +26,7 @@ Images = Mapping[str, str]
 
 @dataclass(frozen=True, kw_only=True)
 class Kept:
-    """An image that runs because no key says otherwise. newest: what a new stack gets."""
+    """An image that stays because its key is unset. newest: the default for a new stack."""
 
     key: str
     image: str
@@ -34,10 +34,10 @@ class Kept:
 
 
 def images(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
-    """The images of a state's resources, each with its `urn`, `type` and `outputs`.
+    """The deployed images by key, from a state's resources (each with `urn`, `type` and `outputs`).
 
-    An image that was asked for, and that no container has got since, has been refused: the former one counts,
-    by its digest, since its tag may mean another one by now.
+    If an image was pinned but no service runs it, the change was refused. The former image then counts, by
+    its digest, since its tag may have moved.
     """
     keys = {resource_name(key): key for key in newest_images(StackConfig())}
     living = [(one, one.get("outputs") or {}) for one in resources if not one.get("delete")]
@@ -53,7 +53,7 @@ def images(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
 
 
 def prometheus_server(resources: Sequence[Mapping[str, Any]]) -> str | None:
-    """The server with Prometheus, by the same resources; None where none runs."""
+    """The server that runs Prometheus, from a state's resources; None if there is none."""
     for one in resources:
         if one["type"] == _SERVICE and str(one["urn"]).endswith("::monitoring") and not one.get("delete"):
             placement = ((one.get("outputs") or {}).get("taskSpec") or {}).get("placement") or {}
@@ -63,9 +63,9 @@ def prometheus_server(resources: Sequence[Mapping[str, Any]]) -> str | None:
 
 
 def kept_in_place(config: StackConfig, server: str | None) -> StackConfig:
-    """The configuration with Prometheus on its present server, unless it names one: its figures lie there.
+    """Keep Prometheus on its present server, which holds its metrics, unless the configuration names one.
 
-    server: as `prometheus_server` has it. One that is no longer among the servers counts for nothing.
+    server: from `prometheus_server`. It is ignored if it is no longer in the stack.
     """
     if config.monitoring.server is not None or server not in config.servers.names:
         return config
@@ -90,7 +90,8 @@ def _name(reference: str) -> str:
 
 
 def resources_of_state(state: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
-    """Those of a whole state, as `pulumi stack export` or the file of a backend of one's own has them."""
+    """The resources of a state, in the format of `pulumi stack export` or of a self-managed backend's
+    file."""
     deployment = state.get("deployment") or (state.get("checkpoint") or {}).get("latest") or {}
     return deployment.get("resources") or ()
 
@@ -101,14 +102,14 @@ def resource_name(key: str) -> str:
 
 
 def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept, ...]]:
-    """The configuration with the running image wherever it names none, and those for which a new stack gets
-    another one that is no step back."""
+    """The configuration with the running image for each unset key, and those images that are older than the
+    default."""
     defaults, sections = newest_images(config), dict[str, Any]()
     found: list[Kept] = []
     for key, image in running.items():
         name, field = (to_snake(part) for part in key.split("."))
         section = sections.get(name, getattr(config, name))
-        # The database's is none also where it is empty (`Database.effective_image`).
+        # An empty `database.image` also counts as unset (`Database.effective_image`).
         is_none = key == "database.image" and not config.database.image
         if field in section.model_fields_set and not is_none:
             continue
@@ -124,9 +125,9 @@ def kept(config: StackConfig, running: Images) -> tuple[StackConfig, tuple[Kept,
 
 
 def told(kept_ones: Sequence[Kept], tls: str = "") -> str:
-    """What the owner of a stack may want to know of them, in one sentence; nothing where there are none.
+    """One sentence on the kept images and how to upgrade them; empty if there is nothing to report.
 
-    tls: as `default_tls.settled` says it.
+    tls: the note from `default_tls.settled`.
     """
     ways = {one: ", then ".join(release_series.way(one.image, one.newest)) for one in kept_ones}
     each = [f"{one.image} (new stacks get {one.newest}; set {one.key}: {way})" for one, way in ways.items()]
@@ -137,7 +138,7 @@ def told(kept_ones: Sequence[Kept], tls: str = "") -> str:
 
 
 def newest_images(config: StackConfig) -> dict[str, str]:
-    """What a new stack gets where it names no image, by the key."""
+    """The default images of a new stack, by key."""
     found = {"database.image": config.database.of_flavor.image}
     for name, service in config.services.items():
         found |= {f"{name}.{key}": image for key, image in type(service)().values(*service.IMAGES).items()}

@@ -1,4 +1,4 @@
-"""The shape of the stack configuration, looked at from outside: which keys there are, and of what kind."""
+"""Introspection of the configuration model: its keys and their types."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -90,7 +90,7 @@ def all_keys(section: type[Section] = StackConfig, above: tuple[str, ...] = ()) 
 
 
 def annotation_at(path: Sequence[str | int]) -> Any:
-    """What may stand at a path of the configuration; None where nothing may."""
+    """The type at a path of the configuration; None if there is no such key."""
     return _at(path)[1]
 
 
@@ -165,5 +165,5 @@ def one_of(choices: Sequence[str]) -> str:
 
 
 def secret_at(path: Sequence[str | int]) -> bool:
-    """Whether a secret stands at this path."""
+    """Whether the value at this path is a secret."""
     return annotation_at(path) is SecretStr

@@ -1,7 +1,6 @@
-"""Types, ranges and unknown keys: everything pydantic sees, told in the words of the configuration.
+"""Validates types, ranges and unknown keys with pydantic, and words its errors in the configuration's terms.
 
-A value that is wrong is reported and put back to its default, so that the checks which come after still see
-the rest.
+An invalid value is reported and reset to its default, so that later checks still see the rest.
 """
 
 import difflib
@@ -17,7 +16,7 @@ from settings import schema, spelling
 from settings.model import StackConfig
 from settings.problems import NAMESPACE, Problem, join, show
 
-#: Sections that earlier releases knew only as switched off, in whatever words: such words still mean that.
+#: Sections that earlier releases accepted only as disabled, with any other keys. That form is still accepted.
 ONCE_OFF = ("backup",)
 
 Raw = dict[str, Any]
@@ -26,10 +25,10 @@ Loc = tuple[str | int, ...]
 
 @dataclass
 class Shape:
-    """What came out of a raw configuration.
+    """The result of validating a raw configuration.
 
-    `unsure` are the keys whose value is a default only because the given one was faulty, or was written under
-    a name like it that does not exist.
+    `unsure` are the keys that have their default only because the given value was invalid, or because a
+    misspelling of the key was used.
     """
 
     config: StackConfig
@@ -38,7 +37,7 @@ class Shape:
 
 
 def read_shape(raw: Raw) -> Shape:
-    """The configuration with every faulty value put back to its default, and what was faulty."""
+    """Validate a raw configuration, resetting each invalid value to its default."""
     shape = Shape(config=StackConfig(), problems=[], unsure=set())
     raw = spelling.plain(_without_once_off(json.loads(json.dumps(raw, default=str))))
     while True:
@@ -59,7 +58,7 @@ def _is_off(value: Any) -> bool:
 
 
 def _put_back(raw: Raw, faults: list[ErrorDetails], shape: Shape) -> None:
-    """Reports each fault, then takes it out: only then, since a fault is described from what is there."""
+    """Report all faults, and only then remove their values, which the messages quote."""
     by_loc = {fault["loc"]: fault for fault in reversed(faults)}
     for loc, fault in sorted(by_loc.items(), key=lambda item: join(item[0])):
         if fault["type"] == "extra_forbidden":
@@ -74,7 +73,7 @@ def _put_back(raw: Raw, faults: list[ErrorDetails], shape: Shape) -> None:
 
 
 def _remove(raw: Raw, loc: Loc) -> Loc:
-    """Takes one faulty value out without moving the others of its list; returns what was taken out."""
+    """Remove one invalid value without shifting the rest of its list. Returns the path that was removed."""
     holder, last = _holder(raw, loc), loc[-1]
     if isinstance(holder, dict):
         holder.pop(str(last), None)
@@ -86,7 +85,7 @@ def _remove(raw: Raw, loc: Loc) -> Loc:
 
 
 def _holder(raw: Raw, loc: Loc) -> Any:
-    """The mapping or list that a value stands in."""
+    """The mapping or list that contains the value at `loc`."""
     holder: Any = raw
     for step in loc[:-1]:
         holder = _step(holder, step)
@@ -150,7 +149,7 @@ def _folded(name: str) -> str:
 
 
 def _offer(loc: Loc, near: str | None) -> str:
-    """What could have been meant: a key of the same section, one of that name in another section, or any."""
+    """A hint for an unknown key: a similar sibling, the same name in another section, or all valid keys."""
     if near is not None:
         return f"; did you mean {NAMESPACE}:{join((*loc[:-1], near))}?"
     elsewhere = [key.path for key in schema.all_keys() if key.path[-1] == loc[-1] and "[]" not in key.path]

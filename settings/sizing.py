@@ -21,7 +21,7 @@ REDO_LOG, GCACHE = "GALERA_REDO_LOG_MB", "GALERA_DEFAULT_GCACHE_MB"
 
 @dataclass(frozen=True, kw_only=True)
 class Hardware:
-    """Of one server; 0 stands for unknown. disk_mb: the size of the disk that holds the data."""
+    """The size of one server; 0 means unknown. disk_mb: the size of the disk that holds the data."""
 
     memory_mb: int = 0
     cores: int = 0
@@ -29,7 +29,7 @@ class Hardware:
 
 
 def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
-    """What the configuration says of a server, which for an existing one is nothing."""
+    """A server's size according to the configuration; unknown for an existing server."""
     flavor = catalogue.flavor(server.flavor) if server.flavor else None
     disks = server.disks_gb[: 1 if config.host.data_disk.filesystem == "none" else 2]
     return Hardware(
@@ -89,7 +89,7 @@ def runs_fixed(resources: Sequence[Mapping[str, Any]]) -> bool:
 
 
 def kept(config: StackConfig, *, fixed: bool) -> StackConfig:
-    """The configuration with `autoSize` off if the stack runs so and does not ask for it."""
+    """Turn `autoSize` off if the stack runs without it and the configuration does not ask for it."""
     if not fixed or config.database.auto_size is not None:
         return config
     return config.model_copy(update={"database": config.database.model_copy(update={"auto_size": False})})

@@ -1,8 +1,7 @@
-"""Values as people write them, put into the form of their key where only one meaning is left.
+"""Converts values to the type of their key where that is unambiguous.
 
-A number in quotes is that number, `yes` and `off` are what they say, and a choice may be written in capitals.
-What was a number to the engine is never made text again, unless a choice reads like it: of `010` or `1.10`
-nothing is left but its value.
+A quoted number becomes a number, `yes` and `off` become booleans, and choices ignore case. A number is not
+converted back to text unless it matches a choice, since the engine has lost the spelling of `010` or `1.10`.
 """
 
 import re
@@ -16,7 +15,7 @@ _WHOLE: Final = re.compile(r"\s*[-+]?[0-9]{1,18}\s*", re.ASCII)
 
 
 def plain(value: Any, annotation: Any = StackConfig) -> Any:
-    """The value in the form that its annotation asks for; as it is where that would take a guess."""
+    """Convert a value to its annotated type, or return it unchanged if that would need a guess."""
     holds = schema.inner(annotation)
     if isinstance(value, dict):
         fields = schema.fields_of(annotation) if schema.is_section(annotation) else {}

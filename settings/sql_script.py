@@ -1,4 +1,4 @@
-"""An init script as far as the configuration has to know it: its text, packed or not, and its databases."""
+"""Reads an init script, compressed or not, to find which databases it uses and creates."""
 
 import gzip
 import lzma
@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final, cast
 
-#: How much of a text is looked through for the databases it makes, in bytes: each `up` does it again.
+#: Bytes to search for CREATE DATABASE. Limited, because every `up` repeats the search.
 MOST_READ: Final = 32 * 1024 * 1024
-#: How much of it is read for its first statements.
+#: Bytes to read for the first statements.
 HEAD: Final = 256 * 1024
-#: Bytes that a file packed by zstd begins with: Python cannot read it, the members' image can.
+#: The magic number of zstd, which the members' image can decompress but Python cannot.
 ZSTANDARD: Final = b"\x28\xb5\x2f\xfd"
 
 _GZIP: Final = b"\x1f\x8b"
@@ -31,13 +31,13 @@ _TOKEN = re.compile(
     """,
     re.VERBOSE | re.DOTALL,
 )
-#: Words of a statement that tell what it is about.
+#: How many leading words of a statement are examined.
 _WORDS = 10
 _ABOUT_TABLE = re.compile(
     r"(?:(?:CREATE|DROP|ALTER|LOCK|TRUNCATE)(?: OR REPLACE)?(?: TEMPORARY)? TABLES?(?: IF(?: NOT)? EXISTS)?"
     r"|(?:INSERT|REPLACE)(?: IGNORE)? INTO) [^ ]+(?P<dot> \.)?"
 )
-#: Who chooses a database, or does what cannot be known from here.
+#: Statements that select a database, or whose effect cannot be known here.
 _CHOOSES = frozenset({"USE", "SOURCE", "DELIMITER", "\\"})
 
 _CREATE = re.compile(
@@ -50,7 +50,7 @@ _COLLATION = re.compile(r"\bCOLLATE\s*=?\s*(\w+)", re.IGNORECASE)
 
 @dataclass(frozen=True, kw_only=True)
 class CreatedDatabase:
-    """A database that a script makes, and what it says of its character set; empty where it says nothing."""
+    """A database that a script creates. `charset` and `collation` are empty if the script omits them."""
 
     name: str
     charset: str
@@ -58,13 +58,13 @@ class CreatedDatabase:
 
 
 def head(path: Path) -> bytes:
-    """The beginning of the text, unpacked. Raises OSError, EOFError or LZMAError for a damaged file."""
+    """The beginning of the script, decompressed. Raises OSError, EOFError or LZMAError for a damaged file."""
     with closing(_opened(path)) as text:
         return text.read(HEAD)
 
 
 def names_no_database(text: str) -> bool:
-    """Whether the first table that a script speaks of has no database, and none was chosen before it."""
+    """Whether the script's first table is unqualified, with no database selected before it."""
     for beginning in _beginnings(text):
         if beginning.split(" ", 1)[0] in _CHOOSES:
             return False
@@ -91,13 +91,13 @@ def _beginnings(text: str) -> Iterator[str]:
 
 
 def created_databases(path: Path) -> Iterator[CreatedDatabase]:
-    """The databases that a script makes, as far as `MOST_READ` reaches."""
+    """The databases that a script creates within its first `MOST_READ` bytes."""
     with closing(_opened(path)) as text:
         kept = b""
         for _ in range(MOST_READ // _CHUNK):
             chunk = text.read(_CHUNK)
             seen = kept + chunk
-            # What may go on in the next chunk is looked at with it.
+            # An unfinished line is carried over to the next chunk.
             end = len(seen) if len(chunk) < _CHUNK else max(seen.rfind(b"\n") + 1, len(seen) - _LONGEST)
             if b"create" in seen.lower():
                 for found in _CREATE.finditer(seen, 0, end):

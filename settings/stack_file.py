@@ -1,5 +1,4 @@
-"""Reading `Pulumi.<stack>.yaml` itself: for the check without an engine, and to see what is encrypted
-there."""
+"""Reads `Pulumi.<stack>.yaml` directly, to validate it without the engine and to find its encrypted keys."""
 
 import codecs
 import json
@@ -13,10 +12,10 @@ import yaml  # type: ignore[import-untyped]
 from settings import engine_yaml
 from settings.problems import NAMESPACE, join
 
-#: Spellings of a section's key: the second part of the longer one is what the engine once asked for.
+#: A section's key may omit the namespace, or have the legacy form `NAMESPACE:config:NAME`.
 _KEY = re.compile(rf"(?:{NAMESPACE}:(?:config:)?)?(?P<name>[^:]*)")
 
-#: What PyYAML says, and what it means in a stack's file.
+#: Hints for PyYAML's error messages.
 _HINTS = {
     "'\\t'": " (indent with spaces, not with tabs)",
     "found another document": " (--- ends the first one, and Pulumi reads no further)",
@@ -33,9 +32,9 @@ class StackFileError(Exception):
 
 
 def read(path: Path) -> dict[str, Any]:
-    """The sections of a stack's file by name, encrypted values as `{"secure": ...}`.
+    """The sections of a stack file by name, with encrypted values as `{"secure": ...}`.
 
-    Raises `StackFileError` when the file is missing, or is none that the engine takes whole.
+    Raises `StackFileError` if the file is missing, or if the engine would reject it or ignore a part of it.
     """
     try:
         content = engine_yaml.load(path.read_bytes())
@@ -57,7 +56,8 @@ def read(path: Path) -> dict[str, Any]:
 
 
 def plain_sections(path: Path) -> dict[str, dict[str, Any]]:
-    """What can be read without the stack's secrets provider. Raises `StackFileError`."""
+    """The sections without their encrypted values, which need the secrets provider. Raises
+    `StackFileError`."""
     return {name: _plain(section) for name, section in read(path).items()}
 
 
@@ -73,7 +73,7 @@ def _plain(section: Any) -> dict[str, Any]:
 
 
 def _fault(path: Path, error: Exception) -> str:
-    """Why a file is no YAML, with what its bytes tell of the editor that wrote it."""
+    """Explain why a file is not valid YAML, including a wrong encoding."""
     text = path.read_bytes()
     if b"\0" in text:
         return f"{path} is UTF-16 without a byte order mark, or not text: save it as UTF-8"
@@ -95,7 +95,7 @@ def _fault(path: Path, error: Exception) -> str:
 
 
 def _sections(path: Path, config: Mapping[Any, Any]) -> dict[str, Any]:
-    """What is ours, by name: a key without a namespace is the project's own to the engine."""
+    """Our sections by name. The engine treats a key without a namespace as the project's."""
     found: dict[str, Any] = {}
     spelled: dict[str, str] = {}
     for key, value in config.items():
@@ -114,7 +114,7 @@ def _sections(path: Path, config: Mapping[Any, Any]) -> dict[str, Any]:
 
 
 def section(text: str) -> Any:
-    """A section as the engine hands it to a program, which is as JSON text, or as the user has set it so."""
+    """Decode a section from JSON text, as the engine passes it to programs and as users may also set it."""
     try:
         return json.loads(text) if text else None
     except json.JSONDecodeError:
@@ -122,9 +122,9 @@ def section(text: str) -> Any:
 
 
 def encrypted_keys(path: Path) -> frozenset[str]:
-    """The keys that are encrypted in a stack's file; none when there is no such file.
+    """The keys that are encrypted in a stack file; empty if there is no such file.
 
-    Raises `StackFileError` as `read` does: of a file that only the engine takes, it took a part.
+    Raises `StackFileError` like `read`: if only the engine accepts a file, it has ignored a part of it.
     """
     return frozenset(_encrypted((), read(path))) if path.exists() else frozenset()
 

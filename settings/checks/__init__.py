@@ -1,4 +1,4 @@
-"""Every rule that goes beyond the type of a single value, as one table."""
+"""The table of all configuration checks that go beyond the type of a single value."""
 
 from collections.abc import Collection, Sequence
 
@@ -71,8 +71,7 @@ TABLE: tuple[Check, ...] = (
 
 
 def run(context: Context, unsure: Collection[str], table: Sequence[Check] = TABLE) -> list[Problem]:
-    """What the rules find. `unsure` are keys whose value is not known: nothing is said of them, or concluded
-    from them."""
+    """Run the checks. Keys in `unsure` have no known value, so checks neither read nor report them."""
     found: list[Problem] = []
     for check in table:
         if any(covers(key, read) for key in unsure for read in check.reads):

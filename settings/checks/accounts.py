@@ -1,4 +1,4 @@
-"""Rules of the databases, users and grants inside the cluster."""
+"""Checks of the declared databases, users and grants."""
 
 import re
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ _QUOTED = re.compile("“.*[”“]|„.*[“”]|«.*»|».*«|\u2018.*\u2019")
 
 
 def databases(context: Context) -> Iterator[Problem]:
-    """Names, each once, and character sets that there are."""
+    """Require valid, unique database names and known character sets."""
     seen: set[str] = set()
     for index, database in enumerate(context.config.database.databases):
         key, name = f"database.databases[{index}]", database.name
@@ -55,7 +55,7 @@ def _charset(key: str, schema: DatabaseSchema, database: Database) -> Iterator[P
 
 
 def users(context: Context) -> Iterator[Problem]:
-    """Accounts that can be made, each once, and none of the product's own."""
+    """Require valid, unique accounts whose names are not reserved."""
     seen: set[tuple[str, str]] = set()
     flavor = context.config.database.of_flavor
     for index, user in enumerate(context.config.database.users):
@@ -84,7 +84,8 @@ def users(context: Context) -> Iterator[Problem]:
 
 
 def _with_netmask(host: str) -> str:
-    """A network in the only form that MariaDB matches; any other host as it is."""
+    """Rewrite a CIDR network with a netmask, the only form that MariaDB matches. Other hosts are
+    unchanged."""
     try:
         return IPv4Network(host, strict=False).with_netmask if "/" in host else host
     except ValueError:
@@ -92,7 +93,7 @@ def _with_netmask(host: str) -> str:
 
 
 def logins(context: Context) -> Iterator[Problem]:
-    """Ways of logging in that the members offer."""
+    """Reject login options that the flavor or the TLS settings do not support."""
     database = context.config.database
     for index, user in enumerate(database.users):
         key = f"database.users[{index}]"
@@ -108,7 +109,7 @@ def is_taken(name: str, flavor: Flavor) -> bool:
 
 
 def granted(context: Context) -> Iterator[Problem]:
-    """Privileges that there are, on objects on which they can be granted."""
+    """Require known privileges, on objects that they apply to."""
     for index, user in enumerate(context.config.database.users):
         seen: set[str] = set()
         for number, grant in enumerate(user.grants):
@@ -142,7 +143,7 @@ def _privileges(key: str, grant: Grant, flavor: Flavor) -> Iterator[Problem]:
 
 
 def passwords(context: Context) -> Iterator[Problem]:
-    """Passwords that survive a file and a command line of SQL."""
+    """Require passwords that pass unchanged through a file and an SQL statement."""
     database = context.config.database
     given: dict[str, SecretStr | None] = {"database.rootPassword": database.root_password}
     for index, user in enumerate(database.users):

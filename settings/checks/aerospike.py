@@ -1,4 +1,4 @@
-"""Rules of section `aerospike`: nodes, copies of the records, and what fits on the servers."""
+"""Checks of section `aerospike`: nodes, replication factors, memory and disk space."""
 
 import re
 from collections.abc import Iterator
@@ -10,12 +10,12 @@ from settings.model.aerospike import Aerospike
 from settings.problems import Problem, show
 from settings.sizing import SYSTEM_MB
 
-#: What Community Edition allows.
+#: Limits of Community Edition.
 COMMUNITY_NODES = 8
 COMMUNITY_NAMESPACES = 2
-#: What the server takes besides the records that live in memory, in MB.
+#: The server's memory use in MB, without in-memory records.
 SERVER_MB = 256
-#: Oldest server whose configuration file is written the way it is here.
+#: The oldest server that accepts the configuration file that we write.
 OLDEST_SERVER = (7, 0)
 
 _CLUSTER_NAME = re.compile(r"[a-z]([a-z0-9\-]{0,30}[a-z0-9])?")
@@ -23,13 +23,13 @@ _NAMESPACE = re.compile(r"[A-Za-z][A-Za-z0-9_\-]{0,30}")
 
 
 def _section(context: Context) -> Aerospike | None:
-    """The section while it is on."""
+    """The section, or None if Aerospike is disabled."""
     section = context.config.aerospike
     return section if section.enabled else None
 
 
 def images(context: Context) -> Iterator[Problem]:
-    """A server that is new enough where its tag tells."""
+    """Reject an image whose tag names a version that is too old."""
     section = _section(context)
     if section is None:
         return
@@ -44,7 +44,7 @@ def _is_too_old(tag: str) -> bool:
 
 
 def cluster_name(context: Context) -> Iterator[Problem]:
-    """A name from which names of services can be made."""
+    """Require a cluster name that is valid as a prefix of service names."""
     section = _section(context)
     if section is None:
         return
@@ -55,7 +55,7 @@ def cluster_name(context: Context) -> Iterator[Problem]:
 
 
 def replicas(context: Context) -> Iterator[Problem]:
-    """A server for each node, and no more nodes than the edition allows."""
+    """Require a server for each node, and no more nodes than the edition allows."""
     section = _section(context)
     if section is None:
         return
@@ -73,7 +73,7 @@ def _is_community(section: Aerospike) -> bool:
 
 
 def namespaces(context: Context) -> Iterator[Problem]:
-    """Names the server takes, each once, and no more than the edition allows."""
+    """Require valid, unique namespace names, and no more namespaces than the edition allows."""
     section = _section(context)
     if section is None:
         return
@@ -94,7 +94,7 @@ def namespaces(context: Context) -> Iterator[Problem]:
 
 
 def copies(context: Context) -> Iterator[Problem]:
-    """No more copies than nodes; one copy among several nodes is worth a word."""
+    """Reject more copies than nodes, and warn of a single copy on several nodes."""
     section = _section(context)
     if section is None:
         return
@@ -109,7 +109,7 @@ def copies(context: Context) -> Iterator[Problem]:
 
 
 def memory(context: Context) -> Iterator[Problem]:
-    """Records that live in memory fit into the container, or into the server."""
+    """Require in-memory namespaces to fit into the container's limit, or else into the server."""
     section = _section(context)
     if section is None:
         return
@@ -124,14 +124,14 @@ def memory(context: Context) -> Iterator[Problem]:
 
 
 def disk(context: Context) -> Iterator[Problem]:
-    """Files of records fit on the disk that carries the volumes."""
+    """Require the namespaces' files to fit on the disk that holds the volumes."""
     section = _section(context)
     if section is None or context.config.servers.existing:
         return
     wanted = sum(one.size_mb for one in section.effective_namespaces if one.storage == "device")
     carrying = context.config.servers.expanded[: section.replicas]
     for server in carrying:
-        # With host.dataDisk.filesystem none Docker lies on the first disk, else on the second.
+        # With host.dataDisk.filesystem none, Docker's data is on the first disk, otherwise on the second.
         first = context.config.host.data_disk.filesystem == "none" or len(server.disks_gb) < 2
         room = server.disks_gb[0 if first else 1] * 1024
         if wanted > room:

@@ -1,4 +1,4 @@
-"""Rules of section `backup`."""
+"""Checks of section `backup`."""
 
 import re
 from collections.abc import Iterator
@@ -14,25 +14,24 @@ from settings.problems import Problem, show
 
 #: The oldest server that backups are supported on.
 OLDEST = (10, 9, 0)
-#: Options of the user's with which a restore by the log would lack something, or end.
+#: Server options that would make a restore from the binary log incomplete or impossible.
 _UNFIT = {
     "binlog_do_db": "lacks all other databases, and a restore would",
     "binlog_ignore_db": "lacks a database, and a restore would",
     "encrypt_binlog": "cannot be replayed from a backup",
 }
 _OFF = ("0", "off", "false")
-#: What an S3 storage has to be told.
-_OF_S3 = ("endpoint", "bucket", "access_key", "secret_key")
+_S3_REQUIRED = ("endpoint", "bucket", "access_key", "secret_key")
 
 
 def _section(context: Context) -> Backup | None:
-    """The section while it is on."""
+    """The section, or None if backups are disabled."""
     section = context.config.backup
     return section if section.enabled else None
 
 
 def schedules(context: Context) -> Iterator[Problem]:
-    """Times that cron would know."""
+    """Require valid cron schedules."""
     section = context.config.backup
     for key, given in {"schedule": section.schedule, "verify": section.verify}.items():
         try:
@@ -42,7 +41,7 @@ def schedules(context: Context) -> Iterator[Problem]:
 
 
 def members(context: Context) -> Iterator[Problem]:
-    """Members whose data lies in a volume of their own, and is MariaDB's."""
+    """Require a recent MariaDB in mode `ordered`, where each member has its own volume."""
     database = context.config.database
     if _section(context) and database.mode != "ordered":
         yield Problem(key="backup.enabled", text="needs database.mode ordered")
@@ -54,7 +53,7 @@ def members(context: Context) -> Iterator[Problem]:
 
 
 def log(context: Context) -> Iterator[Problem]:
-    """A binary log that has everything, in a form that can be replayed elsewhere."""
+    """Require a complete binary log that can be replayed on another server."""
     if not _section(context):
         return
     for option in my_cnf.read(context.config.database.my_cnf)[0]:
@@ -67,7 +66,7 @@ def log(context: Context) -> Iterator[Problem]:
 
 
 def own_store(context: Context) -> Iterator[Problem]:
-    """A place for the repository; a directory preferably not on a member's server."""
+    """Validate a `directory` repository, and warn if it shares a server with a member."""
     section = _section(context)
     if section is None:
         return
@@ -81,13 +80,13 @@ def own_store(context: Context) -> Iterator[Problem]:
 
 
 def own_bucket(context: Context) -> Iterator[Problem]:
-    """All that it takes to reach an S3 storage."""
+    """Require all settings of an S3 repository."""
     if (section := _section(context)) and section.to.kind == "s3":
         yield from _bucket(section.to, "backup.to")
 
 
 def source(context: Context) -> Iterator[Problem]:
-    """Another repository than the one that this stack writes to and prunes, with its password."""
+    """Require `restoreFrom` to have a password, and not to overlap the repository that this stack prunes."""
     section, key = _section(context), "backup.restoreFrom"
     if section is None or (store := section.restore_from) is None:
         return
@@ -102,7 +101,7 @@ def source(context: Context) -> Iterator[Problem]:
 
 
 def _place(context: Context, store: BackupStore) -> list[str]:
-    """The parts of its path, from the host on."""
+    """The repository's location as a list: kind, host and path components."""
     if store.kind == "directory":
         path = f"{store.server or context.config.servers.names[0]}/{store.path}"
     else:
@@ -113,7 +112,7 @@ def _place(context: Context, store: BackupStore) -> list[str]:
 
 
 def _directory(context: Context, store: BackupStore, key: str) -> Iterator[Problem]:
-    """A server of the stack, and a path of its own on it."""
+    """Require a server of this stack and a dedicated absolute path."""
     names = context.config.servers.names
     server, path = store.server or names[0], store.path
     if server not in names:
@@ -125,7 +124,7 @@ def _directory(context: Context, store: BackupStore, key: str) -> Iterator[Probl
 
 
 def _bucket(store: BackupStore, key: str) -> Iterator[Problem]:
-    for name, value in store.model_dump(include=set(_OF_S3), by_alias=True).items():
+    for name, value in store.model_dump(include=set(_S3_REQUIRED), by_alias=True).items():
         if not value:
             yield Problem(key=f"{key}.{name}", text="is missing: kind s3 needs it")
     endpoint = store.endpoint or "https://x"

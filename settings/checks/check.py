@@ -1,4 +1,4 @@
-"""What a check is: a small pure function over a configuration of the right shape."""
+"""The types of a configuration check: a small pure function over a configuration whose types are valid."""
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -14,7 +14,7 @@ from settings.problems import Problem
 
 @dataclass(frozen=True, kw_only=True)
 class Context:
-    """What a check may look at."""
+    """The input of a check."""
 
     config: StackConfig
     stack: str
@@ -23,9 +23,9 @@ class Context:
     secret_keys: Collection[str] | None = None
     #: The images that the stack runs, by their keys; None when that is not known.
     running: Mapping[str, str] | None = None
-    #: What the members run of TLS; None for a new stack, and when that is not known.
+    #: The members' deployed TLS modes; None for a new stack, or if unknown.
     running_tls: MemberTls | None = None
-    #: Whether `database.datacenterAware` is off only because the members run so.
+    #: Whether `database.datacenterAware` is off only because the members were deployed without it.
     kept_unaware: bool = False
     #: `servers.existing` in the order of the file, which the keys of problems refer to.
     listed: Sequence[ExistingServer] = ()
@@ -38,10 +38,9 @@ class Context:
 
 @dataclass(frozen=True, kw_only=True)
 class Check:
-    """One rule of the configuration.
+    """One check of the configuration.
 
-    `reads` are the keys that have to be right for the rule to mean anything: it is left out while one of them
-    has a problem of its own.
+    `reads` lists the keys that it depends on. The check is skipped while one of them has a problem.
     """
 
     reads: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""Rules of section `cloud`, and that no secret lies open in the stack's file."""
+"""Checks of section `cloud`, and of plaintext secrets in the stack file."""
 
 import os
 import re
@@ -14,12 +14,12 @@ from settings.checks.existing import for_ordered_servers
 from settings.model.cloud import LOOPBACK_HOSTS
 from settings.problems import Problem, covers, show
 
-#: The forms of a private key that are not OpenSSH's own.
+#: Private key formats other than OpenSSH's.
 _OTHER_FORM = re.compile(rb"\s*-----BEGIN (?!OPENSSH )([A-Z]+ )?PRIVATE KEY-----")
 
 
 def endpoint(context: Context) -> Iterator[Problem]:
-    """The endpoint is a URL of the XML-RPC API, encrypted on any network."""
+    """Require a URL of the XML-RPC API, with HTTPS unless it is on loopback."""
     given = context.config.cloud.endpoint
     if not given:
         return
@@ -50,20 +50,20 @@ def _split(url: str) -> SplitResult | None:
 
 
 def is_loopback(url: str) -> bool:
-    """Whether a URL points to this machine, where a stand-in cloud runs."""
+    """Whether a URL points to this machine, as the sandbox's does."""
     parts = _split(url)
     return parts is not None and parts.hostname in LOOPBACK_HOSTS
 
 
 def username(context: Context) -> Iterator[Problem]:
-    """The user name is one word."""
+    """Reject whitespace and control characters in the user name."""
     given = context.config.cloud.username
     if any(character.isspace() or not character.isprintable() for character in given):
         yield Problem(key="cloud.username", value=show(given), text="must not contain spaces")
 
 
 def api_key(context: Context) -> Iterator[Problem]:
-    """The key is one word: it goes into a request as it is."""
+    """Reject whitespace and control characters in the API key, which is sent verbatim."""
     given = context.config.cloud.api_key.get_secret_value()
     if any(character.isspace() or not character.isprintable() for character in given):
         yield Problem(
@@ -72,7 +72,7 @@ def api_key(context: Context) -> Iterator[Problem]:
 
 
 def open_secrets(context: Context) -> Iterator[Problem]:
-    """Secrets are encrypted in the stack's file, except against a stand-in cloud on this machine."""
+    """Require secrets to be encrypted in the stack file, except with the sandbox."""
     config = context.config
     if context.secret_keys is None or is_loopback(config.cloud.endpoint):
         return
@@ -93,14 +93,14 @@ def open_secrets(context: Context) -> Iterator[Problem]:
 
 
 def ssh_address(context: Context) -> Iterator[Problem]:
-    """A server without a public interface is reached over its private one."""
+    """Require SSH over the private network if the servers have no public interface."""
     if context.config.servers.private_only and context.config.cloud.ssh_over == "public":
         text = "must be private, since servers.privateOnly leaves the servers no public address"
         yield Problem(key="cloud.sshOver", value=show("public"), text=text)
 
 
 def ssh_key_file(context: Context) -> Iterator[Problem]:
-    """A key file that is there holds a private key that opens without a question."""
+    """If the key file exists, require an OpenSSH private key without a passphrase."""
     given = context.config.cloud.key_file_of(context.stack, context.root)
     path = context.root / given
     if not given.strip() or path.is_dir():

@@ -1,4 +1,4 @@
-"""Rules of section `consul`."""
+"""Checks of section `consul`."""
 
 import re
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ _DOMAIN = re.compile(r"[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-
 
 
 def server_count(context: Context) -> Iterator[Problem]:
-    """A server for each Consul server."""
+    """Require a machine for each Consul server."""
     consul, count = context.config.consul, context.config.servers.count
     if consul.enabled and consul.servers > count:
         text = f"needs {consul.servers} servers, and servers.count is {count}"
@@ -24,7 +24,7 @@ def server_count(context: Context) -> Iterator[Problem]:
 
 
 def naming(context: Context) -> Iterator[Problem]:
-    """Names that Consul takes, in a domain that nobody else has."""
+    """Require a datacenter name and a domain that Consul accepts."""
     consul = context.config.consul
     if not _DATACENTER.fullmatch(consul.datacenter):
         text = "may hold letters a-z, digits and dashes inside, 63 at most"
@@ -35,7 +35,7 @@ def naming(context: Context) -> Iterator[Problem]:
 
 
 def domain_of_its_own(context: Context) -> Iterator[Problem]:
-    """Consul answers for its whole domain: names of others in it would be gone."""
+    """Reject a domain that contains the servers' names, since Consul answers for its whole domain."""
     consul, servers = context.config.consul, context.config.servers
     if consul.enabled and f".{servers.domain}".endswith(f".{consul.domain}"):
         text = f"would hide the servers' own names ({servers.domain}); choose another domain, such as consul"
@@ -43,7 +43,7 @@ def domain_of_its_own(context: Context) -> Iterator[Problem]:
 
 
 def recursors(context: Context) -> Iterator[Problem]:
-    """DNS servers by address."""
+    """Require IP addresses for the upstream DNS servers."""
     for index, address in enumerate(context.config.consul.recursors):
         if not names.is_address(address):
             text = "must be an IP address"
@@ -66,7 +66,7 @@ def default_recursors(context: Context) -> Iterator[Problem]:
 
 
 def resolver(context: Context) -> Iterator[Problem]:
-    """A server's resolver asks at port 53 and nowhere else."""
+    """Require port 53 if the servers resolve through Consul, since resolv.conf cannot name a port."""
     consul = context.config.consul
     if consul.resolver and consul.ports.dns != DNS_PORT:
         text = f"must be {DNS_PORT} for the servers' own resolver, or set consul.resolver to false"
@@ -74,7 +74,7 @@ def resolver(context: Context) -> Iterator[Problem]:
 
 
 def health_answers(context: Context) -> Iterator[Problem]:
-    """Consul's agent asks one port of its server how the member there is: that is one member for each."""
+    """Allow only one member per server, since the Consul agent checks health on one fixed port."""
     config = context.config
     if not config.consul.enabled:
         return

@@ -1,4 +1,4 @@
-"""Rules of section `database`: the cluster and its option file."""
+"""Checks of section `database`: the cluster and its option file."""
 
 import re
 from collections.abc import Iterator
@@ -11,17 +11,17 @@ from settings.flavors import FLAVORS
 from settings.model import member_names, member_services
 from settings.problems import Problem, show
 
-#: Flavors whose image could not be had where the tests run (docs/how-to/percona.md).
+#: Flavors whose real image was not available to the tests (docs/how-to/percona.md).
 NOT_RUN = frozenset({"percona-xtradb-cluster"})
 
-#: The makers' images on Red Hat's UBI: they start as `mysql`, and a member's first process has to be root's.
+#: The upstream images on Red Hat's UBI start as `mysql`, but a member's first process must run as root.
 _ON_UBI = re.compile(r"(docker\.io/)?(library/)?mariadb:[\w.\-]+-ubi\d*(@.*)?")
 
 _CLUSTER_NAME = re.compile(r"[a-z]([a-z0-9\-]{0,30}[a-z0-9])?")
 
 
 def not_run(context: Context) -> Iterator[Problem]:
-    """Nobody shall learn afterwards that a flavor was never tried."""
+    """Warn of a flavor that was never tested with its real image."""
     database = context.config.database
     if database.flavor in NOT_RUN:
         text = "has never been tested with its real image: try it before you rely on it"
@@ -29,7 +29,7 @@ def not_run(context: Context) -> Iterator[Problem]:
 
 
 def sst_method(context: Context) -> Iterator[Problem]:
-    """Each flavor has one way to copy a donor that goes on answering."""
+    """Require the flavor's only SST method that does not block the donor."""
     database = context.config.database
     if database.sst_method is not None and database.sst_method != database.of_flavor.sst_method:
         text = f"must be {database.of_flavor.sst_method} with database.flavor {database.flavor}"
@@ -37,7 +37,7 @@ def sst_method(context: Context) -> Iterator[Problem]:
 
 
 def image(context: Context) -> Iterator[Problem]:
-    """An image reference, of this flavor and of a version that fits, where its name tells."""
+    """Require a valid image reference and, as far as its name shows, the right flavor and version."""
     flavor, given = context.config.database.of_flavor, context.config.database.effective_image
     match = IMAGE.fullmatch(given)
     if match is None:
@@ -49,15 +49,15 @@ def image(context: Context) -> Iterator[Problem]:
             text = f"is {other.title}: set database.flavor to {name}, or name an image of {flavor.title}"
             yield Problem(key="database.image", value=show(given), text=text)
             return
-    said = re.match(r"(\d+)\.(\d+)", match["tag"] or "")
-    version = (int(said[1]), int(said[2])) if said else flavor.oldest
+    tagged = re.match(r"(\d+)\.(\d+)", match["tag"] or "")
+    version = (int(tagged[1]), int(tagged[2])) if tagged else flavor.oldest
     is_too_new = flavor.newest is not None and version > flavor.newest
     if match["repository"].endswith(flavor.repository) and (version < flavor.oldest or is_too_new):
         yield Problem(key="database.image", value=show(given), text=f"must be {flavor.versions}")
     release = images.version(given, flavor.repository)
     if release in flavor.without_galera:
-        line = f"{release[0]}.{release[1]}"
-        text = f"does not include Galera, so its members could not form a cluster; use a newer {line} image"
+        series = f"{release[0]}.{release[1]}"
+        text = f"does not include Galera, so its members could not form a cluster; use a newer {series} image"
         yield Problem(key="database.image", value=show(given), text=text)
     if _ON_UBI.fullmatch(given):
         text = "does not start as root, which a member must: use the image without -ubi"
@@ -67,7 +67,7 @@ def image(context: Context) -> Iterator[Problem]:
 
 
 def members(context: Context) -> Iterator[Problem]:
-    """No more members than servers."""
+    """Reject more members than servers."""
     chosen = context.config.database.members
     count = context.config.servers.count
     if chosen is not None and chosen > count:
@@ -76,7 +76,7 @@ def members(context: Context) -> Iterator[Problem]:
 
 
 def even(context: Context) -> Iterator[Problem]:
-    """An even number of members, whichever services they are in, is worth a word."""
+    """Warn of an even total number of members, including groups."""
     config = context.config
     (_, _, first), *groups = member_services(config)
     total = len(first) + sum(len(servers) for _, _, servers in groups)
@@ -92,7 +92,7 @@ def even(context: Context) -> Iterator[Problem]:
 
 
 def cluster_name(context: Context) -> Iterator[Problem]:
-    """A name from which names of services can be made; Galera takes 32 bytes."""
+    """Require a name that is valid as a prefix of service names, within Galera's limit of 32 bytes."""
     given = context.config.database.cluster_name
     if not _CLUSTER_NAME.fullmatch(given):
         text = "must begin with a letter and hold a-z, 0-9 and dashes inside, 32 at most"
@@ -100,7 +100,7 @@ def cluster_name(context: Context) -> Iterator[Problem]:
 
 
 def option_file(context: Context) -> Iterator[Problem]:
-    """An option file that the server can read and that leaves alone what is not the user's."""
+    """Require an option file that the server can parse, without options that galera-swarm sets."""
     database = context.config.database
     flavor, tls = database.of_flavor, database.tls
     owned = {
@@ -116,14 +116,14 @@ def option_file(context: Context) -> Iterator[Problem]:
 
 
 def audit_log(context: Context) -> Iterator[Problem]:
-    """The plugin is MariaDB's."""
+    """Require MariaDB, since the audit plugin is specific to it."""
     database = context.config.database
     if database.audit_log and database.flavor != "mariadb":
         yield Problem(key="database.auditLog", text="needs database.flavor mariadb")
 
 
 def absent(context: Context) -> Iterator[Problem]:
-    """Absent members are members, each named once, and somebody is left."""
+    """Require `database.absent` to name members, each once, and to leave at least one."""
     names = member_names(context.config)
     given = context.config.database.absent
     for index, name in enumerate(given):

@@ -10,7 +10,7 @@ from settings.problems import Problem
 
 
 def one_datacenter(context: Context) -> Iterator[Problem]:
-    """No datacenter holds half of a quorum or more."""
+    """Warn if one datacenter holds half or more of the votes in any quorum."""
     servers = context.config.servers
     place = {server.name: server.datacenter for server in servers.expanded}
     count = len(set(place.values()))
@@ -36,7 +36,7 @@ def one_datacenter(context: Context) -> Iterator[Problem]:
 
 
 def unaware(context: Context) -> Iterator[Problem]:
-    """A running stack is not adapted to several datacenters unasked, so it is told how."""
+    """Explain how to enable `datacenterAware`, which is never turned on automatically for a running stack."""
     if context.kept_unaware and len(of_members(context.config)) > 1:
         text = (
             "the members are in several datacenters, but keep the timeouts and routing of a single one. Set"

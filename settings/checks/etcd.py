@@ -1,4 +1,4 @@
-"""Rules of section `etcd`."""
+"""Checks of section `etcd`."""
 
 import re
 from collections.abc import Iterator
@@ -7,14 +7,14 @@ from settings import release_series
 from settings.checks.check import Check, Context
 from settings.problems import Problem, show
 
-#: The line whose configuration file, learners and commands the program relies on.
+#: The oldest release series with the configuration file, learners and commands that the program uses.
 OLDEST = (3, 6)
 
 _TAG = re.compile(r":v?(\d+)\.(\d+)[^/]*$")
 
 
 def members(context: Context) -> Iterator[Problem]:
-    """An odd number, and a server for each."""
+    """Require an odd number of members, and a server for each."""
     etcd = context.config.etcd
     count = context.config.servers.count
     if etcd.members % 2 == 0:
@@ -26,7 +26,7 @@ def members(context: Context) -> Iterator[Problem]:
 
 
 def image(context: Context) -> Iterator[Problem]:
-    """An image that is new enough where its tag tells."""
+    """Reject an image whose tag names a version that is too old."""
     given = context.config.etcd.image
     version = _TAG.search(given)
     if version and (int(version[1]), int(version[2])) < OLDEST:
@@ -34,7 +34,7 @@ def image(context: Context) -> Iterator[Problem]:
 
 
 def step(context: Context) -> Iterator[Problem]:
-    """Members of both lines meet, so what runs has to be ready for it (etcd.io/docs: "Upgrade etcd")."""
+    """Reject an upgrade that skips a required release (etcd.io/docs: "Upgrade etcd")."""
     etcd, runs = context.config.etcd, (context.running or {}).get("etcd.image")
     given = etcd.image
     way = release_series.way(runs, given) if runs and etcd.enabled else []

@@ -1,4 +1,4 @@
-"""Rules of `servers.existing`: what can be told without contacting the servers."""
+"""Checks of `servers.existing` that need no connection to the servers."""
 
 import re
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ _DEVICE = re.compile(r"/dev/[A-Za-z0-9][A-Za-z0-9/_.:-]*")
 
 
 def for_ordered_servers(*checks: Check) -> tuple[Check, ...]:
-    """These rules, skipped in a stack of existing servers."""
+    """Wrap checks so that they are skipped in a stack of existing servers."""
 
     def unless_listed(check: Check) -> Check:
         return replace(check, find=lambda context: () if context.listed else check.find(context))
@@ -30,7 +30,7 @@ def for_ordered_servers(*checks: Check) -> tuple[Check, ...]:
 
 
 def entries(context: Context) -> Iterator[Problem]:
-    """Each key of each server has its form."""
+    """Check the syntax of each server's keys."""
     for index, server in enumerate(context.listed):
         given = server.model_dump(by_alias=True)
         for key, text in _faults(server, context.root):
@@ -76,7 +76,7 @@ def _is_unicast(text: str) -> bool:
 
 
 def repeated(context: Context) -> Iterator[Problem]:
-    """No name or address twice. One machine under two addresses is found by the preflight."""
+    """Reject duplicate names and addresses. The preflight detects one machine under two addresses."""
     first: dict[tuple[object, ...], int] = {}
     for index, one in enumerate(context.listed):
         for key, value, rest in (
@@ -115,7 +115,7 @@ def unused_keys(context: Context) -> Iterator[Problem]:
 
 
 def positions(context: Context) -> Iterator[Problem]:
-    """A removal moves no data of the services that are still placed by their position among the servers."""
+    """Reject a removal that would move the data of services that are placed by their server's position."""
     if not context.listed or not all(one.name for one in context.listed):
         return
     config = context.config

@@ -1,4 +1,4 @@
-"""Rules of mode `homogeneous`: what its members need, and the groups that they may be in."""
+"""Checks of mode `homogeneous` and its member groups."""
 
 import re
 from collections.abc import Iterator
@@ -7,14 +7,14 @@ from settings.checks.check import Check, Context
 from settings.model import member_count, member_names
 from settings.problems import Problem, show
 
-#: Names of members may be as long as those of hosts.
+#: The same limit as for host names.
 MOST_MEMBER_NAME = 63
 
 _GROUP_NAME = re.compile(r"[a-z]([a-z0-9\-]{0,14}[a-z0-9])?")
 
 
 def homogeneous(context: Context) -> Iterator[Problem]:
-    """Equal members find each other through etcd; one that stands alone has nobody to find."""
+    """Require etcd for discovery unless there is only one member, and reject this mode's keys in others."""
     database = context.config.database
     if database.mode != "homogeneous":
         for key, value, plain in (
@@ -36,7 +36,7 @@ def homogeneous(context: Context) -> Iterator[Problem]:
 
 
 def groups(context: Context) -> Iterator[Problem]:
-    """Each group is a service of its own, on servers that there are."""
+    """Require unique group names, since each group is a service, and servers of this stack."""
     database = context.config.database
     servers = {server.name for server in context.config.servers.expanded}
     names: set[str] = set()

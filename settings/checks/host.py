@@ -1,4 +1,4 @@
-"""Rules of section `host`."""
+"""Checks of section `host`."""
 
 import re
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ OWN_LABELS = frozenset({"dc", "instance_type"})
 
 
 def data_disk(context: Context) -> Iterator[Problem]:
-    """A device by path, and a disk to put there."""
+    """Require `auto` or a device path."""
     disk = context.config.host.data_disk
     if disk.device != "auto" and not _DEVICE.fullmatch(disk.device):
         text = "must be auto or the path of a device, such as /dev/xvdc"
@@ -28,7 +28,7 @@ def data_disk(context: Context) -> Iterator[Problem]:
 
 
 def btrfs(context: Context) -> Iterator[Problem]:
-    """A filesystem that the ordered systems can mount. A script of the user's may bring another kernel."""
+    """Reject btrfs on a system without it, but only warn if a script of the user's may install a kernel."""
     filesystem = context.config.host.data_disk.filesystem
     lacking = [server for server in context.config.servers.expanded if not has_btrfs(server.os)]
     if filesystem not in ("btrfs", "lvm-btrfs") or not lacking:
@@ -48,17 +48,17 @@ def btrfs(context: Context) -> Iterator[Problem]:
 
 
 def second_disk(context: Context) -> Iterator[Problem]:
-    """Docker's own disk needs a second disk in the order."""
+    """Require a second disk in the order, unless Docker's data stays on the system disk."""
     servers = context.config.servers
     if context.config.host.data_disk.filesystem == "none":
         return
-    told: set[str] = set()
+    reported: set[str] = set()
     for server in servers.expanded:
         own = servers.overrides.get(server.name)
         above = ("servers", "overrides", server.name) if own and own.disks else ("servers",)
         key = join((*above, "disks"))
-        if len(server.disks_gb) < 2 and key not in told:
-            told.add(key)
+        if len(server.disks_gb) < 2 and key not in reported:
+            reported.add(key)
             text = (
                 f"leaves {server.name} no disk for Docker's data; add one, such as [25, 25], "
                 "or set host.dataDisk.filesystem to none"
@@ -67,7 +67,7 @@ def second_disk(context: Context) -> Iterator[Problem]:
 
 
 def addresses(context: Context) -> Iterator[Problem]:
-    """DNS servers by address, search domains and time servers by name."""
+    """Check the syntax of DNS servers, search domains and NTP servers."""
     host = context.config.host
     for index, server in enumerate(host.dns):
         if not names.is_address(server):
@@ -86,7 +86,7 @@ def addresses(context: Context) -> Iterator[Problem]:
 
 
 def registry_mirrors(context: Context) -> Iterator[Problem]:
-    """Mirrors as Docker takes them: scheme, host and port."""
+    """Require mirror URLs with only scheme, host and port, as Docker does."""
     for index, mirror in enumerate(context.config.host.registry_mirrors):
         if not _is_mirror(mirror):
             text = "must be a URL of scheme, host and port only, such as https://mirror.example.com"
@@ -106,7 +106,7 @@ def _is_mirror(mirror: str) -> bool:
 
 
 def registry_auth(context: Context) -> Iterator[Problem]:
-    """One account for each registry, which is named as in an image reference."""
+    """Allow one account per registry, whose name is written as in an image reference."""
     seen = set()
     for index, account in enumerate(context.config.host.registry_auth):
         key, registry = f"host.registryAuth[{index}]", account.registry
@@ -121,7 +121,7 @@ def registry_auth(context: Context) -> Iterator[Problem]:
 
 
 def log_size(context: Context) -> Iterator[Problem]:
-    """A size in Docker's form."""
+    """Require a size in Docker's syntax."""
     size = context.config.host.log_max_size
     if not _SIZE.fullmatch(size):
         text = "must be a number and k, m or g, such as 10m"
@@ -129,7 +129,7 @@ def log_size(context: Context) -> Iterator[Problem]:
 
 
 def labels(context: Context) -> Iterator[Problem]:
-    """Engine labels that Docker takes and that are not set already."""
+    """Require valid engine labels that galera-swarm does not set itself."""
     for name, value in context.config.host.labels.items():
         key = join(("host", "labels", name))
         if name in OWN_LABELS:
@@ -142,7 +142,7 @@ def labels(context: Context) -> Iterator[Problem]:
 
 
 def firewall(context: Context) -> Iterator[Problem]:
-    """Without the firewall the database stands open to the public network."""
+    """Warn that the database is open to the public network without the firewall."""
     config = context.config
     if not config.host.firewall and not config.servers.private_only:
         text = (
@@ -153,7 +153,7 @@ def firewall(context: Context) -> Iterator[Problem]:
 
 
 def trusted_subnets(context: Context) -> Iterator[Problem]:
-    """Networks by CIDR, and a firewall that lets them in."""
+    """Require CIDR networks, and the firewall that enforces them."""
     host = context.config.host
     for index, subnet in enumerate(host.trusted_subnets):
         if names.ipv4_network(subnet) is None:

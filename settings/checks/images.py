@@ -1,4 +1,4 @@
-"""References of images: each can be read, and names one version."""
+"""Checks of image references: each must parse, and should name one version."""
 
 import re
 from collections.abc import Iterator
@@ -15,18 +15,19 @@ IMAGE = re.compile(
 
 
 def version(image: str, repository: str) -> tuple[int, int, int] | None:
-    """The version that the tag of an image names, the newest of its line where it names no more; None where
-    nothing is said, or the image is not one of this repository.
+    """The version in an image's tag. A tag without a patch number means the newest release of its series.
+
+    None if the tag has no version, or the image is from another repository.
     """
     match = IMAGE.fullmatch(image)
     if match is None or match["repository"].split("/")[-1] != repository:
         return None
-    said = re.match(r"(\d+)\.(\d+)(?:\.(\d+))?(?!\d)", match["tag"] or "")
-    return (int(said[1]), int(said[2]), int(said[3] or NEWEST[0])) if said else None
+    tagged = re.match(r"(\d+)\.(\d+)(?:\.(\d+))?(?!\d)", match["tag"] or "")
+    return (int(tagged[1]), int(tagged[2]), int(tagged[3] or NEWEST[0])) if tagged else None
 
 
 def reference(key: str, given: str, example: str) -> Iterator[Problem]:
-    """What is wrong with one reference."""
+    """Check one image reference."""
     match = IMAGE.fullmatch(given)
     if match is None:
         yield Problem(key=key, value=show(given), text=f"must be an image reference, such as {example}")
@@ -35,13 +36,13 @@ def reference(key: str, given: str, example: str) -> Iterator[Problem]:
 
 
 def untagged(key: str, given: str, who: str) -> Problem:
-    """A word about a reference that may mean another image tomorrow."""
+    """The warning for a reference without a tag or digest."""
     text = f"has no tag: {who} started at different times may run different versions"
     return Problem(key=key, value=show(given), text=text, severity="warning")
 
 
 def _of(name: str) -> Check:
-    """The rule for the images of one service; the database looks at its own more closely."""
+    """The check for one service's images. The database's image has its own, in `database.py`."""
 
     def find(context: Context) -> Iterator[Problem]:
         service = context.config.services[name]

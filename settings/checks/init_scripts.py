@@ -1,4 +1,4 @@
-"""Rules of the init scripts: whether the members can run them, and which databases they are for."""
+"""Checks of the init scripts: whether the members can run them, and which databases they are for."""
 
 import re
 import zlib
@@ -13,23 +13,23 @@ from settings.model.database import Database
 from settings.problems import Problem, show
 from settings.sql_script import ZSTANDARD, CreatedDatabase, created_databases, head, names_no_database
 
-#: What the stock image runs; letter case does not matter here.
+#: The file types that the official image runs; matched case-insensitively here.
 SUFFIXES = (".sql", ".sql.gz", ".sql.xz", ".sql.zst", ".sh")
-#: All scripts together, in bytes. They go to the first member's server over SSH, and are imported there while
+#: Limit for all scripts together. They are copied to the first member's server over SSH, and imported while
 #: `up` waits.
 MOST_BYTES = 1024 * 1024 * 1024
 
 _KEY = "database.initScripts"
 _UTF16 = (b"\xff\xfe", b"\xfe\xff")
 _ARCHIVE = b"PK\x03\x04"
-_COMPLAINT = re.compile(rb"(?:mysqldump|mariadb-dump): ")
+_DUMP_WARNING = re.compile(rb"(?:mysqldump|mariadb-dump): ")
 _HEADER = re.compile(r"-- (?P<kind>MySQL|MariaDB) dump ")
 _OF_ALL = re.compile(r"^-- Host: .*\bDatabase:\s*(?:\(all\))?\s*$", re.MULTILINE)
 _LAST_LINE = b"-- Dump completed"
 
 
 def scripts(context: Context) -> Iterator[Problem]:
-    """A directory of scripts that can all be run."""
+    """Require a directory that holds only runnable scripts."""
     given = context.config.database.init_scripts
     if given is None:
         return
@@ -60,7 +60,7 @@ def scripts(context: Context) -> Iterator[Problem]:
 
 
 def dumps(context: Context) -> Iterator[Problem]:
-    """Each script finds the database that it is for, and nobody is surprised by what it brings."""
+    """Check that each SQL script has a target database, is complete, and fits the declared databases."""
     database = context.config.database
     if database.init_scripts is None or not (context.root / database.init_scripts).is_dir():
         return
@@ -107,7 +107,7 @@ def _fault_of_text(beginning: bytes) -> str | None:
         )
     if beginning.startswith(_ARCHIVE):
         return "is a zip archive: unpack it, or compress it with gzip"
-    if _COMPLAINT.match(beginning):
+    if _DUMP_WARNING.match(beginning):
         return (
             "begins with a message of the program that made the dump, which 2>&1 put there: remove that line"
         )
@@ -128,14 +128,14 @@ def _dump(path: Path, text: str, database: Database) -> Iterator[Problem]:
         fault = 'looks like a dump but lacks the last line "-- Dump completed": it may be truncated'
         yield Problem(key=_KEY, value=value, text=fault, severity="warning")
     if names_no_database(text) and not _client_chooses(database.my_cnf):
-        yield from _homeless(value, [one.name for one in database.databases])
+        yield from _without_database(value, [one.name for one in database.databases])
     if database.databases:
         for created in created_databases(path):
-            yield from _disagreement(value, created, database)
+            yield from _charset_mismatch(value, created, database)
 
 
 def _is_cut_off(path: Path) -> bool:
-    """Whether the end of an unpacked dump is missing. Those who leave comments out leave out both ends."""
+    """Whether an uncompressed dump lacks its last line. A dump without comments lacks the header too."""
     with path.open("rb") as file:
         if file.read(2) == b"\x1f\x8b" or path.name.lower().endswith((".gz", ".xz")):
             return False
@@ -143,8 +143,8 @@ def _is_cut_off(path: Path) -> bool:
         return _LAST_LINE not in file.read()
 
 
-def _homeless(value: str, declared: list[str]) -> Iterator[Problem]:
-    """Tables without a database go into the declared one, if it is the only one."""
+def _without_database(value: str, declared: list[str]) -> Iterator[Problem]:
+    """Tables without a database need exactly one declared database, which they go into."""
     if len(declared) == 1:
         return
     if declared:
@@ -161,20 +161,20 @@ def _homeless(value: str, declared: list[str]) -> Iterator[Problem]:
 
 
 def _client_chooses(text: str) -> bool:
-    """Whether the user's option file gives the client a database, which counts for the init scripts, too."""
+    """Whether the option file sets the client's default database, which init scripts use too."""
     options, _ = my_cnf.read(text)
     return any(one.name == "database" and one.group in {"client", "mysql"} for one in options)
 
 
-def _disagreement(value: str, created: CreatedDatabase, database: Database) -> Iterator[Problem]:
-    """The declared character set wins. Nobody shall find that out by the first join that mixes two."""
+def _charset_mismatch(value: str, created: CreatedDatabase, database: Database) -> Iterator[Problem]:
+    """Warn if a dump's character set differs from the declared one, since joins of the two can fail."""
     charset = "utf8mb3" if created.charset == "utf8" else created.charset
-    collation = _as_here(re.sub(r"^utf8_", "utf8mb3_", created.collation), database)
+    collation = _in_cluster(re.sub(r"^utf8_", "utf8mb3_", created.collation), database)
     for index, declared in enumerate(database.databases):
         ours = declared.effective_collation(database.flavor)
         if declared.name.lower() != created.name.lower():
             continue
-        if charset in ("", declared.charset) and collation in ("", _as_here(ours, database)):
+        if charset in ("", declared.charset) and collation in ("", _in_cluster(ours, database)):
             continue
         text = (
             f"creates the database {declared.name} with {collation or charset}, but"
@@ -184,8 +184,8 @@ def _disagreement(value: str, created: CreatedDatabase, database: Database) -> I
         yield Problem(key=_KEY, value=value, text=text, severity="warning")
 
 
-def _as_here(collation: str, database: Database) -> str:
-    """A collation by the name that it has in the cluster (adapt_dump in services/galera/flavor.sh)."""
+def _in_cluster(collation: str, database: Database) -> str:
+    """The name that a collation has in the cluster (`adapt_dump` in services/galera/flavor.sh)."""
     if database.flavor != "mariadb":
         return collation
     version = images.version(database.effective_image, database.of_flavor.repository)

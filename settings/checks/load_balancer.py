@@ -1,4 +1,4 @@
-"""Rules of section `loadBalancer`."""
+"""Checks of section `loadBalancer`."""
 
 import re
 from collections.abc import Iterator
@@ -9,7 +9,7 @@ from settings.checks.check import Check, Context
 from settings.model import StackConfig
 from settings.problems import Problem, show
 
-#: Oldest HAProxy that knows everything its configuration uses.
+#: The oldest HAProxy that supports all directives of our configuration.
 OLDEST_HAPROXY = (2, 6)
 
 _IMAGE = re.compile(r"(?:[^\s@]*/)?haproxy:(?P<tag>[\w.-]+)(?:@\S+)?")
@@ -17,7 +17,7 @@ _VERSION = re.compile(r"(\d+)\.(\d+)")
 
 
 def image(context: Context) -> Iterator[Problem]:
-    """A HAProxy that is new enough, and in a variant with bash, where its tag tells."""
+    """Reject an image whose tag names a version that is too old, or a variant without bash."""
     balancer = context.config.load_balancer
     match = _IMAGE.fullmatch(balancer.image)
     if not balancer.enabled or not match:
@@ -34,22 +34,22 @@ def image(context: Context) -> Iterator[Problem]:
 
 
 def public(context: Context) -> Iterator[Problem]:
-    """Doors to the world are worth a word; the statistics page speaks plain HTTP."""
+    """Warn of ports that are open to the internet; the statistics page uses plain HTTP."""
     balancer = context.config.load_balancer
-    for index, door in enumerate(balancer.public if balancer.enabled else ()):
+    for index, port_name in enumerate(balancer.public if balancer.enabled else ()):
         key = f"loadBalancer.public[{index}]"
-        if door in balancer.public[:index]:
-            yield Problem(key=key, value=show(door), text="is named twice")
+        if port_name in balancer.public[:index]:
+            yield Problem(key=key, value=show(port_name), text="is named twice")
         elif context.config.servers.private_only:
             text = "has no effect: the servers have no public interface (servers.privateOnly)"
-            yield Problem(key=key, value=show(door), text=text, severity="warning")
+            yield Problem(key=key, value=show(port_name), text=text, severity="warning")
         else:
             text = "opens that port to the whole internet, and its traffic may be unencrypted"
-            yield Problem(key=key, value=show(door), text=text, severity="warning")
+            yield Problem(key=key, value=show(port_name), text=text, severity="warning")
 
 
 def password(context: Context) -> Iterator[Problem]:
-    """A password that is one word of HAProxy's configuration."""
+    """Require a password that needs no quoting in HAProxy's configuration."""
     given = context.config.load_balancer.stats_password
     if given is not None and not re.fullmatch(r"[A-Za-z0-9._~!@%^*+=:,/-]{8,}", given.get_secret_value()):
         text = "must be 8 or more letters, digits and . _ ~ ! @ % ^ * + = : , / - (the value is not shown)"
@@ -57,7 +57,7 @@ def password(context: Context) -> Iterator[Problem]:
 
 
 def client_address(context: Context) -> Iterator[Problem]:
-    """Members that take the PROXY header, and users whose host still matches."""
+    """Require members that accept the PROXY header, and warn of users whose host would no longer match."""
     config, key = context.config, "loadBalancer.clientAddress"
     if not config.load_balancer.client_address:
         return
@@ -82,7 +82,7 @@ def client_address(context: Context) -> Iterator[Problem]:
 
 
 def _is_within(host: str, network: IPv4Network) -> bool:
-    """For an address, an address with a netmask, or whole octets followed by %."""
+    """Whether an account's host (an address, address/netmask, or octets and %) lies in the network."""
     octets = [part for part in host.split(".") if part != "%"]
     if host.endswith(".%"):
         host = f"{'.'.join([*octets, '0', '0', '0'][:4])}/{8 * len(octets)}"
@@ -93,7 +93,7 @@ def _is_within(host: str, network: IPv4Network) -> bool:
 
 
 def virtual_ip(context: Context) -> Iterator[Problem]:
-    """A free private address, on servers that can share a VLAN."""
+    """Require an unused private address, and servers that can share a VLAN."""
     balancer = context.config.load_balancer
     if balancer.virtual_ip is None:
         return

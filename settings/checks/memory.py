@@ -1,4 +1,4 @@
-"""Whether the database fits into the memory of its server, and its write cache onto the disk."""
+"""Checks that the database fits into its server's memory, and the gcache onto its disk."""
 
 from collections.abc import Iterator
 
@@ -7,7 +7,7 @@ from settings.model import Carrier, StackConfig, buffer_pool_mb, carriers, small
 from settings.problems import Problem, show
 from settings.sizing import FIXED_CONNECTIONS, SYSTEM_MB, environment, ordered_hardware
 
-#: The field of a service with the limit of each of its containers.
+#: The field of a service's section that holds the memory limit of each container.
 _LIMIT = "memory_mb"
 
 _SIZES = (
@@ -17,9 +17,9 @@ _SIZES = (
 
 
 def _tightest(config: StackConfig) -> tuple[int, str] | None:
-    """Where a member has the least memory: how much, the system's taken off, and the server in words.
+    """The least memory in MB that any member has after the system's share, and a description of its server.
 
-    None when no server's memory is known.
+    None if no server's memory is known.
     """
     found = [
         ((memory - SYSTEM_MB) // carrier.members, f"{carrier.server.name} has {memory} MB{_for(carrier)}")
@@ -34,7 +34,7 @@ def _for(carrier: Carrier) -> str:
 
 
 def container(context: Context) -> Iterator[Problem]:
-    """The container's limit leaves room for the system."""
+    """Require the members' memory limit to leave room for the system."""
     limit = context.config.database.memory_mb
     tightest = _tightest(context.config)
     if limit is not None and tightest is not None and limit > tightest[0]:
@@ -44,7 +44,7 @@ def container(context: Context) -> Iterator[Problem]:
 
 
 def _limit_of(name: str) -> Check:
-    """The limit of a service beside the database leaves room for the system, too."""
+    """The check that another service's memory limit leaves room for the system."""
 
     def find(context: Context) -> Iterator[Problem]:
         servers, service = context.config.servers, context.config.services[name]
@@ -61,7 +61,7 @@ def _limit_of(name: str) -> Check:
 
 
 def pool_in_container(context: Context) -> Iterator[Problem]:
-    """The buffer pool leaves room for the rest of the database server."""
+    """Require the buffer pool to leave room for the rest of the database server within its limit."""
     limit = context.config.database.memory_mb
     if limit is not None:
         server, taken = _server(context)
@@ -70,7 +70,7 @@ def pool_in_container(context: Context) -> Iterator[Problem]:
 
 
 def pool_in_server(context: Context) -> Iterator[Problem]:
-    """Without a limit, the server itself is the limit."""
+    """Without a memory limit, require the buffer pool to fit into the machine."""
     tightest = _tightest(context.config)
     if context.config.database.memory_mb is None and tightest is not None:
         room, where = tightest
@@ -80,7 +80,7 @@ def pool_in_server(context: Context) -> Iterator[Problem]:
 
 
 def _server(context: Context) -> tuple[str, int]:
-    """The database server, and what it takes besides its buffer pool before the first client comes, in MB."""
+    """The name of the database server, and its idle memory use in MB without the buffer pool."""
     flavor = context.config.database.of_flavor
     return flavor.server, flavor.server_mb
 
@@ -93,7 +93,7 @@ def _pool(context: Context, most: int, why: str) -> Iterator[Problem]:
 
 
 def few_connections(context: Context) -> Iterator[Problem]:
-    """Nobody should first learn from refused clients that the derived limit is below MariaDB's default."""
+    """Warn if the derived connection limit is below MariaDB's default, before clients are refused."""
     limit = int(environment(context.config)["GALERA_MAX_CONNECTIONS"])
     if context.config.database.max_connections is None and limit < FIXED_CONNECTIONS:
         text = f"defaults to only {limit} beside this buffer pool; set it, or lower database.bufferPoolMb"
@@ -101,7 +101,7 @@ def few_connections(context: Context) -> Iterator[Problem]:
 
 
 def write_cache(context: Context) -> Iterator[Problem]:
-    """The file of past writes leaves most of the data disk to the data."""
+    """Require the gcache to leave at least half of the data disk free."""
     if context.config.servers.existing:
         return
     gcache = context.config.database.gcache_mb

@@ -1,4 +1,4 @@
-"""Rules of section `monitoring`."""
+"""Checks of section `monitoring`."""
 
 import re
 from collections.abc import Iterator
@@ -12,16 +12,16 @@ from settings.model.monitoring import ACCOUNT
 from settings.problems import Problem, show
 from settings.sizing import SYSTEM_MB
 
-#: bcrypt, in which Prometheus wants its passwords, takes no more.
+#: The limit of bcrypt, which Prometheus uses for passwords.
 LONGEST_PASSWORD = 72
-#: Grafana lets nobody change a password to less.
+#: Grafana refuses to set a shorter password.
 SHORTEST_FOR_GRAFANA = 5
 _ADDRESS = re.compile(r"[^\s@,;<>\"]+@[^\s@,;<>\"]+")
 _SERVER = re.compile(r"[\w.\-]+:\d{1,5}", re.ASCII)
 
 
 def place(context: Context) -> Iterator[Problem]:
-    """A server of the stack."""
+    """Require `monitoring.server` to be a server of this stack."""
     section, names = context.config.monitoring, context.config.servers.names
     if section.enabled and section.server is not None and section.server not in names:
         text = f"must be one of the servers: {', '.join(names)}"
@@ -29,7 +29,7 @@ def place(context: Context) -> Iterator[Problem]:
 
 
 def memory(context: Context) -> Iterator[Problem]:
-    """Grafana shares a server with Prometheus, whose own limit is checked as that of any service."""
+    """Require Grafana's limit to fit beside Prometheus, whose own limit is checked in `memory.py`."""
     section, servers = context.config.monitoring, context.config.servers
     if not (section.enabled and section.grafana.enabled):
         return
@@ -48,21 +48,21 @@ def memory(context: Context) -> Iterator[Problem]:
 
 
 def password(context: Context) -> Iterator[Problem]:
-    """One that can be typed and that Prometheus takes."""
+    """Require a printable password that Prometheus and Grafana accept."""
     section = context.config.monitoring
     if section.password is None:
         return
     text, least = section.password.get_secret_value(), SHORTEST_FOR_GRAFANA if section.grafana.enabled else 1
-    # Prometheus leaves blanks at the ends out when it reads its own password.
+    # Prometheus strips surrounding whitespace when it reads its own password.
     is_word = text == text.strip() and text.isprintable()
     if len(text) < least or not is_word or len(text.encode()) > LONGEST_PASSWORD:
         size = f"{least} to {LONGEST_PASSWORD} bytes"
-        said = f"must be one line of {size}, without leading or trailing spaces (the value is not shown)"
-        yield Problem(key="monitoring.password", text=said)
+        message = f"must be one line of {size}, without leading or trailing spaces (the value is not shown)"
+        yield Problem(key="monitoring.password", text=message)
 
 
 def account(context: Context) -> Iterator[Problem]:
-    """Nobody else calls an account of the database like its own."""
+    """Reject users that have the name of monitoring's database account."""
     config = context.config
     if not config.monitoring.enabled:
         return
@@ -76,7 +76,7 @@ def account(context: Context) -> Iterator[Problem]:
 
 
 def mail(context: Context) -> Iterator[Problem]:
-    """All that it takes to send one."""
+    """Require all settings that are needed to send mail."""
     section = context.config.monitoring.alerts.mail
     if not section.to:
         return
@@ -93,21 +93,21 @@ def mail(context: Context) -> Iterator[Problem]:
     if (section.user is None) != (section.password is None):
         text = "must be set together with monitoring.alerts.mail.password: set both or neither"
         yield Problem(key="monitoring.alerts.mail.user", value=show(section.user), text=text)
-    # On port 465 all is TLS, whatever is asked for.
+    # Port 465 always uses TLS, whatever the setting.
     if section.password is not None and not section.tls and not (section.server or "").endswith(":465"):
         text = "must be true if there is a password, which Alertmanager sends only over TLS"
         yield Problem(key="monitoring.alerts.mail.tls", value=show(section.tls), text=text)
 
 
 def own_container(context: Context) -> Iterator[Problem]:
-    """`up` tests the mail server from Alertmanager's server, where a loopback address is another one."""
+    """Warn of a loopback mail server. `up` tests from the host, so it would miss that the container fails."""
     section = context.config.monitoring.alerts.mail
     if section.to and is_loopback(f"smtp://{section.server or ''}"):
         yield Problem(key="monitoring.alerts.mail.server", text=LOOPBACK, severity="warning")
 
 
 def rules(context: Context) -> Iterator[Problem]:
-    """A file of rules by its shape; whether Prometheus understands their expressions, it says itself."""
+    """Check the structure of the user's rule file. Prometheus validates the expressions itself."""
     text = context.config.monitoring.rules
     if not text:
         return
@@ -116,8 +116,8 @@ def rules(context: Context) -> Iterator[Problem]:
     try:
         content = yaml.safe_load(text)
     except yaml.YAMLError as exc:
-        said = " ".join(str(exc).split())
-        yield Problem(key="monitoring.rules", text=f"is not valid YAML: {said}")
+        message = " ".join(str(exc).split())
+        yield Problem(key="monitoring.rules", text=f"is not valid YAML: {message}")
         return
     groups = content.get("groups") if isinstance(content, dict) else None
     if not isinstance(groups, list) or not groups:

@@ -1,4 +1,4 @@
-"""Names: of hosts, domains and datacenters."""
+"""Syntax checks for host names, domains and addresses."""
 
 import difflib
 import re
@@ -6,7 +6,7 @@ from collections.abc import Collection
 from ipaddress import IPv4Network, ip_address, ip_network
 
 _LABEL = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
-#: In the names of others there may be more dashes: those of another alphabet begin with xn--.
+#: Names outside the stack may have consecutive dashes, as in the prefix xn-- of international names.
 _FOREIGN_LABEL = re.compile(r"[a-z0-9]+(-+[a-z0-9]+)*")
 _LAST_LABEL = re.compile(r"[a-z]{2,63}")
 
@@ -46,9 +46,9 @@ def is_host(name: str) -> bool:
 
 
 def is_search_domain(domain: str) -> bool:
-    """Whether resolvers look for names in this domain; `.` alone stands for none.
+    """Whether this is a valid DNS search domain; `.` alone means none.
 
-    Microsoft's directories have underscores in such names.
+    Underscores are allowed, because Active Directory domains have them.
     """
     plain = domain.removesuffix(".").replace("_", "0")
     is_named = any(letter.isalpha() for letter in plain) and not is_address(plain)
@@ -65,7 +65,7 @@ def is_address(text: str) -> bool:
 
 
 def ipv4_network(cidr: str) -> IPv4Network | None:
-    """The network in CIDR form; None when it is none, or has bits set beyond its prefix."""
+    """Parse a CIDR network; None if it is invalid or has host bits set."""
     try:
         network = ip_network(cidr)
     except ValueError:
@@ -74,6 +74,6 @@ def ipv4_network(cidr: str) -> IPv4Network | None:
 
 
 def nearest(name: str, known: Collection[str]) -> str:
-    """A question that offers the known name most like this one; empty when none is."""
+    """A "did you mean" suffix with the closest known name; empty if none is close."""
     found = difflib.get_close_matches(name, list(known), n=1, cutoff=0.6)
     return f"; did you mean {found[0]}?" if found else ""

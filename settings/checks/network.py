@@ -1,4 +1,4 @@
-"""Rules of section `network`, and that no network of the stack covers another."""
+"""Checks of section `network`, and of overlaps between the stack's networks and others."""
 
 import re
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ from settings.checks.existing import for_ordered_servers
 from settings.model import StackConfig
 from settings.problems import Problem, show
 
-#: Networks that are there on every server before the stack comes.
+#: Networks that every server already uses.
 TAKEN = (
     (
         IPv4Network("10.0.0.0/8"),
@@ -26,7 +26,7 @@ TAKEN = (
     (IPv4Network("224.0.0.0/3"), "multicast and reserved addresses"),
     (IPv4Network("0.0.0.0/8"), "reserved addresses"),
 )
-#: Ranges in which no host on the internet has its address, the servers' public interfaces included.
+#: Ranges that are not routed on the internet, so they cannot hold a server's public address.
 NOT_PUBLIC = tuple(
     map(
         IPv4Network,
@@ -36,16 +36,15 @@ NOT_PUBLIC = tuple(
         ),
     )
 )
-#: Not on the internet either, but carriers, tunnels and clouds number hosts of their own from it.
+#: Not routed on the internet either, but carriers, VPNs and clouds use it for their hosts.
 SHARED = IPv4Network("100.64.0.0/10")
 #: Names that Docker gives to networks of its own.
 OWN_NETWORKS = frozenset({"bridge", "host", "none", "ingress", "docker_gwbridge", "default"})
 
-#: What an interface of the servers carries at a time, unless somebody raises it, in bytes.
+#: The default MTU of the servers' interfaces.
 INTERFACE_MTU = 1500
-#: What Docker keeps free of `network.mtu` in a packet, in bytes: inner Ethernet, VXLAN, UDP, IP headers;
-#: for IPsec ESP its header, initial vector, trailer and check value, without padding (moby:
-#: overlay/encryption.go).
+#: Bytes that Docker subtracts from `network.mtu`: the inner Ethernet, VXLAN, UDP and IP headers; and ESP's
+#: header, IV, trailer and ICV, without padding (moby: overlay/encryption.go).
 VXLAN_BYTES, ESP_BYTES = 50, 26
 
 SUBNET = "network.subnet"
@@ -56,7 +55,7 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,62}")
 
 
 def name(context: Context) -> Iterator[Problem]:
-    """A name that Docker takes and does not use itself."""
+    """Require a valid network name that Docker does not reserve."""
     given = context.config.network.name
     if given in OWN_NETWORKS:
         yield Problem(key="network.name", value=show(given), text="is the name of a network of Docker's own")
@@ -66,7 +65,7 @@ def name(context: Context) -> Iterator[Problem]:
 
 
 def subnet(context: Context) -> Iterator[Problem]:
-    """A subnet in Docker's form, and a gateway in it."""
+    """Require a valid subnet, and a gateway within it."""
     network = context.config.network
     parsed = names.ipv4_network(network.subnet)
     if parsed is None:
@@ -91,7 +90,7 @@ def _is_host_of(address: str, network: IPv4Network) -> bool:
 
 
 def overlaps(key: str, context: Context) -> Iterator[Problem]:
-    """No overlay network covers an address that the servers need."""
+    """Reject an overlay range that covers addresses which the servers need to reach."""
     config = context.config
     cidr = {SUBNET: config.network.subnet, POOL: config.swarm.address_pool}[key]
     network = names.ipv4_network(cidr)
@@ -157,9 +156,9 @@ def _host(url: str) -> str:
 
 
 def mtu(context: Context) -> Iterator[Problem]:
-    """Packets that the servers' interfaces carry whole: in pieces, an encrypted network hardly moves.
+    """Report an MTU above that of the servers' interfaces: fragmentation almost stalls an encrypted network.
 
-    Only what runs on a server before its preparation can have raised its interfaces.
+    Only a custom image or a boot script can have raised the interfaces' MTU.
     """
     network, servers = context.config.network, context.config.servers.expanded
     if network.mtu is None or network.mtu <= INTERFACE_MTU:
@@ -179,7 +178,7 @@ def mtu(context: Context) -> Iterator[Problem]:
 
 
 def pool_apart(context: Context) -> Iterator[Problem]:
-    """The swarm does not hand out addresses of the database's network a second time."""
+    """Reject an address pool that overlaps the database's subnet."""
     own = names.ipv4_network(context.config.network.subnet)
     pool = names.ipv4_network(context.config.swarm.address_pool)
     if own is not None and pool is not None and own.overlaps(pool):

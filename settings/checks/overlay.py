@@ -1,4 +1,4 @@
-"""Room on the overlay network: what each system puts there, and whether the subnet holds all of it."""
+"""Checks that the overlay subnet has enough addresses for all containers."""
 
 from collections.abc import Iterator
 
@@ -7,12 +7,12 @@ from settings.checks.check import Check, Context
 from settings.model import StackConfig, member_services
 from settings.problems import Problem, show
 
-#: Addresses of a subnet that nobody gets: network, gateway, broadcast.
+#: Addresses that cannot be assigned: network, gateway and broadcast.
 RESERVED = 3
 
 
 def tenants(config: StackConfig) -> dict[str, int]:
-    """How many containers each system has on the overlay network while nothing changes."""
+    """The number of containers that each service has on the overlay network in steady state."""
     found = {"database": sum(len(servers) for _, _, servers in member_services(config))}
     found["replication"] = found["database"] if config.database.replicate_from else 0
     for name, service in config.services.items():
@@ -21,7 +21,7 @@ def tenants(config: StackConfig) -> dict[str, int]:
 
 
 def room(context: Context) -> Iterator[Problem]:
-    """An address for every container, for each that is about to take another's place, and for each server."""
+    """Require an address for each container and server, and recommend a spare one per service for updates."""
     config = context.config
     subnet = names.ipv4_network(config.network.subnet)
     if subnet is None or not 8 <= subnet.prefixlen <= 29:
@@ -38,7 +38,7 @@ def room(context: Context) -> Iterator[Problem]:
         return
     listed = ", ".join(f"{count} for {each}" for each, count in whose.items())
     size = f"/{32 - (need - 1).bit_length()}"
-    # Without room for a replacement it starts; a change may have to wait for the address of what it replaces.
+    # Without spares the stack starts, but an update may have to wait for the old container's address.
     fits = subnet.num_addresses >= need - len(containers)
     yield Problem(
         key="network.subnet",

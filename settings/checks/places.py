@@ -1,4 +1,4 @@
-"""Rules of section `servers`: where in the cloud a server may be put, and what may be taken away again."""
+"""Checks of section `servers`: placement in the cloud, and transient servers."""
 
 from collections.abc import Iterator, Sequence
 
@@ -7,12 +7,12 @@ from settings.checks.servers import datacenter_problems, declared
 from settings.model import StackConfig, carriers, manager_count
 from settings.problems import Problem, join, show
 
-#: What lies in one datacenter, so that a server that asks for it cannot be ordered in another one.
+#: Keys that tie a server to one datacenter.
 _BOUND = ("publicVlan", "privateVlan", "placementGroup", "dedicatedHost", "spread")
 
 
 def fallbacks(context: Context) -> Iterator[Problem]:
-    """Other datacenters, for servers that are not bound to one."""
+    """Check the fallback datacenters, and reject them if a server is tied to its datacenter."""
     servers = context.config.servers
     for index, name in enumerate(servers.fallback_datacenters):
         yield from datacenter_problems(f"servers.fallbackDatacenters[{index}]", name)
@@ -40,7 +40,7 @@ def fallbacks(context: Context) -> Iterator[Problem]:
 
 
 def subnets(context: Context) -> Iterator[Problem]:
-    """A subnet is one of a VLAN."""
+    """Require a VLAN for each subnet."""
     for side in ("public", "private"):
         for server in context.config.servers.expanded:
             number = getattr(server, f"{side}_subnet")
@@ -51,7 +51,7 @@ def subnets(context: Context) -> Iterator[Problem]:
 
 
 def dedicated_host(context: Context) -> Iterator[Problem]:
-    """Flavors are not sold on dedicated hosts."""
+    """Reject flavors on a dedicated host, where they are not sold."""
     for server in context.config.servers.expanded:
         if server.dedicated_host is not None and server.flavor is not None:
             text = f"cannot be combined with flavor {server.flavor}: give {server.name} cpus and memoryMb"
@@ -60,7 +60,7 @@ def dedicated_host(context: Context) -> Iterator[Problem]:
 
 
 def transient(context: Context) -> Iterator[Problem]:
-    """What the cloud may take back at any time carries nothing that counts."""
+    """Reject transient servers that hold a vote or data, since the cloud may reclaim them at any time."""
     config = context.config
     needed = _needed(config)
     billed_otherwise = {server.name for server in config.servers.expanded if not server.hourly}
@@ -85,7 +85,7 @@ def transient(context: Context) -> Iterator[Problem]:
 
 
 def one_host(context: Context) -> Iterator[Problem]:
-    """Where servers are kept apart, no physical host carries half of a quorum."""
+    """With `servers.spread`, warn if one physical host could still carry half of a quorum."""
     config = context.config
     if not any(server.spread_group for server in config.servers.expanded):
         return
@@ -103,9 +103,9 @@ def one_host(context: Context) -> Iterator[Problem]:
 
 
 def _on_one_host(config: StackConfig, names: Sequence[str]) -> list[str]:
-    """As many of these servers as one host can carry: of each group one, and all that are in none.
+    """The largest set of these servers that can share a host: one per placement group, and all without one.
 
-    A server is named as often as it has a vote.
+    A server appears once per vote.
     """
     hosts: dict[str, dict[object, list[str]]] = {}
     for server in config.servers.expanded:
@@ -117,7 +117,7 @@ def _on_one_host(config: StackConfig, names: Sequence[str]) -> list[str]:
 
 
 def quorums(config: StackConfig) -> dict[str, Sequence[str]]:
-    """Whose votes lie on which servers, a server as often as it has one."""
+    """The servers that vote in each quorum. A server appears once per vote."""
     names = config.servers.names
     further = (one for one in config.services.values() if one.enabled and one.voters)
     return {

@@ -1,4 +1,4 @@
-"""Rules of the alert receivers in `monitoring.alerts`, except mail. Their values are never shown."""
+"""Checks of the alert receivers in `monitoring.alerts`, except mail. Their values are never shown."""
 
 import re
 from collections.abc import Iterator
@@ -28,7 +28,7 @@ _DOUBTFUL = {
 
 
 def addresses(context: Context) -> Iterator[Problem]:
-    """Each can be posted to, and gets a format that it accepts."""
+    """Require a valid URL for each receiver, and a payload format that its service accepts."""
     found = receivers(context.config.monitoring.alerts)
     for one in found:
         key = f"monitoring.alerts.{one.key}"
@@ -73,12 +73,12 @@ def _is_url(url: str) -> bool:
         is_url = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
     except ValueError:
         return False
-    # urlsplit passes over line ends and a first blank, at which Alertmanager stops.
+    # urlsplit ignores line breaks and a leading space, but Alertmanager rejects them.
     return is_url and url.isprintable() and url == url.strip()
 
 
 def image(context: Context) -> Iterator[Problem]:
-    """An Alertmanager that does not know a receiver does not start."""
+    """Require an Alertmanager that supports every configured receiver, since it would not start otherwise."""
     section = context.config.monitoring
     reference = IMAGE.fullmatch(section.alert_image)
     release = re.match(r"v?(\d+)\.(\d+)", reference["tag"] or "") if reference else None

@@ -1,4 +1,4 @@
-"""Release lines at their end, and releases with a hole that the stack is open to."""
+"""Warnings for images that are end-of-life or have a vulnerability that affects the stack."""
 
 from collections.abc import Iterator
 
@@ -8,10 +8,9 @@ from settings.problems import Problem, show
 
 
 def maintained(context: Context) -> Iterator[Problem]:
-    """Every image that runs is one that its maker still mends.
+    """Warn of each image that upstream no longer maintains, or that is vulnerable.
 
-    Nothing is said of what new stacks get on a stand-in cloud on this machine: nothing newer can be built
-    for it.
+    The default images are exempt in the sandbox, for which nothing newer can be built.
     """
     config = context.config
     newest = running.newest_images(config) if config.cloud.is_on_this_machine else {}

@@ -1,4 +1,4 @@
-"""Rules of `database.replicateFrom`. The source itself is checked from the servers, during `up`."""
+"""Checks of `database.replicateFrom`. The source itself is checked from the servers, during `up`."""
 
 import ssl
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ _UNFIT = (
 
 
 def cluster(context: Context) -> Iterator[Problem]:
-    """Members that can be replicas."""
+    """Require a mode, flavor, version and options with which the members can be replicas."""
     database = context.config.database
     if database.replicate_from is None:
         return
@@ -42,7 +42,7 @@ def cluster(context: Context) -> Iterator[Problem]:
 
 
 def source(context: Context) -> Iterator[Problem]:
-    """Values that the agents and the replica's filters accept."""
+    """Require hosts, database names and a CA that the agents and the replication filters accept."""
     given = context.config.database.replicate_from
     if given is None:
         return

@@ -1,4 +1,4 @@
-"""Keys that have to be there."""
+"""The check for required keys."""
 
 from collections.abc import Iterator, Mapping
 

@@ -1,4 +1,4 @@
-"""Rules of section `servers`: names, places and systems that the cloud takes."""
+"""Checks of section `servers`: names, datacenters and operating systems that the cloud accepts."""
 
 import re
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ from settings.checks.existing import for_ordered_servers
 from settings.model.servers import ServerOverride, Servers
 from settings.problems import Problem, join, show
 
-#: Guests that a placement group takes.
+#: The most guests in one placement group.
 PLACEMENT_GROUP_GUESTS = 5
 
 _DATACENTER = re.compile(r"[a-z]{3}\d{2}")
@@ -26,14 +26,14 @@ Group = tuple[str, Servers | ServerOverride]
 
 
 def declared(servers: Servers) -> Iterator[Group]:
-    """The common keys and each server's own, with the key above them."""
+    """The common settings and each server's overrides, each with its key prefix."""
     yield "servers", servers
     for name, override in servers.overrides.items():
         yield join(("servers", "overrides", name)), override
 
 
 def hostnames(context: Context) -> Iterator[Problem]:
-    """Host names as the cloud takes them."""
+    """Require a prefix that gives valid host names."""
     servers = context.config.servers
     prefix = servers.hostname_prefix
     fault = names.label_fault(prefix)
@@ -46,7 +46,7 @@ def hostnames(context: Context) -> Iterator[Problem]:
 
 
 def domain(context: Context) -> Iterator[Problem]:
-    """A domain as the cloud takes it."""
+    """Require a domain that the cloud accepts."""
     servers = context.config.servers
     if not servers.domain:
         return
@@ -58,7 +58,7 @@ def domain(context: Context) -> Iterator[Problem]:
 
 
 def place(context: Context) -> Iterator[Problem]:
-    """Somewhere to put the servers, said once."""
+    """Require exactly one of `datacenter` and `datacenters`."""
     servers = context.config.servers
     if servers.datacenter and servers.datacenters:
         text = "cannot be combined with servers.datacenters; keep one of the two"
@@ -70,7 +70,7 @@ def place(context: Context) -> Iterator[Problem]:
 
 
 def datacenters(context: Context) -> Iterator[Problem]:
-    """Datacenters that may exist."""
+    """Check every datacenter name."""
     servers = context.config.servers
     for index, name in enumerate(servers.datacenters):
         yield from datacenter_problems(f"servers.datacenters[{index}]", name)
@@ -80,7 +80,7 @@ def datacenters(context: Context) -> Iterator[Problem]:
 
 
 def datacenter_problems(key: str, name: str) -> Iterator[Problem]:
-    """What is wrong with the name of a datacenter at this key."""
+    """Reject a malformed or closed datacenter, and warn of an unknown or closing one."""
     near = names.nearest(name.lower(), catalogue.DATACENTERS)
     if name in catalogue.CLOSED_DATACENTERS:
         yield Problem(key=key, value=show(name), text="is closed; choose another datacenter")
@@ -97,7 +97,7 @@ def datacenter_problems(key: str, name: str) -> Iterator[Problem]:
 
 
 def systems(context: Context) -> Iterator[Problem]:
-    """An operating system or an image."""
+    """Require a supported operating system or an image's UUID, but not both."""
     for above, group in declared(context.config.servers):
         if group.os is not None and group.image is not None:
             text = f"cannot be combined with {above}.image; keep one of the two"
@@ -122,7 +122,7 @@ def _system(key: str, code: str) -> Iterator[Problem]:
 
 
 def _sold(context: Context, key: str, code: str) -> Iterator[Problem]:
-    """A system that can still be ordered. Servers that run another one stay as they are."""
+    """Reject a system that is no longer sold. A running stack keeps its servers, and gets only a warning."""
     product, _, rest = code.partition("_")
     release = f"{product}_{rest.partition('_')[0]}"
     until = catalogue.SOLD_UNTIL.get(release)
@@ -150,7 +150,7 @@ def _is_uuid(text: str) -> bool:
 
 
 def placement_group(context: Context) -> Iterator[Problem]:
-    """No more servers in a placement group than it takes."""
+    """Reject more servers than a placement group holds."""
     servers = context.config.servers
     groups: dict[int, int] = {}
     for server in servers.expanded:
@@ -163,7 +163,7 @@ def placement_group(context: Context) -> Iterator[Problem]:
 
 
 def one_place(context: Context) -> Iterator[Problem]:
-    """A VLAN and a placement group lie in one datacenter each."""
+    """Reject a VLAN, placement group or dedicated host that is used in several datacenters."""
     servers = context.config.servers
     for key in ("public_vlan", "private_vlan", "placement_group", "dedicated_host"):
         places: dict[int, set[str]] = {}
@@ -181,7 +181,8 @@ def one_place(context: Context) -> Iterator[Problem]:
 
 
 def private_only(context: Context) -> Iterator[Problem]:
-    """No public VLAN for servers without a public interface."""
+    """Reject settings of the public interface if there is none, and warn a new stack of its lack of
+    internet."""
     servers = context.config.servers
     if not servers.private_only:
         return
@@ -201,7 +202,7 @@ def private_only(context: Context) -> Iterator[Problem]:
 
 
 def tags(context: Context) -> Iterator[Problem]:
-    """Tags that survive the comma-separated form in which the cloud takes them."""
+    """Require tags that survive the API's comma-separated format."""
     for above, group in declared(context.config.servers):
         for index, tag in enumerate(group.tags or ()):
             if not _TAG.fullmatch(tag) or tag != tag.strip():
@@ -210,7 +211,7 @@ def tags(context: Context) -> Iterator[Problem]:
 
 
 def post_install(context: Context) -> Iterator[Problem]:
-    """The cloud runs only scripts from https addresses; others it downloads and leaves."""
+    """Require an HTTPS URL: the cloud downloads other scripts, but does not run them."""
     for above, group in declared(context.config.servers):
         uri = group.post_install_uri
         if uri is not None and not re.fullmatch(r"https://[^\s/]+/?\S*", uri):
@@ -219,7 +220,7 @@ def post_install(context: Context) -> Iterator[Problem]:
 
 
 def texts(context: Context) -> Iterator[Problem]:
-    """Texts that the API carries, and user data to which the stack's mark can be added as a comment."""
+    """Require texts that XML-RPC can carry, and user data to which the ownership tag can be appended."""
     for above, group in declared(context.config.servers):
         for key, value in (("notes", group.notes), ("userData", group.user_data)):
             if value is not None and _CONTROL.search(value):
@@ -239,7 +240,7 @@ def texts(context: Context) -> Iterator[Problem]:
 
 
 def overrides(context: Context) -> Iterator[Problem]:
-    """Overrides for servers that there are."""
+    """Reject overrides for servers that do not exist."""
     servers = context.config.servers
     for name in servers.overrides:
         if name not in servers.names:

@@ -1,4 +1,4 @@
-"""What the systems of a stack share on its servers: each port and each name in the swarm has one owner."""
+"""Checks that no two services of a stack use the same port or the same name in the swarm."""
 
 import re
 from collections.abc import Iterator
@@ -7,7 +7,7 @@ from settings.checks.check import Check, Context
 from settings.model import StackConfig, member_services
 from settings.problems import Problem, show
 
-#: Ports of what is always there, whatever the configuration says.
+#: Ports that are reserved in every configuration.
 TAKEN_PORTS = {
     22: "SSH",
     2377: "the swarm's managers",
@@ -21,7 +21,7 @@ TAKEN_PORTS = {
 
 
 def _ports(config: StackConfig) -> dict[str, dict[str, int]]:
-    """For each section the ports that it opens on servers, by their keys. Who comes first keeps a port."""
+    """The ports that each section opens on servers, by key. In a conflict, the later key is reported."""
     database = config.database
     groups = {f"database.groups[{at}].port": group.port for at, group in enumerate(database.groups)}
     found = {"database": {"database.port": database.port, **groups}}
@@ -30,7 +30,7 @@ def _ports(config: StackConfig) -> dict[str, dict[str, int]]:
     return found
 
 
-#: What `member_services` follows from.
+#: The keys that `member_services` reads.
 MEMBERS = ("database.mode", "database.groups", "database.members", "servers")
 
 _SERVICES = StackConfig().services
@@ -44,7 +44,7 @@ _READ = {
 
 
 def _ports_of(section: str) -> Check:
-    """The rule for the ports of one section, which are held against those of the sections before it."""
+    """The check that compares one section's ports with those of the sections before it."""
 
     def find(context: Context) -> Iterator[Problem]:
         taken = {
@@ -65,7 +65,8 @@ def _ports_of(section: str) -> Check:
 
 
 def names(context: Context) -> Iterator[Problem]:
-    """No two systems call their services and volumes the same: one would take the other's for its own."""
+    """Reject two services with the same name, since each would take over the other's containers and
+    volumes."""
     config = context.config
     on = {name: service for name, service in config.services.items() if service.enabled}
     taken = {_dashed(name): f"{name}.enabled" for name, service in on.items() if not service.NAME}
@@ -85,7 +86,7 @@ def names(context: Context) -> Iterator[Problem]:
 
 
 def _dashed(section: str) -> str:
-    """`load-balancer` for `loadBalancer`: what the services of a section are called by."""
+    """The name of a section's swarm services: `load-balancer` for `loadBalancer`."""
     return re.sub(r"(?=[A-Z])", "-", section).lower()
 
 

@@ -1,4 +1,4 @@
-"""Rules of section `servers`: cores, memory and disks in the sizes that the cloud offers."""
+"""Checks of section `servers`: cores, memory and disks must be sizes that the cloud offers."""
 
 from collections.abc import Iterator, Sequence
 
@@ -8,12 +8,12 @@ from settings.checks.servers import declared
 from settings.model.servers import Server, ServerOverride
 from settings.problems import Problem, join, show
 
-#: Disks of a server with local storage.
+#: The most disks that a server with local storage can have.
 MOST_LOCAL_DISKS = 2
 
 
 def sizes(context: Context) -> Iterator[Problem]:
-    """Cores and memory, or a flavor."""
+    """Check cores and memory, or the flavor, and reject both together."""
     for above, group in declared(context.config.servers):
         for key, value, offered in (
             ("cpus", group.cpus, catalogue.CORES),
@@ -55,7 +55,7 @@ def _flavor(key: str, name: str) -> Iterator[Problem]:
 
 
 def disks(context: Context) -> Iterator[Problem]:
-    """Disks that the cloud takes, for each server as it comes out."""
+    """Check each server's disks, with overrides applied."""
     servers = context.config.servers
     for server in servers.expanded:
         own = servers.overrides.get(server.name, ServerOverride())

@@ -1,4 +1,4 @@
-"""Rules of section `swarm`."""
+"""Checks of section `swarm`."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,7 @@ GOSSIP_PORT = 7946
 
 
 def odd_managers(context: Context) -> Iterator[Problem]:
-    """An odd number of managers."""
+    """Require an odd number of managers."""
     chosen = context.config.swarm.managers
     if chosen is not None and chosen % 2 == 0:
         text = "must be odd: an even number of managers survives no more losses than one fewer"
@@ -19,7 +19,7 @@ def odd_managers(context: Context) -> Iterator[Problem]:
 
 
 def managers_on_servers(context: Context) -> Iterator[Problem]:
-    """Managers on servers that there are."""
+    """Reject more managers than servers."""
     chosen = context.config.swarm.managers
     count = context.config.servers.count
     if chosen is not None and chosen > count:
@@ -28,7 +28,7 @@ def managers_on_servers(context: Context) -> Iterator[Problem]:
 
 
 def address_pool(context: Context) -> Iterator[Problem]:
-    """A range and how it is cut."""
+    """Require a CIDR pool, and networks that are no larger than the pool."""
     swarm = context.config.swarm
     pool = names.ipv4_network(swarm.address_pool)
     if pool is None:
@@ -40,7 +40,7 @@ def address_pool(context: Context) -> Iterator[Problem]:
 
 
 def data_path_port(context: Context) -> Iterator[Problem]:
-    """A port of its own for the overlay traffic."""
+    """Reject the gossip port for overlay traffic."""
     if context.config.swarm.data_path_port == GOSSIP_PORT:
         text = "is the port of the swarm's gossip; choose another one"
         yield Problem(key="swarm.dataPathPort", value=show(GOSSIP_PORT), text=text)

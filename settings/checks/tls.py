@@ -1,4 +1,4 @@
-"""Rules of section `database.tls`."""
+"""Checks of section `database.tls`."""
 
 import re
 from collections.abc import Iterator
@@ -9,13 +9,13 @@ from settings.model import database_names
 from settings.model.load_balancer import ALIAS as BALANCER
 from settings.problems import Problem, show
 
-#: Days before its end in which a certificate of the user's is worth a word at each `make up`.
+#: Each `up` warns of the user's certificate from this many days before it expires.
 _SOON_DAYS = 30
 _ADDRESS = re.compile(r"[0-9.]+|.*:.*")
 
 
 def flavor(context: Context) -> Iterator[Problem]:
-    """Members of another flavor could not take up a renewed certificate while they run."""
+    """Require MariaDB: other flavors cannot reload a renewed certificate while they run."""
     database = context.config.database
     if database.tls.clients != "none" and database.flavor != "mariadb":
         text = f"is not supported with database.flavor {database.flavor} yet"
@@ -23,7 +23,7 @@ def flavor(context: Context) -> Iterator[Problem]:
 
 
 def members(context: Context) -> Iterator[Problem]:
-    """A server takes up its certificates together, and only where it has one for clients."""
+    """Require client TLS with member TLS: the server reloads both together, and only if it has the former."""
     tls = context.config.database.tls
     if tls.members != "none" and tls.clients == "none":
         text = "needs database.tls.clients, too: set it to optional"
@@ -31,7 +31,7 @@ def members(context: Context) -> Iterator[Problem]:
 
 
 def clients(context: Context) -> Iterator[Problem]:
-    """Whoever has to verify the members would lose them before it could be told that it need not."""
+    """Reject going from `required` to `none` in one step, which would cut off clients that still verify."""
     chosen, runs = context.config.database.tls.clients, context.running_tls
     if chosen == "none" and runs is not None and runs.clients == "required":
         text = (
@@ -42,11 +42,11 @@ def clients(context: Context) -> Iterator[Problem]:
 
 
 def site(context: Context) -> Iterator[Problem]:
-    """WordPress asks for the load balancer, and PHP takes no other name for an answer."""
+    """Require the user's certificate to cover the load balancer's name, which WordPress (PHP) verifies."""
     tls = context.config.database.tls
     if tls.clients != "required" or not tls.certificate or not context.config.wordpress.enabled:
         return
-    # Lazy: the package is slow to load, and most stacks bring none.
+    # Imported here: the package loads slowly, and few stacks have a certificate of their own.
     from providers.pki import given
 
     if not given.is_for(tls.certificate, BALANCER):
@@ -58,7 +58,7 @@ def site(context: Context) -> Iterator[Problem]:
 
 
 def own_certificate(context: Context) -> Iterator[Problem]:
-    """A certificate that the user has brought is whole, good and not about to end."""
+    """Require the user's certificate to be complete and valid, and warn if it expires soon."""
     tls = context.config.database.tls
     if not (tls.certificate or tls.key or tls.authority):
         return
@@ -70,7 +70,7 @@ def own_certificate(context: Context) -> Iterator[Problem]:
     if tls.clients == "none":
         text = "is not used: set database.tls.clients to optional"
         yield Problem(key="database.tls.certificate", text=text)
-    # Lazy: the package is slow to load, and most stacks bring none.
+    # Imported here: the package loads slowly, and few stacks have a certificate of their own.
     from providers.pki import given, pem
 
     for part, content in (("certificate", tls.certificate), ("authority", tls.authority or "")):
@@ -89,9 +89,9 @@ def own_certificate(context: Context) -> Iterator[Problem]:
 
 
 def own_name(context: Context) -> Iterator[Problem]:
-    """A certificate for another server is one that no client would take.
+    """Reject a certificate that covers no name of this stack, since no client would accept it.
 
-    The servers' addresses are not known before they are ordered, so one that names any address may be right.
+    The servers' addresses are unknown before the order, so a certificate with any IP address passes.
     """
     tls = context.config.database.tls
     if not tls.certificate:
@@ -99,7 +99,7 @@ def own_name(context: Context) -> Iterator[Problem]:
             text = "is for a certificate of your own: set database.tls.certificate, or leave it out"
             yield Problem(key="database.tls.serverName", value=show(tls.server_name), text=text)
         return
-    # Lazy: the package is slow to load, and most stacks bring none.
+    # Imported here: the package loads slowly, and few stacks have a certificate of their own.
     from providers.pki import given
 
     has = given.names_in(tls.certificate)

@@ -1,4 +1,4 @@
-"""Rules of section `wordpress`."""
+"""Checks of section `wordpress`."""
 
 import re
 from collections.abc import Iterator
@@ -19,14 +19,14 @@ _USER = re.compile(r"[A-Za-z0-9 _.@-]{1,60}")
 
 
 def needs(context: Context) -> Iterator[Problem]:
-    """The load balancer, through which the site reaches its database and visitors reach the site."""
+    """Require the load balancer, through which the site reaches its database and visitors reach the site."""
     if context.config.wordpress.enabled and not context.config.load_balancer.enabled:
         text = "needs the load balancer, which routes to the database and the site: set loadBalancer.enabled"
         yield Problem(key="wordpress.enabled", value=show(True), text=text)
 
 
 def url(context: Context) -> Iterator[Problem]:
-    """An address without anything behind the host."""
+    """Require a URL without a path, query or credentials."""
     given = context.config.wordpress.url
     if given is None:
         return
@@ -41,7 +41,7 @@ def url(context: Context) -> Iterator[Problem]:
 
 
 def public(context: Context) -> Iterator[Problem]:
-    """A door to the world is worth a word: it speaks plain HTTP, log-ins among it."""
+    """Warn of a public site, since its logins travel over plain HTTP."""
     config = context.config
     if not config.wordpress.public_ports:
         return
@@ -52,7 +52,7 @@ def public(context: Context) -> Iterator[Problem]:
 
 
 def administrator(context: Context) -> Iterator[Problem]:
-    """A first administrator that WordPress takes."""
+    """Require an initial administrator that WordPress accepts."""
     site = context.config.wordpress
     if not site.enabled:
         return
@@ -68,7 +68,7 @@ def administrator(context: Context) -> Iterator[Problem]:
 
 
 def database(context: Context) -> Iterator[Problem]:
-    """A database and a user of its own, both of one name."""
+    """Require an unused name that is valid for both the site's database and its user."""
     site, given = context.config.wordpress, context.config.wordpress.database
     flavor = context.config.database.of_flavor
     if not site.enabled:
@@ -92,7 +92,7 @@ def database(context: Context) -> Iterator[Problem]:
 
 
 def image(context: Context) -> Iterator[Problem]:
-    """Of the stock image only the variants with Apache answer by themselves."""
+    """Reject variants of the official image that have no web server."""
     site = context.config.wordpress
     match = _STOCK_IMAGE.fullmatch(site.image)
     tag = (match[3] or "").partition("@")[0].lstrip(":") if match else ""
@@ -102,7 +102,7 @@ def image(context: Context) -> Iterator[Problem]:
 
 
 def uploads(context: Context) -> Iterator[Problem]:
-    """A choice, and what belongs to it."""
+    """Require a kind of storage for uploads, and the settings of that kind."""
     site, chosen = context.config.wordpress, context.config.wordpress.uploads
     if not site.enabled:
         return
@@ -125,7 +125,7 @@ def uploads(context: Context) -> Iterator[Problem]:
 
 
 def start_empty(context: Context) -> Iterator[Problem]:
-    """A permission that is meant for one change."""
+    """Remind the user to remove `startEmpty`, which is meant for a single change."""
     if context.config.wordpress.uploads.start_empty:
         text = "allows a change to leave uploaded files behind; remove it after that change"
         key = "wordpress.uploads.startEmpty"
@@ -133,7 +133,7 @@ def start_empty(context: Context) -> Iterator[Problem]:
 
 
 def bucket(context: Context) -> Iterator[Problem]:
-    """Everything that a bucket needs, and an image with the plugin that speaks to it."""
+    """Require all S3 settings, and an image with the S3 Uploads plugin."""
     site, chosen = context.config.wordpress, context.config.wordpress.uploads
     if not site.enabled or chosen.kind != "s3":
         return

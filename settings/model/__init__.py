@@ -64,14 +64,14 @@ class StackConfig(Section):
 
     @property
     def services(self) -> dict[str, Service]:
-        """What there may be beside the database, on or off, by its section."""
+        """All services besides the database, enabled or not, by section."""
         fields = type(self).model_fields.items()
         found = {info.alias or name: getattr(self, name) for name, info in fields}
         return {name: section for name, section in found.items() if isinstance(section, Service)}
 
     @property
     def images(self) -> dict[str, str]:
-        """The image of everything that is on, by its key; the database's first."""
+        """The image of each enabled service by key, the database's first."""
         found = {"database.image": self.database.effective_image}
         for name, service in self.services.items():
             found |= {f"{name}.{key}": image for key, image in service.in_use(*service.IMAGES).items()}
@@ -110,9 +110,9 @@ class Settings:
     """Directory of the project, to which relative paths refer."""
     config: StackConfig
     warnings: tuple[Problem, ...] = ()
-    """What deserves a look but stops nothing."""
+    """Problems that do not stop a deployment."""
     note: str = ""
-    """What the stack has otherwise than a new one would; a sentence, or nothing."""
+    """A sentence on where the stack differs from a new stack's defaults; empty if it does not."""
     records: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     """What the last deployment recorded of each existing server, by its name."""
     pending: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
@@ -197,7 +197,7 @@ class Settings:
 
     @cached_property
     def members(self) -> tuple[Member, ...]:
-        """The members of the database, in order; the first one is where the cluster is born."""
+        """The members of the database, in order. The first one performs the initial bootstrap."""
         by_name = {server.name: server for server in self.servers}
         names = iter(member_names(self.config))
         return tuple(
@@ -208,7 +208,7 @@ class Settings:
 
     @property
     def services(self) -> dict[str, Service]:
-        """The services beside the database that are on, by their sections."""
+        """The enabled services besides the database, by section."""
         return {name: service for name, service in self.config.services.items() if service.enabled}
 
     @property
@@ -263,7 +263,7 @@ def member_count(config: StackConfig) -> int:
 
 
 def member_services(config: StackConfig) -> list[tuple[str, int, list[str]]]:
-    """Service, port and names of the servers of the members; no service where each member has its own."""
+    """Service name, port and servers of each group of members. The name is empty in mode `ordered`."""
     database = config.database
     first = [server.name for server in config.servers.expanded[: member_count(config)]]
     if database.mode == "ordered":
@@ -306,10 +306,10 @@ def carriers(config: StackConfig) -> list[Carrier]:
 
 
 def monitoring_place(config: StackConfig) -> str:
-    """Name of the server with Prometheus: as configured, or one to which the writes hardly come.
+    """The server for Prometheus: as configured, or else one that is unlikely to be the writer's.
 
-    They begin at the first member. Whoever takes them is changed last, and they go on at the member that was
-    changed first: the second one, and after the next change the first one again (components/galera/turns.py).
+    The first member starts as the writer. A rolling restart changes the writer last and moves the writes to
+    the member that was changed first, so they alternate between the first two (components/galera/turns.py).
     """
     names = config.servers.names
     carrying = {carrier.server.name for carrier in carriers(config)}

@@ -10,7 +10,7 @@ from settings.model.service import Service
 #: The namespace of a configuration that names none.
 DEFAULT_NAMESPACE = "test"
 
-#: What the server takes for a namespace at least, in MB: 512 in memory.
+#: The smallest in-memory namespace that the server accepts.
 SMALLEST_NAMESPACE_MB = 512
 
 
@@ -73,11 +73,11 @@ class Aerospike(Service):
     """Namespaces; by default one named `test`."""
 
     def containers(self, _servers: int) -> int:
-        """The nodes, and the agent that tells them of each other."""
+        """The nodes and the discovery agent."""
         return self.replicas + 1
 
     def carriers(self, _servers: int) -> int:
-        """Nodes are pinned; the agent has no limit of memory."""
+        """Only the nodes' servers: nodes are pinned, and the agent has no memory limit."""
         return self.replicas
 
     @property

@@ -1,4 +1,4 @@
-"""Section `backup`: the database's data in a store, from which it can be restored."""
+"""Section `backup`: schedules, retention and the repository."""
 
 from typing import Annotated, ClassVar, Literal
 
@@ -13,7 +13,7 @@ _Count = Annotated[int, Field(ge=0, le=10000)]
 
 
 class BackupKeep(Section):
-    """Which backups are kept: a backup goes when none of these wants it."""
+    """The retention policy. A backup is deleted when no rule keeps it."""
 
     last: Annotated[int, Field(ge=1, le=10000)] = 3
     """Most recent backups to keep."""
@@ -116,14 +116,14 @@ class Backup(Service):
     """
 
     def containers(self, servers: int) -> int:
-        """An agent and a prover beside each member, and the store's."""
+        """An agent and a restore test beside each member, and the repository servers."""
         return 2 * servers + 1 + bool(self.restore_from and self.restore_from.kind == "directory")
 
     @property
     def times(self) -> tuple[str, str]:
-        """When there are backups and proofs, in numbers. Raises CronError."""
+        """The schedules of backups and restore tests, expanded to numbers. Raises CronError."""
         return expanded(self.schedule), expanded(self.verify)
 
     def server_options(self, user_text: str, buffer_pool_mb: int = 0) -> str:
-        """What the members' option file ends with; nothing while this is off."""
+        """The options to append to the members' option file; empty if backups are disabled."""
         return binary_log.server_options(user_text, buffer_pool_mb) if self.enabled else ""

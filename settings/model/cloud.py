@@ -1,4 +1,4 @@
-"""Section `cloud`: which SoftLayer API is spoken to, as whom, and how the servers are reached."""
+"""Section `cloud`: the SoftLayer API endpoint, its credentials, and SSH access to the servers."""
 
 from pathlib import Path
 from typing import Annotated, Literal
@@ -8,11 +8,11 @@ from pydantic import Field, SecretStr
 
 from settings.model.section import Section
 
-#: Environment variables that stand in for the two credentials, the names that the SoftLayer client reads.
+#: Fallbacks for the two credentials, with the names that the SoftLayer client reads.
 USERNAME_VARIABLE = "SL_USERNAME"
 API_KEY_VARIABLE = "SL_API_KEY"
 
-#: Hosts to which the SoftLayer provider speaks http: this machine.
+#: The only hosts with which the SoftLayer provider uses plain HTTP.
 LOOPBACK_HOSTS = frozenset({"127.0.0.1", "localhost", "::1"})
 
 
@@ -51,7 +51,7 @@ class Cloud(Section):
 
     @property
     def is_on_this_machine(self) -> bool:
-        """Whether it is a stand-in cloud."""
+        """Whether the endpoint is the sandbox."""
         return urlsplit(self.endpoint).hostname in LOOPBACK_HOSTS
 
     def key_file_of(self, stack: str, root: Path) -> str:

@@ -7,7 +7,7 @@ from pydantic import Field
 from settings.model.section import Section
 from settings.model.service import Service
 
-#: The port at which every resolver asks; no other one can stand in a server's resolv.conf.
+#: resolv.conf cannot name any other port.
 DNS_PORT = 53
 #: The name by which Consul answers for the database.
 DATABASE_SERVICE = "db"

@@ -83,7 +83,7 @@ class MemberGroup(Section):
     """SQL port of the group's members."""
 
 
-#: What it is where nothing is written follows from the rest (`settings/default_tls.py`).
+#: Marks a key whose default depends on the rest of the stack (`settings/default_tls.py`).
 _OPEN = Field(json_schema_extra={"open": True})
 
 
@@ -226,7 +226,7 @@ class Database(Section):
 
     @property
     def of_flavor(self) -> flavors.Flavor:
-        """What the flavor at hand has of its own."""
+        """The properties of the configured flavor."""
         return flavors.FLAVORS[self.flavor]
 
     @property

@@ -1,4 +1,4 @@
-"""Section `host`: how each server is prepared before Docker's services come."""
+"""Section `host`: how each server is prepared before services are deployed."""
 
 from collections.abc import Mapping
 from typing import Annotated, Literal
@@ -23,7 +23,7 @@ class DataDisk(Section):
     the system disk."""
 
     def filesystem_on(self, os: str | None) -> Filesystem:
-        """What the disk gets on a server with that operating system; None for one of an image."""
+        """The filesystem for a server with this operating system; `os` is None for a custom image."""
         return self.filesystem or ("btrfs" if has_btrfs(os) else "xfs")
 
 
@@ -95,5 +95,5 @@ class Host(Section):
 
     @property
     def service_search_domains(self) -> tuple[str, ...]:
-        """All of them where the engine does not take all: then each service is given them."""
+        """The search domains to set on each service: all of them if the engine refuses any, else none."""
         return () if self.engine_search_domains == self.search_domains else self.search_domains

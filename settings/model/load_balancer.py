@@ -6,8 +6,9 @@ from pydantic import Field, SecretStr
 
 from settings.model.service import Service
 
-#: A door of the load balancer.
-Door = Literal["writer", "reader", "stats"]
+#: The ports of a load balancer.
+PortName = Literal["writer", "reader", "stats"]
+Door = PortName  # The former name.
 
 #: Name on the overlay network under which containers find all of them.
 ALIAS = "load-balancer"
@@ -45,7 +46,7 @@ class LoadBalancer(Service):
     """Pass each client's address to the members, by the PROXY protocol. A user's `host` then has to match the
     client, not the load balancer. A client can forge its address (MDEV-40878)."""
 
-    public: tuple[Door, ...] = ()
+    public: tuple[PortName, ...] = ()
     """Ports to open on the public interface too."""
 
     max_connections: Annotated[int, Field(ge=10, le=100000)] = 2000
@@ -60,11 +61,11 @@ class LoadBalancer(Service):
         return self.virtual_ip if self.enabled else None
 
     @property
-    def ports(self) -> dict[Door, int]:
-        """Each door's port."""
+    def ports(self) -> dict[PortName, int]:
+        """The number of each port."""
         return {"writer": self.writer_port, "reader": self.reader_port, "stats": self.stats_port}
 
     @property
     def public_ports(self) -> tuple[int, ...]:
         """The ports that answer on the public interface; none while it does not run."""
-        return tuple(sorted({self.ports[door] for door in self.public})) if self.enabled else ()
+        return tuple(sorted({self.ports[name] for name in self.public})) if self.enabled else ()

@@ -1,4 +1,4 @@
-"""Section `monitoring`: what everything in the stack does, in figures that are kept."""
+"""Section `monitoring`: metrics, dashboards and alerts."""
 
 from typing import Annotated, Any, ClassVar
 
@@ -7,14 +7,14 @@ from pydantic import Field, SecretStr
 from settings.model.section import Section
 from settings.model.service import Service
 
-#: Its account in the database.
+#: The database account of the exporter.
 ACCOUNT = "swarm_monitoring"
 
 _Port = Annotated[int, Field(ge=1024, le=65535)]
 
 
 class AlertMail(Section):
-    """Mail to whoever has to know."""
+    """Alerts by email."""
 
     to: tuple[str, ...] = ()
     """Recipients."""
@@ -36,7 +36,7 @@ class AlertMail(Section):
 
 
 class Alerts(Section):
-    """Who is told when something needs a person."""
+    """The receivers of alerts."""
 
     mail: AlertMail = AlertMail()
     """Alerts by email."""
@@ -70,14 +70,14 @@ class Grafana(Section):
     port: _Port = 3000
     """Port of Grafana."""
 
-    # Its makers ask for 512 at least ("Hardware recommendations"). Release 13 has processes for several data
-    # sources beside its own, and users saw 330 idle, 500 and more at work (grafana/grafana#123017).
+    # Upstream recommends at least 512 ("Hardware recommendations"). Release 13 runs extra processes for data
+    # sources, and users saw 330 idle and over 500 under load (grafana/grafana#123017).
     memory_mb: Annotated[int, Field(ge=256, le=524288)] = 1024
     """Memory limit in MB."""
 
 
 class Monitoring(Service):
-    """Prometheus on one server, and what tells it how members and servers are."""
+    """Prometheus on one server, and the exporters for members and servers."""
 
     IMAGES: ClassVar = ("image", "member_image", "server_image", "alert_image", "grafana_image")
     PORTS: ClassVar = ("port", "alerts.port", "grafana.port")
@@ -129,10 +129,10 @@ class Monitoring(Service):
     """Image of Grafana."""
 
     def in_use(self, *fields: str) -> dict[str, Any]:
-        """Without Grafana's where it is off."""
+        """Omits Grafana's fields if it is disabled."""
         off = () if self.grafana.enabled else ("grafana_image", "grafana.port")
         return super().in_use(*(one for one in fields if one not in off))
 
     def containers(self, servers: int) -> int:
-        """Two on each server, Prometheus, the one that asks the members, Alertmanager, and Grafana."""
+        """Two on each server, and Prometheus, mysqld_exporter, Alertmanager and Grafana."""
         return 2 * servers + 3 + self.grafana.enabled

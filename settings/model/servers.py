@@ -1,4 +1,4 @@
-"""Section `servers`: the guests to order or the servers that exist, and what each of them comes to."""
+"""Section `servers`: the guests to order or the existing servers, and each server's resolved settings."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -17,8 +17,8 @@ DEFAULT_CPUS = 2
 DEFAULT_MEMORY_MB = 4096
 DEFAULT_DISKS_GB = (25, 25)
 
-#: Servers that share a placement group of the stack. It takes five: a cancelled one holds its place until it
-#: is reclaimed, and the one that is ordered for it needs another.
+#: Servers per placement group. A group holds five, but a cancelled server keeps its place until it is
+#: reclaimed, so its replacement needs a free one.
 SPREAD_SERVERS = 4
 
 Cores = Annotated[int, Field(ge=1, le=64)]
@@ -30,7 +30,7 @@ Billing = Literal["hourly", "monthly"]
 
 
 class ServerOverride(Section):
-    """What one server has that the others do not have. Each key means the same as in `servers`."""
+    """The settings in which one server differs from the others. Each key means the same as in `servers`."""
 
     datacenter: str | None = None
     """Datacenter of this server."""
@@ -317,7 +317,7 @@ class Servers(Section):
         )
 
     def _spread_group(self, index: int, own: ServerOverride) -> str | None:
-        """By the server's own number alone, so that no change of others moves it to another group."""
+        """The server's placement group. It depends only on its own number, so other servers never move it."""
         is_spread = self.spread if own.spread is None else own.spread
         placed = own.placement_group or self.placement_group or own.dedicated_host or self.dedicated_host
         if not is_spread or placed:

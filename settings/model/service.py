@@ -1,4 +1,4 @@
-"""What a system in containers tells all who ask: the one place where a service of the stack is described."""
+"""The base class through which each service describes itself to the generic checks."""
 
 from operator import attrgetter
 from typing import Any, ClassVar
@@ -9,23 +9,22 @@ from settings.model.section import Section
 
 
 class Service(Section):
-    """The section of a service. Ports, names, images, addresses, memory and votes are checked by going
-    through all services, without knowing any of them: a new one answers in its section, and nowhere else.
+    """The section of a service. The checks of ports, names, images, addresses, memory and quorums iterate
+    over all services, so a new service only has to describe itself here.
 
-    The constants name fields of the section, deeper ones with a dot (`ports.dns`). A field `memory_mb` is the
+    The constants name fields of the section, nested ones with a dot (`ports.dns`). A field `memory_mb` is the
     limit of each container.
     """
 
     IMAGES: ClassVar[tuple[str, ...]] = ("image",)
     PORTS: ClassVar[tuple[str, ...]] = ()
-    """Ports that it opens on servers."""
+    """The fields with the ports that it opens on servers."""
     NAME: ClassVar[str] = ""
-    """What its services and volumes are called by, where the user chooses that; else they are called like its
-    section."""
+    """The field that names its services and volumes. If empty, they are named after the section."""
     COUNT: ClassVar[str] = ""
-    """How many containers it has; without it there is one on every server."""
+    """The field with its number of containers. If empty, there is one on every server."""
     VOTERS: ClassVar[str] = ""
-    """Who votes in it, in the plural."""
+    """Its voters in messages, in the plural."""
 
     enabled: bool = False
     """Run it."""
@@ -37,25 +36,25 @@ class Service(Section):
         }
 
     def in_use(self, *fields: str) -> dict[str, Any]:
-        """The same of those that count now: none while the service is off."""
+        """Like `values`, but empty while the service is disabled."""
         return self.values(*fields) if self.enabled else {}
 
     def containers(self, servers: int) -> int:
-        """How many there are on the overlay network while nothing changes."""
+        """The number of its containers on the overlay network in steady state."""
         return int(getattr(self, self.COUNT)) if self.COUNT else servers
 
     def carriers(self, servers: int) -> int:
-        """On how many of the servers, the first ones, a container may run."""
+        """How many servers, counted from the first, may run one of its containers."""
         return min(self.containers(servers), servers)
 
     @property
     def voters(self) -> int:
-        """On how many servers, the first ones, somebody votes in a quorum of its own."""
+        """How many servers, counted from the first, vote in the service's own quorum."""
         return 0
 
     @property
     def keepers(self) -> int:
-        """On how many servers, the first ones, a loss costs a vote or the copy of a record."""
+        """How many servers, counted from the first, hold a vote or a copy of its data."""
         return self.voters
 
     @property

@@ -9,7 +9,7 @@ from settings.model.service import Service
 
 
 class Uploads(Section):
-    """Where the files lie that users upload."""
+    """The storage for uploaded files."""
 
     kind: Literal["volume", "nfs", "s3"] | None = None
     """Storage for uploads: a volume on one server, your NFS server or your S3 bucket. Required with
@@ -110,7 +110,7 @@ class WordPress(Service):
     """Storage for uploaded files."""
 
     def carriers(self, servers: int) -> int:
-        """The swarm chooses."""
+        """Any server, since the swarm places the replicas."""
         return servers
 
     @property

@@ -1,4 +1,4 @@
-"""A sound configuration, and how to spoil it."""
+"""A valid configuration, and helpers that introduce mistakes into it."""
 
 import copy
 import itertools
@@ -33,11 +33,11 @@ SOUND: Mapping[str, Any] = {
     },
 }
 
-#: A day on which every release line was still mended; their ends have tests of their own.
+#: A day on which every release series was still maintained. End-of-life has its own tests.
 TODAY = date(2022, 1, 1)
 
 MISSING = object()
-"""Given as a value: the key is taken out."""
+"""As a value, removes the key."""
 
 WAN_ENVIRONMENT = galera_environment(Database(), wan=True)
 
@@ -63,24 +63,24 @@ def spoil(changes: Mapping[str, Any], base: Mapping[str, Any] = SOUND) -> dict[s
 
 
 def problems_of(raw: Mapping[str, Any], root: Path = Path("/nowhere"), **options: Any) -> list[Problem]:
-    """Everything that is said of a configuration, warnings included."""
+    """All problems of a configuration, including warnings."""
     outcome = parse(raw, "dev", root, **{"today": TODAY, **options})
     return list(outcome.warnings) if isinstance(outcome, Settings) else outcome
 
 
 def sound(raw: Mapping[str, Any] = SOUND, root: Path = Path("/nowhere"), **options: Any) -> Settings:
-    """The settings that a sound configuration comes to."""
+    """The settings of a configuration that must be valid."""
     outcome = parse(raw, "dev", root, **{"today": TODAY, **options})
     assert isinstance(outcome, Settings), "\n".join(str(problem) for problem in outcome)
     return outcome
 
 
-#: A name for it, what is changed in the sound configuration, the key that is named, words of the sentence.
+#: A test id, the changes to the valid configuration, the key that is reported, and a part of the message.
 Refused = list[tuple[str, dict[str, Any], str, str]]
 
 
 def each_refused(cases: Refused) -> Callable[..., None]:
-    """The test of all these mistakes."""
+    """Build a parametrized test that each of these mistakes is refused."""
 
     @pytest.mark.parametrize(
         ("changes", "key", "words"), [case[1:] for case in cases], ids=[case[0] for case in cases]
@@ -92,11 +92,11 @@ def each_refused(cases: Refused) -> Callable[..., None]:
 
 
 def assert_refused(changes: Mapping[str, Any], key: str, words: str, root: Path) -> None:
-    """These changes of the sound configuration are one error, at this key, in these words."""
+    """Assert that these changes cause exactly one error, at this key, with these words."""
     found = problems_of(spoil(changes), root)
     matching = [problem for problem in found if problem.key == key and words in problem.text]
     assert matching, [str(problem) for problem in found]
     assert matching[0].severity == "error"
     assert "geheim" not in "\n".join(str(problem) for problem in found)
-    # One mistake is told once: nothing else is concluded from it.
+    # A mistake is reported once, without follow-up errors.
     assert len([problem for problem in found if problem.severity == "error"]) == 1, list(map(str, found))

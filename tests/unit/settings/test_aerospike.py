@@ -99,7 +99,7 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize("changes", [case[1] for case in ACCEPTED], ids=[case[0] for case in ACCEPTED])
-def test_what_works_is_let_through_without_a_word(changes: dict[str, Any]) -> None:
+def test_what_works_is_accepted_without_warnings(changes: dict[str, Any]) -> None:
     assert sound(spoil(ON | changes)).warnings == ()
 
 
@@ -119,5 +119,5 @@ def test_the_default_namespace_has_two_copies_where_there_are_two_nodes(replicas
     assert (only.name, only.replication_factor) == ("test", copies)
 
 
-def test_its_patience_is_that_of_everybody_who_takes_data_over() -> None:
+def test_its_timeout_is_the_common_one_for_data_transfers() -> None:
     assert Aerospike().timeout_seconds == DATA_SECONDS

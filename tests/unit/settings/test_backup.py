@@ -1,4 +1,4 @@
-"""Rules of section `backup`, and what members write down for it."""
+"""Checks of section `backup`, and the members' binary log options."""
 
 from typing import Any
 
@@ -84,7 +84,7 @@ def test_a_mistake_is_refused_under_its_key(changes: dict[str, Any], key: str, w
         {"database.myCnf": "[mysqld]\nencrypt_binlog=OFF\n"},
     ],
 )
-def test_what_works_is_let_through(changes: dict[str, Any]) -> None:
+def test_what_works_is_accepted(changes: dict[str, Any]) -> None:
     assert problems_of(spoil({**ON, **changes})) == []
 
 
@@ -115,7 +115,7 @@ def test_the_redo_log_outlasts_a_repository_that_stalls(user: str, pool: int, si
     assert {one.name: one.value for one in options}.get("innodb_log_file_size") == size
 
 
-def test_a_store_on_a_members_server_is_worth_a_word() -> None:
+def test_a_store_on_a_members_server_gets_a_warning() -> None:
     (warning,) = problems_of(spoil({**ON, "backup.to.server": "db-1"}))
     assert (warning.severity, warning.key) == ("warning", "backup.to")
 
@@ -126,7 +126,7 @@ def _options(user: str) -> dict[str, str | None]:
     return {option.name: option.value for option in options}
 
 
-def test_what_members_write_down() -> None:
+def test_the_binary_log_options_of_members() -> None:
     assert Backup().server_options("[mysqld]\n") == ""
     assert _options("")["log_bin"] == "galera-swarm-log"
     own = _options("[mysqld]\nlog-bin = mine\nserver_id=7\nwsrep_gtid_mode=OFF")

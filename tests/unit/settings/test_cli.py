@@ -44,12 +44,12 @@ def check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     return run
 
 
-def test_a_sound_file_is_called_so(check, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_valid_file_is_reported_as_valid(check, capsys: pytest.CaptureFixture[str]) -> None:
     assert check(SOUND_FILE) == 0
     assert capsys.readouterr().out == "The configuration of stack test is valid.\n"
 
 
-def test_what_a_stack_needs_is_told_once_each(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_needs_lists_each_image_and_system_once(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     overrides = "    overrides:\n      db-2:\n        os: UBUNTU_24_64\n"
     text = SOUND_FILE.replace("datacenter: tor01\n", f"datacenter: tor01\n    os: DEBIAN_13_64\n{overrides}")
     (tmp_path / "Pulumi.test.yaml").write_text(text)
@@ -59,7 +59,7 @@ def test_what_a_stack_needs_is_told_once_each(tmp_path: Path, capsys: pytest.Cap
     assert rest == ["image python:3.13-slim", "os DEBIAN_13_64", "os UBUNTU_24_64"]
 
 
-def test_problems_are_listed_and_end_with_1(check, capsys: pytest.CaptureFixture[str]) -> None:
+def test_problems_are_listed_with_exit_status_1(check, capsys: pytest.CaptureFixture[str]) -> None:
     text = (
         SOUND_FILE.replace("tor01", "dal05")
         .replace("secure: v1:abc", "geheim")
@@ -72,7 +72,7 @@ def test_problems_are_listed_and_end_with_1(check, capsys: pytest.CaptureFixture
     assert "geheim" not in error
 
 
-def test_warnings_end_with_0(check, capsys: pytest.CaptureFixture[str]) -> None:
+def test_warnings_leave_exit_status_0(check, capsys: pytest.CaptureFixture[str]) -> None:
     assert check(SOUND_FILE.replace("tor01", "tor77")) == 0
     assert capsys.readouterr().err.startswith("warning: galera-swarm:servers.datacenter")
 
@@ -87,7 +87,7 @@ def test_warnings_end_with_0(check, capsys: pytest.CaptureFixture[str]) -> None:
     ],
     ids=["missing", "broken", "list", "number"],
 )
-def test_a_file_that_cannot_be_read_is_told(
+def test_a_file_that_cannot_be_read_is_reported(
     check, capsys: pytest.CaptureFixture[str], text: str | None, words: str
 ) -> None:
     assert check(text) == 1

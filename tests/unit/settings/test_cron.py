@@ -1,4 +1,4 @@
-"""Times as cron writes them."""
+"""Parsing of cron schedules."""
 
 import pytest
 from hypothesis import given
@@ -37,7 +37,7 @@ def test_a_schedule_in_numbers(text: str, lists: str) -> None:
         ("*-3 0 * * *", "for the minute"),
     ],
 )
-def test_what_is_none(text: str, words: str) -> None:
+def test_invalid_schedules_are_refused(text: str, words: str) -> None:
     with pytest.raises(CronError, match=r"^(must|has) ") as caught:
         expanded(text)
     assert words in str(caught.value)

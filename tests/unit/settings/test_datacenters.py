@@ -119,9 +119,9 @@ def test_no_segments(raw: dict[str, Any]) -> None:
     ],
 )
 def test_a_datacenter_with_half_of_a_quorum_is_warned_of(raw: dict[str, Any], key: str, words: str) -> None:
-    (told,) = [one for one in sound(raw).warnings if "no majority" in one.text]
-    assert told.key == key
-    assert words in told.text
+    (warning,) = [one for one in sound(raw).warnings if "no majority" in one.text]
+    assert warning.key == key
+    assert words in warning.text
 
 
 @pytest.mark.parametrize(

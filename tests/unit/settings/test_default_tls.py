@@ -1,4 +1,4 @@
-"""TLS where the configuration leaves it open: a new stack has it, and one that runs keeps what it has."""
+"""Defaults of `database.tls`: a new stack gets TLS, and a running one keeps its modes."""
 
 from typing import Any
 
@@ -41,8 +41,8 @@ def chosen(changes: dict[str, Any], runs: MemberTls | None) -> tuple[str, str]:
         ({"database.myCnf": "[client-server]\nssl-ca = /a.pem"}, "none", "none"),
     ],
 )
-def test_a_new_stack_has_it_where_it_can(changes: dict[str, Any], clients: str, members: str) -> None:
-    """And nobody hears a word of it, whatever the file was written for."""
+def test_a_new_stack_gets_tls_where_possible(changes: dict[str, Any], clients: str, members: str) -> None:
+    """Without any warning, whatever the option file was written for."""
     assert chosen(changes, None) == (clients, members)
     assert not [one for one in problems_of(spoil(changes)) if "tls" in str(one)]
     assert sound(spoil(changes)).note == ""
@@ -63,14 +63,14 @@ def test_a_new_stack_has_it_where_it_can(changes: dict[str, Any], clients: str, 
         ({"database.tls.members": "required"}, DEMANDED, "required", "required"),
     ],
 )
-def test_a_stack_that_runs_changes_by_its_owners_word_alone(
+def test_a_running_stack_changes_only_when_configured_to(
     changes: dict[str, Any], runs: MemberTls, clients: str, members: str
 ) -> None:
     assert chosen(changes, runs) == (clients, members)
 
 
 @pytest.mark.parametrize(
-    ("changes", "runs", "said"),
+    ("changes", "runs", "expected"),
     [
         (
             {},
@@ -94,10 +94,12 @@ def test_a_stack_that_runs_changes_by_its_owners_word_alone(
         (HOMOGENEOUS, NONE, "SQL and replication in plain text"),
     ],
 )
-def test_its_owner_hears_what_new_ones_have(changes: dict[str, Any], runs: MemberTls, said: str) -> None:
+def test_the_note_explains_how_to_get_the_tls_of_new_stacks(
+    changes: dict[str, Any], runs: MemberTls, expected: str
+) -> None:
     note = sound(spoil(changes), tls=runs).note
-    assert said in note
-    assert bool(said) is bool(note)
+    assert expected in note
+    assert bool(expected) is bool(note)
     assert note.count("\n") == 0
 
 
@@ -140,9 +142,9 @@ def test_what_members_run_is_in_the_state(state: list[dict[str, Any]], runs: Mem
     assert default_tls.of_members(state) == runs
 
 
-def test_whoever_is_required_to_have_tls_is_told_before_there_is_none() -> None:
+def test_going_from_required_to_none_in_one_step_is_refused() -> None:
     runs = MemberTls(clients="required", members="none")
-    said = problems_of(spoil({"database.tls.clients": "none"}), tls=runs)
-    assert ["set it to optional first" in one.text for one in said if one.severity == "error"] == [True]
+    problems = problems_of(spoil({"database.tls.clients": "none"}), tls=runs)
+    assert ["set it to optional first" in one.text for one in problems if one.severity == "error"] == [True]
     assert chosen({}, runs) == ("required", "none"), "also when the key is taken out"
     assert chosen({"database.tls.clients": "optional"}, runs) == ("optional", "none")

@@ -1,4 +1,4 @@
-"""What a stack runs, out of the engine's answer about its own state."""
+"""Reading the deployed resources from the engine."""
 
 from typing import Any
 
@@ -70,7 +70,7 @@ def test_a_new_stack_runs_nothing(ask: Any) -> None:
     assert ask({}) == {}
 
 
-def test_a_state_that_cannot_be_read_is_told_with_the_stack(ask: Any) -> None:
+def test_a_state_that_cannot_be_read_is_reported_with_the_stack(ask: Any) -> None:
     with pytest.raises(
         pulumi.RunError, match=f"which images stack {HERE} runs.*passphrase must be set.*stack export"
     ):

@@ -202,7 +202,9 @@ def test_every_optional_key_is_in_one_of_the_tables() -> None:
     assert tried & (set(APART) | elsewhere) == set()
 
 
-def test_what_is_said_to_reach_nothing_changes_no_object(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_keys_listed_as_irrelevant_change_no_docker_object(
+    root: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(guard, "too_dear", lambda *_: None)
     first, *others = [objects(deployed(config, root)) for config in ELSEWHERE]
     for other in others:

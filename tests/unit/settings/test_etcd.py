@@ -1,4 +1,4 @@
-"""Rules of section `etcd`, and what follows from it."""
+"""Checks of section `etcd`, and what follows from it."""
 
 from typing import Any
 
@@ -32,7 +32,7 @@ def test_a_mistake_is_refused_under_its_key(changes: dict[str, Any], key: str, w
 
 
 @pytest.mark.parametrize("changes", [{}, {"etcd.members": 5}, {"etcd.image": "registry:5000/etcd:v3.7.1"}])
-def test_what_works_is_let_through(changes: dict[str, Any]) -> None:
+def test_what_works_is_accepted(changes: dict[str, Any]) -> None:
     assert problems_of(spoil({**ON, **changes})) == []
 
 
@@ -46,7 +46,7 @@ def test_what_works_is_let_through(changes: dict[str, Any]) -> None:
         ("latest", "v3.7.4", ""),
     ],
 )
-def test_members_of_two_lines_have_to_be_ready_for_each_other(runs: str, wanted: str, first: str) -> None:
+def test_an_upgrade_may_not_skip_a_required_release(runs: str, wanted: str, first: str) -> None:
     name = "quay.io/coreos/etcd:"
     changes = spoil({**ON, "etcd.image": name + wanted})
     found = [

@@ -54,7 +54,7 @@ def test_all_problems_are_one_error_without_a_traceback(tmp_path: Path) -> None:
         assert f"  - galera-swarm:{key}: " in message
 
 
-def test_a_section_that_is_no_json_is_told_without_its_text(tmp_path: Path) -> None:
+def test_a_section_that_is_no_json_is_reported_without_its_text(tmp_path: Path) -> None:
     hand_over(SOUND)
     set_all_config({"galera-swarm:cloud": "{geheim"}, [])
     with pytest.raises(pulumi.RunError, match=r"galera-swarm:cloud: must be a mapping, not text") as caught:
@@ -68,20 +68,20 @@ def test_no_configuration_at_all_names_what_is_required(tmp_path: Path) -> None:
         load("dev", root=tmp_path)
 
 
-def test_a_key_in_clear_is_refused(tmp_path: Path) -> None:
+def test_a_key_in_plain_text_is_refused(tmp_path: Path) -> None:
     hand_over(SOUND, secret=())
     with pytest.raises(pulumi.RunError, match="cloud\\.apiKey: is in plain text"):
         load("dev", root=tmp_path)
 
 
-def test_a_previous_password_in_clear_is_refused(tmp_path: Path) -> None:
+def test_a_previous_password_in_plain_text_is_refused(tmp_path: Path) -> None:
     user = {"name": "shop", "password": "the-new-password", "previousPassword": "the-old-password"}
     hand_over(spoil({"database.users": [user]}), secret=("cloud",))
     with pytest.raises(pulumi.RunError, match=r"previousPassword: is in plain text"):
         load("dev", root=tmp_path)
 
 
-def test_a_key_in_clear_beside_something_encrypted_is_refused(tmp_path: Path) -> None:
+def test_a_key_in_plain_text_beside_something_encrypted_is_refused(tmp_path: Path) -> None:
     (tmp_path / "Pulumi.dev.yaml").write_text(
         "config:\n  galera-swarm:cloud:\n    username:\n      secure: v1:x\n    apiKey: in-clear\n"
     )
@@ -90,7 +90,9 @@ def test_a_key_in_clear_beside_something_encrypted_is_refused(tmp_path: Path) ->
         load("dev", root=tmp_path)
 
 
-def test_a_key_from_the_environment_is_not_in_clear(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_key_from_the_environment_is_not_in_plain_text(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("SL_API_KEY", "from-the-environment")
     hand_over(spoil({"cloud.apiKey": MISSING}), secret=())
     assert load("dev", root=tmp_path).cloud.api_key.get_secret_value() == "from-the-environment"
@@ -101,7 +103,7 @@ def test_warnings_are_logged_and_stop_nothing(tmp_path: Path, monkeypatch: pytes
     monkeypatch.setattr(pulumi.log, "warn", logged.append)
     hand_over(spoil({"servers.count": 2}))
     assert len(load("dev", root=tmp_path).servers) == 2
-    # As time goes by, release lines end, and there is more to say.
+    # More warnings appear over time, as release series reach end-of-life.
     assert len([one for one in logged if one.startswith("galera-swarm:servers.count = 2: ")]) == 1
 
 
@@ -157,4 +159,4 @@ def test_what_the_stack_runs_is_its_default(
     monkeypatch.setattr(sys.modules["settings.load"], "deployed_resources", lambda: STATE)
     hand_over(SOUND)
     assert load("dev", root=tmp_path).database.effective_image == "mariadb:10.11"
-    assert len(logged) == preview, "said once, where somebody reads it"
+    assert len(logged) == preview, "logged only in a preview"

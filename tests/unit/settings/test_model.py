@@ -50,7 +50,7 @@ def test_an_override_changes_its_server_only() -> None:
     assert (third.tags, third.protect, third.hourly, third.notes) == (("a",), False, True, "common")
 
 
-def test_an_image_stands_in_for_the_operating_system() -> None:
+def test_an_image_replaces_the_operating_system() -> None:
     image = "2d8a2a8e-7d0f-4b9a-9b62-0d0a1c8d6f10"
     raw = spoil({"servers.image": image, "servers.overrides.db-1.os": "UBUNTU_24_64"})
     first, second, _ = sound(raw).servers
@@ -149,7 +149,7 @@ def test_settings_cannot_be_changed() -> None:
         ("ZZ9_1X1X25", 1, 1024, 25, 5, False),
     ],
 )
-def test_a_flavor_says_its_size(
+def test_a_flavor_name_gives_its_size(
     name: str, cpus: int, memory_mb: int, boot_gb: int, most_disks: int, listed: bool
 ) -> None:
     flavor = catalogue.flavor(name)
@@ -159,7 +159,7 @@ def test_a_flavor_says_its_size(
 
 
 @pytest.mark.parametrize("name", ["", "b1_2x8x25", "B1-2X8X25", "B1_2X8X50", "2X8X25"])
-def test_what_has_not_the_form_of_a_flavor_says_nothing(name: str) -> None:
+def test_other_names_are_not_flavors(name: str) -> None:
     assert catalogue.flavor(name) is None
 
 

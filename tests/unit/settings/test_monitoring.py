@@ -1,4 +1,4 @@
-"""Rules of section `monitoring`, and where its figures lie."""
+"""Checks of section `monitoring`, and the placement of Prometheus."""
 
 from typing import Any
 
@@ -67,12 +67,12 @@ def test_a_mistake_is_refused_under_its_key(changes: dict[str, Any], key: str, w
     assert "é" not in str(found)
 
 
-def test_a_port_that_is_all_tls_needs_no_offer() -> None:
+def test_port_465_needs_no_starttls() -> None:
     other = {"monitoring.alerts.mail.server": "smtp.example.com:465", "monitoring.alerts.mail.tls": False}
     assert problems_of(spoil({**ON, **MAIL, **LOGIN, **other})) == []
 
 
-def test_grafana_has_more_than_its_makers_least() -> None:
+def test_grafanas_default_limit_exceeds_the_upstream_minimum() -> None:
     """It is not alone in its container: each of its data sources is a process."""
     assert Monitoring().grafana.memory_mb >= 2 * 512
 
@@ -94,15 +94,15 @@ def test_its_limit_is_that_of_the_server_it_is_on() -> None:
         ({"servers.count": 3}, "db-4", "db-3"),
     ],
 )
-def test_it_is_where_the_writes_hardly_come_and_stays(
+def test_prometheus_avoids_the_writers_and_does_not_move(
     changes: dict[str, Any], runs_on: str | None, place: str
 ) -> None:
     settings = sound(spoil({**ON, **changes}), prometheus=runs_on)
     assert monitoring_place(settings.config) == place
 
 
-def test_the_writes_go_to_and_fro_between_two_members() -> None:
-    """Whoever has been in the view for longest takes them; a changed member is the youngest."""
+def test_the_writer_alternates_between_two_members() -> None:
+    """The writer is the member that has been in the view longest; a restarted one is the youngest."""
     view, places = [0, 1, 2], set()
     for _ in range(9):
         for turn in turns(3, view[0]):

@@ -32,7 +32,7 @@ FREE = [
 
 
 @pytest.mark.parametrize("text", FREE)
-def test_what_is_the_users_to_set_is_let_through(text: str) -> None:
+def test_options_that_users_may_set_are_accepted(text: str) -> None:
     assert my_cnf.faults(text) == []
 
 
@@ -142,11 +142,11 @@ BROKEN = [
 
 
 @pytest.mark.parametrize(("text", "line", "words"), BROKEN)
-def test_what_is_no_option_file_is_told_by_line(text: str, line: int, words: str) -> None:
+def test_malformed_lines_are_reported_by_number(text: str, line: int, words: str) -> None:
     assert any(fault.line == line and words in fault.text for fault in my_cnf.faults(text))
 
 
-def test_every_faulty_line_is_told() -> None:
+def test_every_faulty_line_is_reported() -> None:
     text = "port=1\n[mysqld]\nport=2\n\n!include x\ndatadir=/y\n"
     assert [fault.line for fault in my_cnf.faults(text)] == [1, 1, 3, 5, 6]
 

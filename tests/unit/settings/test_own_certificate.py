@@ -38,7 +38,7 @@ def refusal(names: str = "", addresses: str = "", **further: str) -> str:
         {"addresses": "10.1.2.3", "serverName": "10.1.2.3"},
     ],
 )
-def test_one_that_clients_can_ask_for(given: dict[str, str]) -> None:
+def test_a_certificate_with_a_name_of_the_stack_is_accepted(given: dict[str, str]) -> None:
     assert refusal(**given) == ""
 
 

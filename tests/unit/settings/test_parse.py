@@ -1,4 +1,4 @@
-"""Parsing a whole configuration: everything wrong at once, nothing told twice, no secret shown."""
+"""Parsing a whole configuration: all problems at once, each reported once, and no secret shown."""
 
 from typing import Any
 
@@ -48,11 +48,11 @@ MISTAKES: list[tuple[dict[str, Any], str]] = [
 
 @unhurried
 @given(st.sets(st.integers(min_value=0, max_value=len(MISTAKES) - 1)))
-def test_every_mistake_is_told_and_nothing_else(chosen: set[int]) -> None:
+def test_every_mistake_is_reported_and_nothing_else(chosen: set[int]) -> None:
     changes = {path: value for index in chosen for path, value in MISTAKES[index][0].items()}
     wanted = {MISTAKES[index][1] for index in chosen}
-    told = {problem.key for problem in problems_of(spoil(changes)) if problem.severity == "error"}
-    assert told == wanted
+    reported = {problem.key for problem in problems_of(spoil(changes)) if problem.severity == "error"}
+    assert reported == wanted
     assert isinstance(parse(spoil(changes), "dev", SOUND_ROOT), Settings) == (not wanted)
 
 
@@ -76,7 +76,7 @@ def test_nothing_is_concluded_from_a_value_that_is_not_known() -> None:
     "section", ["cloud", "servers", "host", "swarm", "network", "database"], ids=lambda section: section
 )
 @pytest.mark.parametrize("value", ["geheim", ["geheim"], 7, True], ids=["text", "list", "number", "truth"])
-def test_a_section_that_is_no_mapping_is_told_without_its_content(section: str, value: Any) -> None:
+def test_a_section_that_is_no_mapping_is_reported_without_its_content(section: str, value: Any) -> None:
     found = problems_of(spoil({section: value}))
     assert section in {problem.key for problem in found}
     assert "geheim" not in report("dev", found)
@@ -105,7 +105,7 @@ def test_a_secret_is_not_shown_by_the_settings_themselves() -> None:
 
 
 @pytest.mark.parametrize("key", SECRETS)
-def test_a_secret_in_clear_is_refused_with_the_command_that_encrypts_it(key: str) -> None:
+def test_a_secret_in_plain_text_is_refused_with_the_command_that_encrypts_it(key: str) -> None:
     raw = spoil({key: "geheim"})
     others = [secret for secret in SECRETS if secret != key]
     (problem,) = problems_of(raw, secret_keys={*others, "cloud.username"})
@@ -114,7 +114,7 @@ def test_a_secret_in_clear_is_refused_with_the_command_that_encrypts_it(key: str
     assert problems_of(raw, secret_keys={"cloud", "database"}) == []
 
 
-def test_a_stand_in_cloud_on_this_machine_may_have_its_secrets_in_clear() -> None:
+def test_the_sandbox_may_have_its_secrets_in_plain_text() -> None:
     raw = spoil({"cloud.endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1", "database.rootPassword": "geheim"})
     assert problems_of(raw, secret_keys=set()) == []
 

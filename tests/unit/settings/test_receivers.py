@@ -1,4 +1,4 @@
-"""Which receiver an address gets, and what the check says of it. Nothing is contacted."""
+"""The receiver that an address gets, and its checks. Nothing is contacted."""
 
 import json
 from typing import Any
@@ -52,7 +52,7 @@ def test_pagerduty_takes_a_key_or_its_url(given: str, host: str) -> None:
     assert (found["url"], found["routing_key"]) == (f"https://{host}/v2/enqueue", KEY)
 
 
-def said(alerts: dict[str, str], **monitoring: str) -> list[tuple[str, str, str]]:
+def reported(alerts: dict[str, str], **monitoring: str) -> list[tuple[str, str, str]]:
     found = problems_of(spoil({"monitoring": {"enabled": True, "alerts": alerts, **monitoring}}))
     assert "hush" not in str(found)
     return [(one.key.removeprefix("monitoring.alerts."), one.severity, one.text) for one in found]
@@ -66,7 +66,7 @@ def test_all_receivers_go_together() -> None:
         "pagerDuty": KEY,
         "webhook": "https://a.test",
     }
-    assert said(alerts) == []
+    assert reported(alerts) == []
     assert set(deployed(**alerts)) == {"slack", "discord", "msteamsv2", "pagerduty", "webhook"}
 
 
@@ -87,12 +87,12 @@ def test_all_receivers_go_together() -> None:
 def test_an_address_that_would_lose_alerts_is_named(
     alerts: dict[str, str], key: str, severity: str, words: str
 ) -> None:
-    ((found, how, text),) = said(alerts)
+    ((found, how, text),) = reported(alerts)
     assert (found, how, words in text) == (key, severity, True), text
 
 
 def test_an_alertmanager_that_does_not_know_the_receiver_is_refused() -> None:
-    found = said({"teams": WORKFLOW, "slack": SLACK}, alertImage="prom/alertmanager:v0.27.0")
+    found = reported({"teams": WORKFLOW, "slack": SLACK}, alertImage="prom/alertmanager:v0.27.0")
     assert [text for _, how, text in found if how == "error"] == [
         "must be 0.28 or newer for monitoring.alerts.teams"
     ]

@@ -1,4 +1,4 @@
-"""Lines at their end and releases with a hole: when they are spoken of, and what is said to do."""
+"""End-of-life and vulnerability warnings: when they appear, and which upgrade they advise."""
 
 from datetime import date
 from typing import Any, get_args
@@ -21,13 +21,13 @@ EVERYTHING: dict[str, Any] = {
 }
 
 
-def told(changes: dict[str, Any], today: date = NOW, **options: Any) -> dict[str, str]:
+def warnings(changes: dict[str, Any], today: date = NOW, **options: Any) -> dict[str, str]:
     found = problems_of(spoil(changes), today=today, **options)
     assert {problem.severity for problem in found} <= {"warning"}, list(map(str, found))
     texts: dict[str, list[str]] = {}
     for problem in found:
         texts.setdefault(problem.key, []).append(problem.text)
-    return {key: "\n".join(said) for key, said in texts.items() if key.endswith("mage")}
+    return {key: "\n".join(lines) for key, lines in texts.items() if key.endswith("mage")}
 
 
 @pytest.mark.parametrize(
@@ -49,35 +49,35 @@ def told(changes: dict[str, Any], today: date = NOW, **options: Any) -> dict[str
         ("example/ours:10.6", NOW, []),
     ],
 )
-def test_a_line_is_spoken_of_when_its_end_is_near(image: str, today: date, words: list[str]) -> None:
-    text = told({"database.image": image}, today).get("database.image", "")
+def test_a_series_gets_a_warning_when_its_end_is_near(image: str, today: date, words: list[str]) -> None:
+    text = warnings({"database.image": image}, today).get("database.image", "")
     assert bool(text) == bool(words), text
     for word in words:
         assert word in text
 
 
-def test_what_runs_goes_from_line_to_line_and_what_is_new_to_the_last_one() -> None:
+def test_a_running_stack_upgrades_in_steps_and_a_new_one_directly() -> None:
     consul = {**EVERYTHING, "consul.image": "hashicorp/consul:1.19.2"}
     way = "use hashicorp/consul:1.21, then hashicorp/consul:1.22, then hashicorp/consul:2.1"
-    assert told(consul, images={"consul.image": "hashicorp/consul:1.19.2"})["consul.image"].endswith(way)
-    assert told(consul, images={})["consul.image"].endswith("use hashicorp/consul:2.1")
+    assert warnings(consul, images={"consul.image": "hashicorp/consul:1.19.2"})["consul.image"].endswith(way)
+    assert warnings(consul, images={})["consul.image"].endswith("use hashicorp/consul:2.1")
 
 
-def test_nothing_newer_than_what_new_stacks_get_can_be_built_for_a_stand_in_cloud() -> None:
-    stand_in = {**EVERYTHING, "cloud.endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}
-    assert told(stand_in) == {}
-    assert set(told({**stand_in, "database.image": "mariadb:10.6"})) == {"database.image"}
+def test_default_images_get_no_warning_in_the_sandbox() -> None:
+    sandbox = {**EVERYTHING, "cloud.endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}
+    assert warnings(sandbox) == {}
+    assert set(warnings({**sandbox, "database.image": "mariadb:10.6"})) == {"database.image"}
 
 
-def test_the_lines_of_a_new_stack_are_maintained() -> None:
-    assert told(EVERYTHING, images={}) == {}
+def test_the_default_images_are_maintained() -> None:
+    assert warnings(EVERYTHING, images={}) == {}
 
 
-def test_every_way_ends_at_a_line_that_is_mended() -> None:
+def test_every_upgrade_path_ends_at_a_maintained_series() -> None:
     for product in release_series.PRODUCTS.values():
         for name in product.lines:
-            said = [*release_series.concerns(product, name, NOW)]
-            last = said[0].rsplit(" ", 1)[-1] if said else product.image.format(name)
+            found = [*release_series.concerns(product, name, NOW)]
+            last = found[0].rsplit(" ", 1)[-1] if found else product.image.format(name)
             found = release_series.runs(last)
             assert found is not None
             assert list(release_series.concerns(*found, NOW)) == [], last
@@ -92,7 +92,7 @@ def test_every_product_is_known_under_the_key_of_its_image() -> None:
     assert {product.key for product in release_series.PRODUCTS.values()} == set(found)
 
 
-def test_the_ways_of_mariadb_are_those_that_an_upgrade_is_held_to() -> None:
+def test_mariadbs_upgrade_paths_match_those_that_the_provider_enforces() -> None:
     """The providers know the long-term releases by themselves: they import nothing of the settings."""
     known = {f"{major}.{minor}" for major, minor in LONG_TERM if (major, minor) > (10, 6)}
     assert {line.then for line in release_series.PRODUCTS["mariadb"].lines.values() if line.then} == known

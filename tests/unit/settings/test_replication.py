@@ -1,4 +1,4 @@
-"""Rules of `database.replicateFrom`, and the ids of a stack's binary log."""
+"""Checks of `database.replicateFrom`, and the ids of a stack's binary log."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Each rule of hosts, swarm and network, what is let through, and what is only warned of."""
+"""Checks of hosts, swarm and network, what is let through, and what is only warned of."""
 
 from pathlib import Path
 from typing import Any
@@ -238,7 +238,7 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize("changes", [case[1] for case in ACCEPTED], ids=[case[0] for case in ACCEPTED])
-def test_what_works_is_let_through_without_a_word(changes: dict[str, Any]) -> None:
+def test_what_works_is_accepted_without_warnings(changes: dict[str, Any]) -> None:
     assert sound(spoil(changes)).warnings == ()
 
 
@@ -289,7 +289,7 @@ def test_the_dev_stack_is_sound() -> None:
     assert sound(stack_file.read(root / "Pulumi.dev.yaml"), root, secret_keys=set()).warnings == ()
 
 
-def test_an_even_number_of_managers_is_told_also_where_the_count_is_wrong(tmp_path: Path) -> None:
+def test_an_even_number_of_managers_is_reported_also_where_the_count_is_wrong(tmp_path: Path) -> None:
     found = problems_of(spoil({"servers.count": 0, "swarm.managers": 2}), tmp_path)
     assert {problem.key for problem in found} == {"servers.count", "swarm.managers"}
 

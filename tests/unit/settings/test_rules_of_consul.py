@@ -1,4 +1,4 @@
-"""Each rule of Consul: what it refuses, under which key, what it offers instead."""
+"""Checks of Consul: what it refuses, under which key, what it offers instead."""
 
 from typing import Any
 
@@ -38,7 +38,7 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize("changes", [case[1] for case in ACCEPTED], ids=[case[0] for case in ACCEPTED])
-def test_what_works_is_let_through_without_a_word(changes: dict[str, Any]) -> None:
+def test_what_works_is_accepted_without_warnings(changes: dict[str, Any]) -> None:
     assert sound(spoil(changes)).warnings == ()
 
 

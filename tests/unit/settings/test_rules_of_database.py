@@ -1,4 +1,4 @@
-"""Each rule of the database and its accounts: what it refuses, under which key, what it offers instead."""
+"""Checks of the database and its accounts: what it refuses, under which key, what it offers instead."""
 
 from tests.unit.settings.config import MISSING, Refused, each_refused
 

@@ -16,7 +16,7 @@ def percona(**more: Any) -> Settings:
     return sound(spoil(PERCONA | {f"database.{key}": value for key, value in more.items()}))
 
 
-def test_what_was_never_run_is_said_and_stops_nothing() -> None:
+def test_the_untested_flavor_gets_a_warning() -> None:
     (warning,) = percona().warnings
     assert (warning.key, warning.severity) == ("database.flavor", "warning")
     assert "never been tested" in warning.text
@@ -124,11 +124,11 @@ ACCEPTED: list[tuple[str, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize("changes", [case[1] for case in ACCEPTED], ids=[case[0] for case in ACCEPTED])
-def test_what_works_is_let_through(changes: dict[str, Any]) -> None:
+def test_what_works_is_accepted(changes: dict[str, Any]) -> None:
     assert [warning.key for warning in percona(**changes).warnings] == ["database.flavor"]
 
 
-def test_mariadb_knows_nothing_of_it(tmp_path: Path) -> None:
+def test_mariadb_refuses_perconas_settings(tmp_path: Path) -> None:
     for changes in (
         {"database.databases[0].charset": "gb18030"},
         {"database.users[0].grants[0]": {"on": "*.*", "privileges": ["BACKUP_ADMIN"]}},

@@ -1,4 +1,4 @@
-"""Each rule of the load balancer and the site, what is let through, and what is only warned of."""
+"""Checks of the load balancer and the site, what is let through, and what is only warned of."""
 
 from pathlib import Path
 from typing import Any
@@ -74,13 +74,13 @@ REFUSED: list[tuple[str, dict[str, Any], str, str]] = [
         "32 characters",
     ),
     (
-        "no such door",
+        "no such port",
         {**BALANCER, "loadBalancer.public": ["sql"]},
         "loadBalancer.public[0]",
         "one of writer, reader, stats",
     ),
     (
-        "door named twice",
+        "port named twice",
         {**BALANCER, "loadBalancer.public": ["reader", "reader"]},
         "loadBalancer.public[1]",
         "twice",
@@ -178,15 +178,15 @@ def test_refuses(changes: dict[str, Any], key: str, words: str, tmp_path: Path) 
         ("wordpress.image", "registry.example.com/click-cli/blog:1-fpm"),
     ],
 )
-def test_another_image_is_let_through(key: str, image: str) -> None:
+def test_another_image_is_accepted(key: str, image: str) -> None:
     assert sound(spoil({**SITE, key: image})).warnings == ()
 
 
-def test_ports_of_what_is_off_are_nobodys() -> None:
+def test_ports_of_disabled_services_are_free() -> None:
     assert sound(spoil({"loadBalancer.writerPort": 3306})).load_balancer.public_ports == ()
 
 
-def test_a_door_to_the_world_is_worth_a_word() -> None:
+def test_a_public_port_gets_a_warning() -> None:
     (warning,) = problems_of(spoil({**BALANCER, "loadBalancer.public": ["reader"]}))
     assert (warning.severity, warning.key) == ("warning", "loadBalancer.public[0]")
     assert "whole internet" in warning.text
@@ -196,7 +196,7 @@ def test_a_door_to_the_world_is_worth_a_word() -> None:
     ("changes", "words"),
     [({}, "without TLS"), ({"servers.privateOnly": True, "cloud.sshOver": "private"}, "has no effect")],
 )
-def test_a_site_open_to_the_world_is_worth_a_word(changes: dict[str, Any], words: str) -> None:
+def test_a_site_open_to_the_world_gets_a_warning(changes: dict[str, Any], words: str) -> None:
     found = problems_of(spoil({**SITE, "wordpress.public": True, **changes}))
     (warning,) = [one for one in found if one.key == "wordpress.public"]
     assert warning.severity == "warning"
@@ -204,7 +204,7 @@ def test_a_site_open_to_the_world_is_worth_a_word(changes: dict[str, Any], words
     assert not [one for one in found if one.severity == "error"]
 
 
-def test_leave_to_start_empty_is_worth_a_word() -> None:
+def test_start_empty_gets_a_warning() -> None:
     (warning,) = problems_of(spoil({**SITE, "wordpress.uploads.startEmpty": True}))
     assert (warning.severity, warning.key) == ("warning", "wordpress.uploads.startEmpty")
     assert "remove it after" in warning.text
@@ -215,7 +215,7 @@ def test_its_image_is_brought_to_the_servers_where_it_is_on() -> None:
     assert "haproxy:3.2" not in sound().images
 
 
-def test_a_site_is_let_through_and_its_image_brought_to_the_servers() -> None:
+def test_a_site_is_accepted_and_its_image_brought_to_the_servers() -> None:
     settings = sound(spoil(SITE))
     assert settings.images[1:-1] == ("haproxy:3.2", "wordpress:7.1-apache")
     assert sound(spoil({**SITE, "wordpress.uploads": NFS})).wordpress.uploads.kind == "nfs"
@@ -231,6 +231,6 @@ def test_a_site_is_let_through_and_its_image_brought_to_the_servers() -> None:
         ({"s3PublicUrl": "https://cdn.example.com"}, "https://cdn.example.com"),
     ],
 )
-def test_a_bucket_is_let_through_and_found_by_browsers(more: dict[str, str], url: str) -> None:
+def test_a_bucket_is_accepted_and_found_by_browsers(more: dict[str, str], url: str) -> None:
     settings = sound(spoil({**SITE, **OWN_IMAGE, "wordpress.uploads": {**S3, **more}}))
     assert settings.wordpress.uploads.public_url == url

@@ -1,4 +1,4 @@
-"""Each rule of mode `homogeneous`, and the members that follow from it."""
+"""Checks of mode `homogeneous`, and the members that follow from it."""
 
 from pathlib import Path
 from typing import Any

@@ -35,7 +35,7 @@ def of_all(dump: str) -> bytes:
     return dump.replace("Database: shop", "Database: ").format(use="USE `mysql`;").encode()
 
 
-# What it is, its name, its text, and words of what is said of it; nothing where it is simply taken.
+# A test id, the file's name and content, and a part of its problem; empty if it is accepted.
 FILES: list[tuple[str, str, bytes, str]] = [
     ("SQL", "10-schema.sql", TABLE, ""),
     ("capitals", "10-SCHEMA.SQL", TABLE, ""),
@@ -62,8 +62,8 @@ FILES: list[tuple[str, str, bytes, str]] = [
 ]
 
 
-def said(root: Path, name: str, text: bytes, **changes: object) -> list[str]:
-    """Severity and sentence of whatever is said of one script."""
+def reported(root: Path, name: str, text: bytes, **changes: object) -> list[str]:
+    """The severity and text of each problem of one script."""
     (root / "init").mkdir(exist_ok=True)
     (root / "init" / name).write_bytes(text)
     found = problems_of(
@@ -76,28 +76,28 @@ def said(root: Path, name: str, text: bytes, **changes: object) -> list[str]:
 
 @pytest.mark.parametrize(("name", "text", "words"), [one[1:] for one in FILES], ids=[one[0] for one in FILES])
 def test_each_file_is_taken_or_refused_by_name(tmp_path: Path, name: str, text: bytes, words: str) -> None:
-    found = said(tmp_path, name, text)
+    found = reported(tmp_path, name, text)
     assert [one.startswith("error: ") and words in one for one in found] == ([True] if words else []), found
 
 
 def test_a_directory_among_them_is_refused(tmp_path: Path) -> None:
     (tmp_path / "init" / "more.sql").mkdir(parents=True)
-    (problem,) = said(tmp_path, "10.sql", TABLE)
+    (problem,) = reported(tmp_path, "10.sql", TABLE)
     assert "more.sql" in problem
     assert "is not a file" in problem
 
 
 @pytest.mark.parametrize("text", [b"", b"\n", gzip.compress(b"", mtime=0)])
-def test_an_empty_dump_is_worth_a_word(tmp_path: Path, text: bytes) -> None:
-    (problem,) = said(tmp_path, "10.sql", text)
+def test_an_empty_dump_gets_a_warning(tmp_path: Path, text: bytes) -> None:
+    (problem,) = reported(tmp_path, "10.sql", text)
     assert problem.startswith("warning: ")
     assert "is empty" in problem
 
 
-def test_a_dump_without_its_end_is_worth_a_word(tmp_path: Path) -> None:
+def test_a_dump_without_its_end_gets_a_warning(tmp_path: Path) -> None:
     whole = DUMP.format(use="USE `shop`;").encode()
-    assert said(tmp_path, "10.sql", whole) == []
-    (problem,) = said(tmp_path, "10.sql", whole[:-70])
+    assert reported(tmp_path, "10.sql", whole) == []
+    (problem,) = reported(tmp_path, "10.sql", whole[:-70])
     assert problem.startswith("warning: ")
     assert "truncated" in problem
 
@@ -108,7 +108,7 @@ def test_too_much_is_refused_at_once(tmp_path: Path) -> None:
         with (tmp_path / "init" / name).open("wb") as dump:
             dump.truncate(init_scripts.MOST_BYTES // 2 + 1)
     begun = time.monotonic()
-    (problem,) = said(tmp_path, "3.sql", TABLE)
+    (problem,) = reported(tmp_path, "3.sql", TABLE)
     assert "the maximum is 1024" in problem
     assert time.monotonic() - begun < 1
 
@@ -146,9 +146,9 @@ HOMELESS: list[tuple[str, bool]] = [
 @pytest.mark.parametrize(("text", "is_homeless"), HOMELESS)
 def test_tables_without_a_database_need_one_declared(tmp_path: Path, text: str, is_homeless: bool) -> None:
     one = {"database.databases": [{"name": "shop"}], "database.users": MISSING}
-    assert said(tmp_path, "10.sql", text.encode(), **one) == []
+    assert reported(tmp_path, "10.sql", text.encode(), **one) == []
     for changes, remedy in (({}, "USE shop;"), ({"database.databases": []}, "database.databases")):
-        found = said(tmp_path, "10.sql", text.encode(), **changes)
+        found = reported(tmp_path, "10.sql", text.encode(), **changes)
         assert len(found) == int(is_homeless), found
         assert all(
             one.startswith("error: ") and "names no database" in one and remedy in one for one in found
@@ -157,7 +157,7 @@ def test_tables_without_a_database_need_one_declared(tmp_path: Path, text: str, 
 
 def test_the_clients_own_database_counts(tmp_path: Path) -> None:
     chosen = {"database.myCnf": "[mysql]\ndatabase=shop\n"}
-    assert said(tmp_path, "10.sql", b"CREATE TABLE t (a int);", **chosen) == []
+    assert reported(tmp_path, "10.sql", b"CREATE TABLE t (a int);", **chosen) == []
 
 
 # How a script makes the database shop, declared with utf8mb4's default, and what in it disagrees.
@@ -178,10 +178,10 @@ CREATED: list[tuple[str, str]] = [
 
 @pytest.mark.parametrize("packed", [False, True])
 @pytest.mark.parametrize(("statement", "other"), CREATED)
-def test_another_character_set_than_the_declared_one_is_told(
+def test_another_character_set_than_the_declared_one_is_reported(
     tmp_path: Path, statement: str, other: str, packed: bool
 ) -> None:
     text = b"SET @a = '%s';\n" % (b"1" * 1000) * 2200 + statement.encode() + b"\n"
-    found = said(tmp_path, "10.sql", gzip.compress(text, 1) if packed else text)
+    found = reported(tmp_path, "10.sql", gzip.compress(text, 1) if packed else text)
     assert len(found) == int(bool(other)), found
     assert all(one.startswith("warning: ") and other in one and "utf8mb4_general_ci" in one for one in found)

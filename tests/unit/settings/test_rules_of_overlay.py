@@ -81,9 +81,9 @@ def test_room_for_all_but_their_replacements_is_a_warning(
     if severity == "error":
         assert_refused(changes, "network.subnet", "must be a /27", tmp_path)
     else:
-        told = [one for one in sound(spoil(changes)).warnings if one.key == "network.subnet"]
-        assert [one.severity for one in told] == ["warning"]
-        assert "should be a /27" in told[0].text
+        found = [one for one in sound(spoil(changes)).warnings if one.key == "network.subnet"]
+        assert [one.severity for one in found] == ["warning"]
+        assert "should be a /27" in found[0].text
 
 
 @pytest.mark.parametrize("prefix", [24, 27])

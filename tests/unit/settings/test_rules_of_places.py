@@ -1,4 +1,4 @@
-"""Rules of where a server may be put, and of what the cloud may take back."""
+"""Checks of where a server may be put, and of what the cloud may take back."""
 
 from pathlib import Path
 from typing import Any
@@ -47,7 +47,7 @@ def test_refused(changes: dict[str, Any], key: str, words: str, tmp_path: Path) 
     assert_refused(changes, key, words, tmp_path)
 
 
-def test_a_worker_without_a_member_may_be_taken_back() -> None:
+def test_a_worker_without_a_member_may_be_transient() -> None:
     settings = sound(spoil({**FOUR, "servers.overrides": {"db-4": {"transient": True}}}))
     assert [server.transient for server in settings.servers] == [False, False, False, True]
 
@@ -94,11 +94,13 @@ def test_a_servers_group_follows_from_its_own_place_alone(
 @pytest.mark.parametrize("places", [["tor01"], ["tor01", "tor04"]], ids=len)
 def test_no_host_carries_a_majority_of_servers_that_are_all_kept_apart(count: int, places: list[str]) -> None:
     several = {"servers.datacenter": MISSING, "servers.datacenters": places, "servers.count": count}
-    assert not [told for told in problems_of(spoil({**several, **SPREAD})) if told.key == "servers.spread"]
+    assert not [
+        problem for problem in problems_of(spoil({**several, **SPREAD})) if problem.key == "servers.spread"
+    ]
 
 
-def test_a_stack_whose_servers_are_kept_apart_one_by_one_is_told_who_is_left() -> None:
+def test_a_partly_spread_stack_is_warned_of_the_other_servers() -> None:
     own = {"db-1": {"spread": True}}
-    (told,) = sound(spoil({"servers.overrides": own})).warnings
-    assert (told.key, told.severity) == ("servers.spread", "warning")
-    assert "db-1, db-2, db-3" in told.text
+    (problem,) = sound(spoil({"servers.overrides": own})).warnings
+    assert (problem.key, problem.severity) == ("servers.spread", "warning")
+    assert "db-1, db-2, db-3" in problem.text

@@ -1,4 +1,4 @@
-"""Each rule of the account and the servers: what it refuses, under which key, what it offers instead."""
+"""Checks of the account and the servers: what it refuses, under which key, what it offers instead."""
 
 import re
 from datetime import date
@@ -221,7 +221,7 @@ REFUSED: Refused = [
 test_a_mistake_is_refused_under_its_key_with_what_is_allowed = each_refused(REFUSED)
 
 
-def test_the_sizes_are_those_that_the_stand_in_cloud_sells() -> None:
+def test_the_sizes_are_those_that_the_sandbox_sells() -> None:
     assert catalogue.CORES == offers.CORES
     assert tuple(size // 1024 for size in catalogue.MEMORY_MB) == offers.MEMORY_GB
     assert all(size % 1024 == 0 for size in catalogue.MEMORY_MB)
@@ -245,12 +245,12 @@ def test_disks_on_the_list_can_be_ordered(size: int) -> None:
 
 
 def test_the_reference_names_every_size() -> None:
-    told = {
+    sold = {
         name: {int(number) for number in re.findall(r"\b\d+\b", Servers.model_fields[name].description or "")}
         for name in ("cpus", "disks")
     }
-    assert set(catalogue.CORES) <= told["cpus"]
-    assert {*catalogue.BOOT_DISKS_GB, *catalogue.FURTHER_DISKS_GB} <= told["disks"]
+    assert set(catalogue.CORES) <= sold["cpus"]
+    assert {*catalogue.BOOT_DISKS_GB, *catalogue.FURTHER_DISKS_GB} <= sold["disks"]
 
 
 @pytest.mark.parametrize(
@@ -276,7 +276,7 @@ def test_a_system_that_is_sold_no_more_is_named_before_an_order(
     assert all("use DEBIAN_13_64" in text for text in found.values())
 
 
-def test_a_stand_in_sells_what_it_has() -> None:
+def test_the_sandbox_sells_what_it_has() -> None:
     raw = spoil({"servers.os": "DEBIAN_11_64", "cloud.endpoint": "http://127.0.0.1:1/xmlrpc/v3.1"})
     assert problems_of(raw, today=NOW, images={}) == []
 

@@ -64,7 +64,7 @@ def found_with(content: bytes, root: Path, mode: int = 0o600) -> list[Problem]:
 
 
 @pytest.mark.parametrize(("content", "words"), [case[1:] for case in KEYS], ids=[case[0] for case in KEYS])
-def test_a_key_file_that_is_there_opens_without_a_question(
+def test_an_existing_key_file_must_open_without_a_passphrase(
     tmp_path: Path, content: bytes, words: str | None
 ) -> None:
     found = found_with(content, tmp_path)
@@ -91,7 +91,7 @@ def test_the_stacks_own_key_file_as_well(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("content", [case[1] for case in KEYS], ids=[case[0] for case in KEYS])
-def test_the_check_and_the_program_are_of_one_mind(tmp_path: Path, content: bytes) -> None:
+def test_the_check_and_the_program_accept_the_same_keys(tmp_path: Path, content: bytes) -> None:
     refused = bool(found_with(content, tmp_path))
     try:
         key_pair(tmp_path / "my key", "comment")

@@ -1,4 +1,4 @@
-"""A default of a newer release upgrades nobody: what runs stays until the configuration says otherwise."""
+"""Newer default images apply only to new stacks: a running image stays until it is configured."""
 
 from typing import Any
 
@@ -70,7 +70,7 @@ def test_a_stack_that_has_nothing_yet_is_new(state: dict[str, Any]) -> None:
     assert sound(images={}).note == ""
 
 
-def test_whoever_writes_an_image_gets_it_and_whoever_takes_it_out_keeps_it() -> None:
+def test_a_configured_image_is_used_and_stays_when_the_key_is_removed() -> None:
     chosen = sound(spoil({"database.image": "mariadb:11.8"}), images=OLD)
     assert (chosen.database.effective_image, chosen.note) == ("mariadb:11.8", "")
     for nothing in (MISSING, None, ""):
@@ -83,7 +83,7 @@ def test_a_service_that_is_new_to_an_old_stack_is_as_in_a_new_one() -> None:
     assert settings.images == ("mariadb:10.11", "haproxy:3.2", "python:3.13-slim")
 
 
-def test_what_a_new_stack_would_have_is_said_in_one_sentence_with_what_to_write() -> None:
+def test_the_note_names_newer_defaults_and_the_keys_to_set() -> None:
     note = sound(spoil({"loadBalancer.enabled": True}), images=OLD).note
     assert note.count("\n") == 0
     way = "set database.image: mariadb:11.4, then mariadb:11.8"
@@ -98,13 +98,13 @@ def test_what_a_new_stack_would_have_is_said_in_one_sentence_with_what_to_write(
 @pytest.mark.parametrize(
     "image", ["mariadb:12.3", "mariadb:11.8.9", "registry.example.com:5000/mariadb:12.3.2-noble"]
 )
-def test_nobody_is_told_to_go_back(image: str) -> None:
-    """Whoever went further than new stacks do, and took the key out again, would damage data with that."""
+def test_the_note_never_advises_a_downgrade(image: str) -> None:
+    """A stack that is ahead of the defaults would damage its data by following such advice."""
     settings = sound(images={"database.image": image})
     assert (settings.database.effective_image, settings.note) == (image, "")
 
 
-def test_rules_see_the_line_that_runs() -> None:
+def test_checks_use_the_running_version() -> None:
     """MariaDB knows the names of MySQL 8's collations since 11.4.5."""
     raw = spoil({"database.databases[0]": {"name": "shop", "collation": "utf8mb4_0900_ai_ci"}})
     assert problems_of(raw, images={}) == []
@@ -131,7 +131,7 @@ def test_data_of_one_flavor_is_not_given_to_the_other() -> None:
     ids=["first start", "refused before any member", "no tag", "half way", "the other half", "no member"],
 )
 def test_an_image_that_no_container_got_is_not_what_runs(services: list[str], kept: str) -> None:
-    """What ran goes on by its digest: a tag can have moved, and none at all means the newest release."""
+    """The former image is kept by its digest, since a tag may have moved or be missing."""
     members = [service(f"galera-{number}", image) for number, image in enumerate(services)]
     images = running.images([pinned("database-image", "mariadb:11.8"), *members])
     assert images == {"database.image": kept}

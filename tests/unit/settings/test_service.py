@@ -1,4 +1,4 @@
-"""What a service tells of itself names all that it has: nobody checks a port or an image that is left out."""
+"""Each service declares all its ports and images, since undeclared ones would go unchecked."""
 
 import pytest
 
@@ -18,15 +18,15 @@ def keys(service: Service) -> set[str]:
     return {".".join(key.path) for key in schema.all_keys(type(service)) if "[]" not in key.path}
 
 
-def test_every_port_is_told(service: Service) -> None:
+def test_every_port_is_declared(service: Service) -> None:
     ports = {key for key in keys(service) if key.lower().endswith("port") or key.startswith("ports.")}
     assert set(service.values(*service.PORTS)) == ports
 
 
-def test_every_image_is_told(service: Service) -> None:
+def test_every_image_is_declared(service: Service) -> None:
     images = {key for key in keys(service) if key.lower().endswith("image")}
     assert set(service.values(*service.IMAGES)) == images
 
 
-def test_whoever_votes_has_a_name(service: Service) -> None:
+def test_services_with_a_quorum_name_their_voters(service: Service) -> None:
     assert bool(service.voters) == bool(service.VOTERS)

@@ -51,7 +51,7 @@ def test_no_two_have_one_port(
 
 
 @pytest.mark.parametrize("key", [port[0] for port in PORTS])
-def test_what_is_always_there_keeps_its_ports(key: str, tmp_path: Path) -> None:
+def test_fixed_ports_are_reserved(key: str, tmp_path: Path) -> None:
     assert_refused({**dict(PORTS)[key], key: 9200}, key, "the members' health check", tmp_path)
 
 

@@ -61,7 +61,7 @@ def test_what_would_take_a_guess_is_refused(key: str, given: Any) -> None:
         ("database.users", "shop", "must be a list of mappings"),
     ],
 )
-def test_one_thing_in_the_place_of_a_list_is_told_what_it_holds(key: str, given: str, words: str) -> None:
+def test_one_thing_in_the_place_of_a_list_is_reported_what_it_holds(key: str, given: str, words: str) -> None:
     assert [problem.text for problem in problems_of(spoil({key: given}))] == [words]
 
 

@@ -35,7 +35,7 @@ def file(tmp_path: Path) -> Path:
     ],
     ids=["plain", "mark", "UTF-16", "UTF-16 BE", "Windows", "tabs", "document", "no namespace", "old key"],
 )
-def test_every_way_to_save_a_file_says_the_same(file: Path, saved: bytes) -> None:
+def test_every_encoding_gives_the_same_configuration(file: Path, saved: bytes) -> None:
     file.write_bytes(saved)
     assert stack_file.read(file) == SECTIONS
 
@@ -62,7 +62,7 @@ def test_every_way_to_save_a_file_says_the_same(file: Path, saved: bytes) -> Non
         (TEXT.encode("utf-16-le"), "UTF-16 without a byte order mark"),
     ],
 )
-def test_what_the_engine_refuses_or_loses_is_told_with_its_line(
+def test_what_the_engine_refuses_or_loses_is_reported_with_its_line(
     file: Path, saved: str | bytes, words: str
 ) -> None:
     file.write_bytes(saved if isinstance(saved, bytes) else saved.encode())
@@ -98,7 +98,7 @@ def test_a_word_is_what_the_engine_takes_it_for(word: str, value: Any) -> None:
     assert (read, type(read)) == (value, type(value))
 
 
-def test_a_merged_key_may_be_said_again(file: Path) -> None:
+def test_a_merged_key_may_be_overridden(file: Path) -> None:
     file.write_text("x: &x {a: 1, b: 1}\nconfig:\n  one:\n    <<: *x\n    b: 2\n  two: {<<: *x}\n")
     assert stack_file.read(file) == {"one": {"a": 1, "b": 2}, "two": {"a": 1, "b": 1}}
 
