@@ -1,4 +1,4 @@
-"""The command `galera-swarm`: makes projects, keeps them up to date, and runs their commands.
+"""The installed command `galera-swarm`: creates and updates projects, and runs their commands.
 
-It uses nothing but the standard library, and runs on every Python from 3.9 on: the project finds a newer one.
+It uses only the standard library and runs on Python 3.9 or newer. A project finds a newer Python for itself.
 """

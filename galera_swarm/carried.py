@@ -1,7 +1,7 @@
-"""The files that a project is made of: which they are, and where they lie.
+"""Lists and reads the files that a project is made of.
 
-In a clone of the repository they are what git tracks, so that nothing else of a used one gets into a wheel or
-a project. Elsewhere (a wheel, an archive) nobody has worked, and all are taken but what .gitignore names.
+In a clone they are the files that git tracks, so that local files never get into a wheel or a project. A
+wheel or an archive has no local files, so everything is taken except what .gitignore names.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from pathlib import Path
 from galera_swarm.errors import CommandError
 from galera_swarm.pin import File
 
-#: What a project gets of the repository's top.
+#: The top-level entries of the repository that a project gets.
 CARRIED = frozenset(
     {
         ".gitattributes",
@@ -45,7 +45,7 @@ CARRIED = frozenset(
         "tools",
     }
 )
-#: What stays in the repository.
+#: The top-level entries that only the repository has.
 LEFT_THERE = frozenset(
     {
         ".ci",
@@ -68,12 +68,12 @@ _TEMPLATE = re.compile(r"^template:[ \t]*\n(?:[ \t]+[^\n]*\n|\n)*", re.MULTILINE
 
 
 def source() -> Path:
-    """Where the files lie: inside the installed package, or in the checkout that this code runs from."""
+    """The directory of the files: inside the installed package, or the checkout that this code runs from."""
     return _IN_A_WHEEL if _IN_A_WHEEL.is_dir() else _PACKAGE.parent
 
 
 def project_files(root: Path) -> list[str]:
-    """The paths of a project's files below `root`, sorted. Raises CommandError when git cannot tell them."""
+    """The sorted paths of a project's files below `root`. Raises CommandError if git cannot list them."""
     return [path for path in own_files(root) if path.split("/")[0] in CARRIED]
 
 
@@ -91,7 +91,7 @@ def own_files(root: Path) -> list[str]:
 
 
 def content(root: Path, path: str, project: str) -> bytes:
-    """A file as a project of that name has it."""
+    """A file's content for a project of that name."""
     tracked = as_tracked(root, path)
     raw = (root / path).read_bytes() if tracked is None else tracked
     if path != "Pulumi.yaml":
@@ -101,9 +101,10 @@ def content(root: Path, path: str, project: str) -> bytes:
 
 
 def as_tracked(root: Path, path: str) -> bytes | None:
-    """A stack's configuration as git has it, since who works in a clone writes passwords into the file.
+    """A stack file as git has it, since the working copy may hold a developer's passwords.
 
-    None for all other files, and outside a clone."""
+    None for other files, and outside a clone.
+    """
     if not _OF_A_STACK.fullmatch(path) or not (root / ".git").exists():
         return None
     return _git(root, "show", f":./{path}")

@@ -117,7 +117,7 @@ def _own(options: argparse.Namespace) -> None:
     elif options.command == "run":
         project = projects.find(Path.cwd())
         words = options.words[1:] if options.words[:1] == ["--"] else options.words
-        _become([str(project / "tools" / "run"), *words], project, {})
+        _exec([str(project / "tools" / "run"), *words], project, {})
     else:
         print(completion.SCRIPTS[options.shell], end="")
 
@@ -129,8 +129,8 @@ def _target(name: str, rest: list[str], started_in: str) -> None:
     known = commands(source) if starter is None or (source / "Makefile").is_file() else {}
     if starter and name not in known:
         project = _project() or source
-        projects.refuse_a_half(project)
-        _become([*starter, name, *rest], project, {"GALERA_SWARM_STARTED_IN": started_in})
+        projects.refuse_if_interrupted(project)
+        _exec([*starter, name, *rest], project, {"GALERA_SWARM_STARTED_IN": started_in})
     if name not in known:
         message = f"there is no command {name}"
         raise CommandError(message, "galera-swarm --help")
@@ -139,16 +139,17 @@ def _target(name: str, rest: list[str], started_in: str) -> None:
         return
     values = known[name].values(rest)
     project = projects.find(Path.cwd())
-    projects.refuse_a_half(project)
+    projects.refuse_if_interrupted(project)
     if shutil.which("make") is None:
         message = "make runs the commands of a project, and is missing on this machine"
         raise CommandError(message, "apt-get install make")
-    _become(["make", "--no-print-directory", name], project, values)
+    _exec(["make", "--no-print-directory", name], project, values)
 
 
-def _become(command: list[str], directory: Path, variables: Mapping[str, str]) -> None:
-    """Go on as another program. Variables go through the environment, where make takes them as they are."""
-    # The Python below this one may be the only one that is new enough, and on nobody's path.
+def _exec(command: list[str], directory: Path, variables: Mapping[str, str]) -> None:
+    """Replace this process by a command. Variables go through the environment, so make does not parse
+    them."""
+    # This virtual environment's base Python may be the only recent one, and may not be on PATH.
     python = os.path.dirname(base_python())
     path = os.pathsep.join([os.environ.get("PATH", os.defpath), python])
     os.chdir(directory)

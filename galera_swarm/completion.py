@@ -45,9 +45,9 @@ INSTALL = {
 
 
 def candidates(words: Sequence[str], own: Mapping[str, str]) -> list[str]:
-    """What could stand in the place of the last word, each with its meaning behind a tab.
+    """Completions for the last word, each followed by a tab and its description.
 
-    `own` are the commands that need no project, with their meanings.
+    `own` are the commands that need no project, with their descriptions.
     """
     *before, last = words or [""]
     here = Path.cwd()

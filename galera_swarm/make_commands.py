@@ -19,14 +19,16 @@ _TARGET = re.compile(r"^([a-z0-9-]+):.*?## (.*)$")
 _VARIABLE = re.compile(r"\b([A-Z][A-Z0-9_]*)=(\"[^\"]*\"|[^\s,;:)]+)")
 _ASSIGNMENT = re.compile(r"([A-Z][A-Z0-9_]*)=(.*)", re.DOTALL)
 _SHIM = "\t@$(CLI)"
-#: Every target has it, and no comment says so.
+#: A variable that every target accepts, although no comment names it.
 _STACK = {"STACK": "name"}
 
 
 @dataclass(frozen=True)
 class MakeCommand:
-    """`words` are those of `make help`, `variables` those that the target knows, each with an example of its
-    value. A target that is not `here` works in a clone of the repository, and says so."""
+    """A make target. `words` is its line in `make help`, and `variables` maps each variable to an example.
+
+    `here` is false for a target that works only in a clone of the repository.
+    """
 
     name: str
     words: str
@@ -35,7 +37,7 @@ class MakeCommand:
 
     @property
     def meaning(self) -> str:
-        """The words as they hold here, where a variable is an option and `make up` is `up`."""
+        """The help text, with variables written as options and `make up` as `up`."""
 
         def as_option(found: re.Match[str]) -> str:
             return f"{_option(found[1])} {found[2]}" if found[2] != "1" else _option(found[1])
@@ -43,14 +45,14 @@ class MakeCommand:
         return _VARIABLE.sub(as_option, self.words).replace("`make ", "`")
 
     def options(self) -> Iterator[tuple[str, str]]:
-        """The options, each with what it takes: nothing, where it is a switch."""
+        """Each option with an example value, which is empty for a switch."""
         for variable, example in self.variables.items():
             yield _option(variable), "" if example == "1" else example
 
     def values(self, words: Sequence[str]) -> dict[str, str]:
-        """The variables that a command line sets, as options or as make takes them.
+        """The variables that a command line sets, as options or as NAME=value.
 
-        Raises CommandError for a word that means nothing here.
+        Raises CommandError for an unknown argument.
         """
         takes = dict(self.options())
         found: dict[str, str] = {}
@@ -107,7 +109,7 @@ def tree(source: Path) -> list[str] | None:
 
 
 def base_python() -> str:
-    """The Python below the virtual environment that `galera-swarm` is installed in."""
+    """The base interpreter of the virtual environment that `galera-swarm` is installed in."""
     return str(getattr(sys, "_base_executable", None) or sys.executable)
 
 

@@ -1,8 +1,9 @@
-"""`import galera_swarm.pieces` gives a Pulumi program of one's own the packages `components`, `providers` and
-`settings` of galera-swarm, without a copy of them.
+"""`import galera_swarm.pieces` lets another Pulumi program import the packages `components`, `providers` and
+`settings` from the installed galera-swarm.
 
-The engine runs dynamic resources in a process of their own, which starts in the program's directory and
-finds a provider by the module that it was pickled with. So ours are pickled with this one.
+The engine runs dynamic providers in a separate process, which starts in the program's directory and imports
+the module that a provider was pickled with. Ours are therefore pickled with this module, which sets up the
+path.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ _PACKAGES = ("components", "providers", "settings")
 
 
 def provider(module: str, name: str) -> Any:
-    """A dynamic provider, wherever it is unpickled. Stacks keep this function's name."""
+    """Create a dynamic provider when it is unpickled. States record this function's name, so it must stay."""
     return getattr(importlib.import_module(module), name)()
 
 

@@ -134,7 +134,7 @@ def _holds(target: Path, wheel: str) -> bool:
 
 
 def _unpack(wheel: Path, target: Path) -> None:
-    """Directories are exchanged by renaming, so an interrupted run leaves no half of a version."""
+    """Unpack beside the target and rename, so that an interrupted run never leaves a partial version."""
     import shutil
 
     new, old = target.with_suffix(".new"), target.with_suffix(".old")

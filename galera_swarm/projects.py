@@ -1,4 +1,4 @@
-"""`galera-swarm new`, `update` and `convert`: a project is created, changes its version, or its form."""
+"""The commands `galera-swarm new`, `update` and `convert`."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ def find(start: Path) -> Path:
     raise CommandError(message, "galera-swarm new db && cd db, or cd to the project that you have")
 
 
-def refuse_a_half(project: Path) -> None:
-    """Raises CommandError when the program in a project is of two versions."""
+def refuse_if_interrupted(project: Path) -> None:
+    """Raise CommandError if an interrupted update or conversion has left files of two versions."""
     known = record.read(project)
     if known is not None:
         _refuse_half_converted(project, known)
@@ -49,7 +49,7 @@ def new(directory: Path, name: str | None, version: str, *, copy: bool = False) 
     place = directory.resolve()
     there = {entry.name for entry in place.iterdir()} - {".git"} if place.is_dir() else set()
     begun = record.read(place) if place.is_dir() else None
-    # One without a version was interrupted when it was made, and goes on.
+    # A record without a version is from an interrupted `new`, which is resumed.
     if place.exists() and (there or not place.is_dir()) and (begun is None or begun.version):
         _refuse(place)
     wanted = name or _NOT_IN_A_NAME.sub("-", place.name).strip("-") or "db"
@@ -59,7 +59,7 @@ def new(directory: Path, name: str | None, version: str, *, copy: bool = False) 
     place.mkdir(parents=True, exist_ok=True)
     before = begun or record.Record(under_way=version, thin=not copy)
     record.write(place, before)
-    _bring(place, before, version, wanted, dry_run=False)
+    _write_version(place, before, version, wanted, dry_run=False)
     print(f"{directory} is a project of galera-swarm {version}. Deploy its database:\n")
     if place != Path.cwd():
         print(f"  cd {shlex.quote(str(directory))}")
@@ -88,10 +88,12 @@ def update(project: Path, version: str, *, dry_run: bool, back: bool) -> None:
             "pipx install --force with the newer version, or to downgrade anyway: galera-swarm update --back",
         )
     if not dry_run:
-        _refuse_while_it_changes(project)
-    plan, pinned = _bring(project, before, version, carried.name_of(project) or project.name, dry_run=dry_run)
+        _refuse_during_deployment(project)
+    plan, pinned = _write_version(
+        project, before, version, carried.name_of(project) or project.name, dry_run=dry_run
+    )
     news = [f"pin changed to {pinned}"] if pinned != wheel else []
-    _tell(plan, f"of version {version}", news, dry_run=dry_run)
+    _report(plan, f"of version {version}", news, dry_run=dry_run)
     if before.thin and not dry_run:
         thin.install(project, "venv")
 
@@ -103,17 +105,17 @@ def convert(project: Path, *, dry_run: bool) -> None:
         print(f"{project} is a thin project already")
         return
     if not before.converting:
-        refuse_a_half(project)
+        refuse_if_interrupted(project)
     if not dry_run:
-        _refuse_while_it_changes(project)
+        _refuse_during_deployment(project)
     plan = conversion.convert(project, before, dry_run=dry_run)
-    _tell(plan, f"a thin project of version {before.version}", [], dry_run=dry_run)
+    _report(plan, f"a thin project of version {before.version}", [], dry_run=dry_run)
     if not dry_run:
         # The plugin for commands is started by a script that names the program's directory.
         thin.install(project, "venv", "plugins")
 
 
-def _bring(
+def _write_version(
     project: Path, before: record.Record, version: str, name: str, *, dry_run: bool
 ) -> tuple[Renewal, str | None]:
     """Write the installed version into a project; returns what was done, and the wheel of a thin project."""
@@ -158,7 +160,7 @@ def _refuse(place: Path) -> None:
 
 
 def _without_a_record(project: Path) -> NoReturn:
-    """Refuse it: all that differs would count as the user's, and stay beside what the new version adds."""
+    """Refuse a project without a record: its old files would all count as the user's, beside the new ones."""
     if (project / ".git").exists() and (project / "requirements-dev.txt").exists():
         message = f"{project} is a clone of the repository, and not a project made by galera-swarm"
         raise CommandError(message, "git pull")
@@ -172,8 +174,8 @@ def _without_a_record(project: Path) -> NoReturn:
     raise CommandError(message, f"galera-swarm new {place} --name {name}")
 
 
-def _refuse_while_it_changes(project: Path) -> None:
-    """A run of the engine reads the program's files until its end."""
+def _refuse_during_deployment(project: Path) -> None:
+    """Refuse while Pulumi holds a stack's lock, since it reads the program's files until it ends."""
     for lock in (project / ".pulumi-state" / ".pulumi" / "locks").glob("**/*.json"):
         try:
             holder = json.loads(lock.read_text())
@@ -190,14 +192,14 @@ def _refuse_while_it_changes(project: Path) -> None:
 
 
 def _is_engine(pid: int) -> bool:
-    """Whether an engine lives under this number, which after a restart of the machine is often another's."""
+    """Whether this pid belongs to Pulumi. After a reboot it often belongs to another process."""
     try:
         return Path(f"/proc/{pid}/comm").read_text().strip() == "pulumi"
     except OSError:
-        return not Path("/proc/self").exists() and _lives(pid)
+        return not Path("/proc/self").exists() and _is_running(pid)
 
 
-def _lives(pid: int) -> bool:
+def _is_running(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:
@@ -207,7 +209,7 @@ def _lives(pid: int) -> bool:
     return True
 
 
-def _tell(plan: Renewal, what: str, news: list[str], *, dry_run: bool) -> None:
+def _report(plan: Renewal, what: str, news: list[str], *, dry_run: bool) -> None:
     counted = [(len(plan.paths(fate)), fate.value) for fate in (Fate.REPLACED, Fate.ADDED, Fate.REMOVED)]
     changed = ", ".join([*news, *(f"{count} {how}" for count, how in counted if count)])
     done = "would be" if dry_run else "is"

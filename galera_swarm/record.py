@@ -1,6 +1,6 @@
-"""What a project was made of: the version, and for each file the digests under which it counts as unchanged.
+"""A project's record: its version, and for each file the digests under which it counts as unedited.
 
-The record belongs into the project's history, so that whoever clones it can update it.
+The record is committed with the project, so that anyone who clones it can update it.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from pathlib import Path
 from galera_swarm.errors import CommandError
 from galera_swarm.pin import DIRECTORY
 
-#: That of a thin project's record. A copied project's has format 1, which is not written down.
+#: The format of a thin project's record. A copied project's has format 1, which is implicit.
 _THIN_FORMAT = 2
-#: A file's digest where something stands in its place that is no file of the project's own.
+#: The digest of a path that is a symbolic link or otherwise not a regular file of the project.
 FOREIGN = "foreign"
 
 
@@ -54,7 +54,7 @@ def read(project: Path) -> Record | None:
 
 
 def write(project: Path, record: Record) -> None:
-    """Put the record into the project, whole or not at all."""
+    """Write the record atomically."""
     raw = {
         **({"format": _THIN_FORMAT} if record.thin else {}),
         "version": record.version,
@@ -68,7 +68,7 @@ def write(project: Path, record: Record) -> None:
 
 
 def replace(file: Path, content: bytes, *, executable: bool) -> None:
-    """Write a file so that nobody ever sees a half of it."""
+    """Write a file atomically."""
     file.parent.mkdir(parents=True, exist_ok=True)
     unfinished = file.with_name(f".{file.name}.unfinished")
     unfinished.write_bytes(content)
@@ -83,9 +83,9 @@ def digest(content: bytes) -> str:
 
 
 def digest_in(project: Path, path: str) -> str | None:
-    """The digest of what a project has at `path`; None when there is nothing.
+    """The digest of a project's file; None if it does not exist.
 
-    A link, or a file below one, may lead out of the project: it counts as foreign, and nobody writes there.
+    A link, or a file below one, may lead out of the project. It counts as foreign and is never written.
     """
     place = project
     for part in path.split("/"):

@@ -1,7 +1,6 @@
-"""Bringing the files of a version into a project: a new one gets all, an older one what its owner left alone.
+"""Writes a version's files into a project: all of them into a new one, and the unedited ones in an update.
 
-A run that was interrupted is finished by the next: until the end the record knows of each file both what it
-was and what it becomes.
+The next run finishes an interrupted one, because until the end the record has each file's old and new digest.
 """
 
 from __future__ import annotations
@@ -18,10 +17,10 @@ from galera_swarm import carried
 from galera_swarm.pin import DIRECTORY, File
 from galera_swarm.record import Record, digest, digest_in, replace, write
 
-#: Where a new version of a file lies whose old one the user has changed.
+#: Where the new version of a file is saved if the user has edited the old one.
 BESIDE = f"{DIRECTORY}/new"
-#: The program does without these, so whoever has deleted one does not get it back.
-_SPARABLE = ("docs/", "Pulumi.dev", "Pulumi.prod", "README.md", "CHANGELOG.md", "CONTRIBUTING.md")
+#: The program does not need these files, so an update does not restore them if they were deleted.
+_OPTIONAL = ("docs/", "Pulumi.dev", "Pulumi.prod", "README.md", "CHANGELOG.md", "CONTRIBUTING.md")
 
 
 class Fate(enum.Enum):
@@ -38,13 +37,14 @@ class Fate(enum.Enum):
 
 
 def fate(path: str, known: frozenset[str], mine: str | None, theirs: str | None) -> Fate:
-    """What happens to a file, by its digests: as it was `known` to be, in the project, and in the version."""
+    """What happens to a file, from its digests: `known` in the record, `mine` on disk, `theirs` in the
+    version."""
     if mine == theirs:
         return Fate.SAME
     if theirs is None:
         return Fate.REMOVED if mine in known else Fate.ORPHAN
     if mine is None:
-        return Fate.DELETED if known and path.startswith(_SPARABLE) else Fate.ADDED
+        return Fate.DELETED if known and path.startswith(_OPTIONAL) else Fate.ADDED
     if mine in known:
         return Fate.REPLACED
     return Fate.YOURS if theirs in known else Fate.BOTH
@@ -52,9 +52,9 @@ def fate(path: str, known: frozenset[str], mine: str | None, theirs: str | None)
 
 @dataclass(frozen=True)
 class Renewal:
-    """What a version would do to a project. `digests` are those of the version's `files`.
+    """The plan for updating a project to a version. `digests` are those of the version's `files`.
 
-    `carried_over` are the record's entries for files that are not looked at.
+    `carried_over` are the record's entries for files that the update ignores.
     """
 
     project: Path
@@ -69,7 +69,7 @@ class Renewal:
         return [path for path, fate in self.fates.items() if fate in fates]
 
     def unmerged(self) -> list[str]:
-        """The files beside which a new version lies, or is about to."""
+        """The edited files for which a new version has been saved, or will be."""
         beside = [path for path in self.paths(Fate.YOURS) if (self.project / BESIDE / path).exists()]
         return sorted([*self.paths(Fate.BOTH), *beside])
 
@@ -84,7 +84,7 @@ class Renewal:
         for path in written:
             self._put(path, path)
         for path in self.paths(Fate.SAME):
-            self._mend_mode(path)
+            self._restore_mode(path)
         for path in removed:
             self._remove(path)
         for path in self.paths(Fate.BOTH):
@@ -101,7 +101,7 @@ class Renewal:
             file.unlink()
             _remove_empty(self.project, file.parent)
 
-    def _mend_mode(self, path: str) -> None:
+    def _restore_mode(self, path: str) -> None:
         file = self.project / path
         if self.files[path].executable and not os.access(file, os.X_OK):
             file.chmod(0o755)
@@ -133,7 +133,7 @@ def renewal_to(
 
 
 def _remove_empty(project: Path, directory: Path) -> None:
-    """Remove a directory that only Python's compiled modules are left in, and what that leaves empty."""
+    """Remove a directory that holds only `__pycache__`, and then any parents that become empty."""
     while directory != project and not any(entry.name != "__pycache__" for entry in directory.iterdir()):
         shutil.rmtree(directory)
         directory = directory.parent

@@ -1,4 +1,4 @@
-"""Used by hatchling alone, when the package is built: the wheel carries the files of a project."""
+"""Hatchling's build hooks, which put a project's files into the wheel. Not used at run time."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ _BUILD_ALONE = "galera_swarm/wheel.py"
 
 
 class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
-    """Names each file of a wheel or a source archive, so that nothing else of a used checkout gets in."""
+    """Lists each file of a wheel or source archive, so that a checkout's local files stay out."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        """An editable install takes all from where it lies."""
+        """Add the files, except for an editable install, which uses them in place."""
         if version == "editable":
             return
         root = Path(self.root)
@@ -34,11 +34,11 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
             files = {**dict(zip(package, package)), **project}
         build_data["force_include"].update({self._source(path): place for path, place in files.items()})
 
-    #: What is written for a build; it goes with it.
+    #: Holds the files that are generated for this build.
     _written: tempfile.TemporaryDirectory[str] | None = None
 
     def _source(self, path: str) -> str:
-        """Where the file lies, or what it is to be."""
+        """The file to pack for a path: the file itself, or a temporary copy of what git tracks."""
         content = carried.as_tracked(Path(self.root), path)
         if content is None:
             return str(Path(self.root) / path)
@@ -49,10 +49,10 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
 
 
 class Pieces(MetadataHookInterface):  # type: ignore[misc]
-    """`galera-swarm[pieces]` brings what the program needs, in the tested versions or later ones."""
+    """Defines the extra `pieces`: the program's dependencies, in the tested versions or later ones."""
 
     def update(self, metadata: dict[str, Any]) -> None:
-        """Those of requirements.txt; pip is the engine's there, and not the program's."""
+        """Take them from requirements.txt, except pip, which only the Pulumi engine needs."""
         pinned = re.findall(
             r"^([\w-]+)==((\d+)\.\S+)$", (Path(self.root) / "requirements.txt").read_text(), re.M
         )

@@ -1,4 +1,4 @@
-"""A small repository in the place of the real one, whose next versions a test writes as it likes."""
+"""A small fake repository, for which tests write their own versions."""
 
 import subprocess
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 MAKEFILE = """\
-up: python ## bring it up (RAW=1: all that is said)
+up: python ## bring it up (RAW=1: the full output)
 promote: ## make a member Primary (MEMBER=name, YES=1)
 ifneq ($(wildcard galera_swarm),)
 lint: ## style

@@ -24,7 +24,7 @@ LOCAL: dict[str, str | None] = {
 OF_A_PROJECT = sorted(set(FILES) - {"tests/test_it.py"})
 
 
-def test_a_used_clone_gives_what_git_tracks(tmp_path: Path) -> None:
+def test_a_clone_contributes_only_tracked_files(tmp_path: Path) -> None:
     clone(tmp_path)
     put(tmp_path, {**LOCAL, "components/old.py": None})
     assert carried.project_files(tmp_path) == sorted({*OF_A_PROJECT} - {"components/old.py"})
@@ -46,7 +46,7 @@ def test_an_archive_gives_all_but_what_is_ignored(tmp_path: Path) -> None:
     assert "bench/results/a" not in carried.own_files(tmp_path)
 
 
-def test_no_git_is_told_with_what_helps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_git_is_reported_with_a_remedy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clone(tmp_path)
     monkeypatch.setenv("PATH", "")
     with pytest.raises(CommandError, match="apt-get install git"):
@@ -60,7 +60,7 @@ def test_a_broken_clone_is_an_error_and_not_guessed_at(tmp_path: Path) -> None:
         carried.own_files(tmp_path)
 
 
-def test_each_thing_at_the_repositorys_top_is_carried_or_left_there() -> None:
+def test_each_top_level_entry_is_either_carried_or_left_out() -> None:
     top = {path.split("/")[0] for path in carried.own_files(ROOT)}
     assert top == carried.CARRIED | carried.LEFT_THERE, "say in galera_swarm/carried.py which of both it is"
 

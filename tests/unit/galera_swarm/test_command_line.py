@@ -1,4 +1,4 @@
-"""`galera-swarm`: a project's commands with make's own words, and what helps against each bad input."""
+"""The installed command: running a project's make targets, help, and the remedy for each bad input."""
 
 import errno
 import json
@@ -38,7 +38,7 @@ def project(here: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return here / "my db"
 
 
-def said(capsys: pytest.CaptureFixture[str]) -> str:
+def output(capsys: pytest.CaptureFixture[str]) -> str:
     shown = capsys.readouterr()
     return shown.out + shown.err
 
@@ -46,7 +46,7 @@ def said(capsys: pytest.CaptureFixture[str]) -> str:
 def test_new_makes_a_project_and_says_how_to_go_on(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["new", "--copy", "my db"]) == 0
     assert (here / "my db" / "Pulumi.yaml").read_text().startswith("name: my-db\n")
-    assert "  cd 'my db'\n  galera-swarm up\n" in said(capsys)
+    assert "  cd 'my db'\n  galera-swarm up\n" in output(capsys)
     assert main(["new", "other", "--name", "shop"]) == 0
     assert (here / "other" / "Pulumi.yaml").read_text().startswith("name: shop\n")
 
@@ -75,20 +75,20 @@ def test_new_takes_a_fresh_repository_for_empty(here: Path) -> None:
         (["-C", "nowhere", "up"], "nowhere: No such file or directory", ""),
     ],
 )
-def test_bad_input_is_told_with_the_command_that_helps(
+def test_bad_input_is_reported_with_a_remedy(
     here: Path, capsys: pytest.CaptureFixture[str], words: list[str], problem: str, remedy: str
 ) -> None:
     assert main(["new", "--copy", "my db"]) == 0
     put(here, {"full/notes": "mine", "file": "mine"})
     capsys.readouterr()
     assert main(words) == 1
-    told = said(capsys)
-    assert problem in told
-    assert remedy.format(here=here) in told
+    shown = output(capsys)
+    assert problem in shown
+    assert remedy.format(here=here) in shown
     assert (here / "full" / "notes").read_text() == "mine"
 
 
-def test_a_new_one_that_was_interrupted_goes_on(here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupted_new_is_resumed(here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     real = renewal.replace
 
     def full(file: Path, content: bytes, *, executable: bool) -> None:
@@ -108,7 +108,7 @@ def test_a_new_one_that_was_interrupted_goes_on(here: Path, monkeypatch: pytest.
 def test_a_file_that_was_lost_comes_back(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (project / "Makefile").unlink()
     assert main(["up"]) == 1
-    assert "has no Makefile any more\n  to fix it:  galera-swarm update" in said(capsys)
+    assert "has no Makefile any more\n  to fix it:  galera-swarm update" in output(capsys)
     assert main(["update"]) == 0
     assert (project / "Makefile").read_text() == FILES["Makefile"]
 
@@ -118,10 +118,10 @@ def test_a_half_updated_program_is_not_run(project: Path, capsys: pytest.Capture
     assert known is not None
     record.write(project, record.Record(known.version, "2.0.0", known.files))
     assert main(["up"]) == 1
-    assert "to version 2.0.0 was interrupted" in said(capsys)
+    assert "to version 2.0.0 was interrupted" in output(capsys)
 
 
-def test_missing_make_is_told(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_make_is_reported(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(project))
     with pytest.raises(CommandError, match="apt-get install make"):
         command_line._run(["up"])
@@ -146,17 +146,15 @@ def test_a_command_runs_make_in_the_project_with_its_values_as_they_are(project:
     assert done.stdout == f"{project}|prod|a $b 'c'|1\n"
 
 
-def test_help_has_the_words_of_make_as_they_hold_here(
-    project: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_help_shows_make_variables_as_options(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--help"]) == 0
-    overview = said(capsys)
-    assert "  up                 bring it up (--raw: all that is said)\n" in overview
+    overview = output(capsys)
+    assert "  up                 bring it up (--raw: the full output)\n" in overview
     assert "lint" not in overview
     assert main(["promote", "--help"]) == 0
-    told = said(capsys)
-    assert told.startswith("usage: galera-swarm promote [--member name] [--yes] [--stack name]\n")
-    assert "(--member name, --yes)" in told
+    shown = output(capsys)
+    assert shown.startswith("usage: galera-swarm promote [--member name] [--yes] [--stack name]\n")
+    assert "(--member name, --yes)" in shown
     assert main([]) == 2
     for own in command_line.OWN:
         with pytest.raises(SystemExit, match="0"):
@@ -165,7 +163,7 @@ def test_help_has_the_words_of_make_as_they_hold_here(
 
 def test_help_is_there_before_the_first_project(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["up", "--help"]) == 0
-    assert said(capsys).startswith("usage: galera-swarm up ")
+    assert output(capsys).startswith("usage: galera-swarm up ")
 
 
 def test_every_command_of_the_real_makefile_is_there_with_the_words_of_make_help() -> None:
@@ -174,7 +172,7 @@ def test_every_command_of_the_real_makefile_is_there_with_the_words_of_make_help
         assert f"  make {one.name:16} {one.words}\n" in listed
 
 
-def test_make_needs_nothing_that_a_mac_has_not(tmp_path: Path) -> None:
+def test_make_help_needs_only_programs_that_macos_has(tmp_path: Path) -> None:
     for name in ("make", "awk", "getconf"):
         (tmp_path / name).symlink_to(shutil.which(name) or name)
     command = ["make", "--no-print-directory", "help"]
@@ -195,32 +193,34 @@ def test_a_project_says_what_needs_the_repository(tmp_path: Path, target: str) -
     assert f"make {target} " not in listed
 
 
-def test_update_tells_what_it_did(project: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_update_reports_what_it_did(
+    project: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     put(project, {"__main__.py": "mine()\n"})
     put(tmp_path / "source", {"__main__.py": "deploy(1)\n", "components/stack.py": "two = 2\n"})
     capsys.readouterr()
     assert main(["update", "--dry-run"]) == 0
-    assert f"{project} would be of version 1.2.0: 1 replaced" in said(capsys)
+    assert f"{project} would be of version 1.2.0: 1 replaced" in output(capsys)
     assert (project / "components" / "stack.py").read_text() == "one = 1\n"
     assert main(["update"]) == 0
-    told = said(capsys)
-    assert f"{project} is of version 1.2.0: 1 replaced" in told
-    assert "  diff -u __main__.py .galera-swarm/new/__main__.py\n" in told
+    shown = output(capsys)
+    assert f"{project} is of version 1.2.0: 1 replaced" in shown
+    assert "  diff -u __main__.py .galera-swarm/new/__main__.py\n" in shown
 
 
-def test_an_older_version_is_brought_only_on_request(
+def test_a_downgrade_needs_back(
     project: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(command_line, "version", lambda: "1.1.9")
     assert main(["update"]) == 1
-    assert "newer than the installed 1.1.9" in said(capsys)
+    assert "newer than the installed 1.1.9" in output(capsys)
     assert main(["update", "--back"]) == 0
-    assert f"{project} is of version 1.1.9" in said(capsys)
+    assert f"{project} is of version 1.1.9" in output(capsys)
     known = record.read(project)
     assert known is not None
     record.write(project, record.Record(known.version, "2.0.0", known.files))
     assert main(["update"]) == 1
-    assert "is of version 2.0.0, newer than the installed 1.1.9" in said(capsys)
+    assert "is of version 2.0.0, newer than the installed 1.1.9" in output(capsys)
 
 
 @pytest.mark.parametrize(
@@ -232,7 +232,9 @@ def test_an_older_version_is_brought_only_on_request(
     ],
     ids=["a clone of any release", "by pulumi new", "its record is lost"],
 )
-def test_what_has_no_record_is_left_alone(here: Path, more: dict[str, str | None], remedy: str) -> None:
+def test_a_project_without_a_record_is_not_updated(
+    here: Path, more: dict[str, str | None], remedy: str
+) -> None:
     copy = here / "a copy"
     put(copy, {**FILES, "Pulumi.yaml": "name: shop\n", **more})
     before = sorted(copy.rglob("*"))
@@ -247,7 +249,7 @@ def locked(project: Path, pid: int, host: str) -> None:
     put(project, {lock: json.dumps({"pid": pid, "hostname": host})})
 
 
-def test_no_file_is_changed_below_a_running_engine(project: Path, tmp_path: Path) -> None:
+def test_update_is_refused_while_pulumi_runs(project: Path, tmp_path: Path) -> None:
     put(tmp_path, {"bin/pulumi": "#!/bin/sh\necho runs\nread -r word\n"})
     command = [tmp_path / "bin" / "pulumi"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as engine:
@@ -264,7 +266,7 @@ def test_no_file_is_changed_below_a_running_engine(project: Path, tmp_path: Path
     [(socket.gethostname(), 2**22 + 1), (socket.gethostname(), os.getpid()), ("elsewhere", 1)],
     ids=["killed", "killed, and its number is another's", "elsewhere"],
 )
-def test_the_lock_of_a_killed_engine_is_in_nobodys_way(project: Path, host: str, pid: int) -> None:
+def test_a_stale_lock_does_not_block_update(project: Path, host: str, pid: int) -> None:
     locked(project, pid, host)
     projects.update(project, "1.2.0", dry_run=False, back=False)
 
@@ -272,7 +274,7 @@ def test_the_lock_of_a_killed_engine_is_in_nobodys_way(project: Path, host: str,
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
-        (["u"], ["up\tbring it up (--raw: all that is said)", f"update\t{command_line.OWN['update']}"]),
+        (["u"], ["up\tbring it up (--raw: the full output)", f"update\t{command_line.OWN['update']}"]),
         (["up", "--"], ["--raw", "--stack\tname"]),
         (["up", "--stack", ""], ["dev"]),
         (["completion", "f"], ["fish"]),

@@ -64,7 +64,7 @@ def project(tmp_path: Path) -> Project:
     return Project(tmp_path)
 
 
-def test_a_new_one_has_all_and_its_programs_run(project: Project) -> None:
+def test_a_new_project_has_all_files_with_their_modes(project: Project) -> None:
     assert {str(file.relative_to(project.root)) for file in project.root.rglob("*") if file.is_file()} == {
         *FILES,
         ".galera-swarm/record.json",
@@ -96,13 +96,13 @@ def test_an_update_follows_the_version_and_keeps_what_was_changed(project: Proje
         "2.0.0", "", {p: frozenset({d}) for p, d in plan.digests.items()}
     )
     again = project.bring("2.0.0")
-    assert again.paths(Fate.YOURS) == ["Pulumi.dev.yaml", "__main__.py"], "what was told once is merged"
+    assert again.paths(Fate.YOURS) == ["Pulumi.dev.yaml", "__main__.py"], "a conflict is reported only once"
     assert again.unmerged() == ["__main__.py"], "but it stays there until it is deleted"
     put(project.root, {f"{BESIDE}/__main__.py": None})
     assert project.bring("2.0.0").unmerged() == []
 
 
-def test_a_directory_that_only_compiled_modules_are_left_in_goes(project: Project) -> None:
+def test_a_directory_with_only_compiled_modules_is_removed(project: Project) -> None:
     put(project.source, {"components/redis/stack.py": "a = 1\n"})
     project.bring("1.1.0")
     put(project.root, {"components/redis/__pycache__/stack.pyc": "", "components/mine/a.py": "mine"})

@@ -219,7 +219,7 @@ def test_an_interrupted_conversion_is_finished_by_the_next(
             projects.convert(copy, dry_run=False)
     known = record.read(copy)
     if known is not None and known.thin:
-        for refused in (projects.refuse_a_half, lambda project: update(project, "2.0.0")):
+        for refused in (projects.refuse_if_interrupted, lambda project: update(project, "2.0.0")):
             with pytest.raises(CommandError, match="galera-swarm convert"):
                 refused(copy)
     projects.convert(copy, dry_run=False)
