@@ -1,4 +1,4 @@
-# Not Aerospike: a stand-in for machines that reach no registry. See README.md beside this file.
+# Not Aerospike: a fake for machines that reach no registry. See README.md beside this file.
 ARG BASE=debian:bookworm-slim
 FROM $BASE
 
@@ -16,7 +16,7 @@ COPY asinfo /usr/bin/asinfo
 
 LABEL galera-swarm.stand-in="a cluster view and the info protocol of Aerospike; keeps no data"
 
-# The name it is built under tells the edition that it plays.
+# The image's name selects the edition that it imitates.
 ARG IMAGE=aerospike/aerospike-server
 ENV STANDIN_IMAGE=$IMAGE PYTHONUNBUFFERED=1
 

@@ -1,4 +1,5 @@
-# Not Grafana: a stand-in for machines that reach no registry. It reads what Grafana would be told, and says what it found.
+# Not Grafana: a fake for machines that reach no registry. It reads Grafana's configuration and lists what it
+# found.
 ARG BASE=debian:trixie-slim
 FROM $BASE
 

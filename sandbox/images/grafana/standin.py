@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""A stand-in for Grafana: settings, provisioning and password as its makers describe them, and no pictures.
+"""A fake Grafana that handles settings, provisioning and the password as documented upstream.
 
-Its page lists the dashboards it was given, and whether the data source answers.
+Its page lists the provisioned dashboards, and whether the data source answers. It draws nothing.
 """
 
 import base64
@@ -15,16 +15,16 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-SAID = "This is a stand-in for Grafana, for machines that reach no registry. It draws nothing."
+NOTICE = "This is a fake Grafana, for machines that reach no registry. It draws nothing."
 _DATA = Path(os.environ.get("GF_PATHS_DATA", "/var/lib/grafana"))
 _PROVISIONING = Path(os.environ.get("GF_PATHS_PROVISIONING", "/etc/grafana/provisioning"))
-#: Named like Grafana's database, by which its first start is known. Here it holds the password alone.
+#: Named like Grafana's database, whose absence marks a first start. Here it holds only the password.
 _STORE = _DATA / "grafana.db"
 _SHORTEST_PASSWORD = 5
 
 
 def setting(name: str, default: str = "") -> str:
-    """One of the environment, in which `$__file{…}` stands for what a file holds."""
+    """A setting from the environment, with `$__file{…}` replaced by that file's content."""
     return re.sub(
         r"\$__file\{([^}]+)\}", lambda file: Path(file[1]).read_text().strip(), os.environ.get(name, default)
     )
@@ -68,21 +68,21 @@ def answer_of(source: dict[str, Any]) -> str:
 
 
 class Page(BaseHTTPRequestHandler):
-    """`/api/health` for everybody, the rest for whoever has the password."""
+    """Serves `/api/health` without a login, and everything else with the password."""
 
     def do_GET(self) -> None:
         """Answer."""
         login = f"{setting('GF_SECURITY_ADMIN_USER', 'admin')}:{_STORE.read_text()}"
         given = self.headers.get("Authorization", "")
         if self.path == "/api/health":
-            self._say(200, '{"database": "ok"}')
+            self._reply(200, '{"database": "ok"}')
         elif given != f"Basic {base64.b64encode(login.encode()).decode()}":
-            self._say(401, "Unauthorized")
+            self._reply(401, "Unauthorized")
         else:
             sources = [f"{one['name']} {answer_of(one)}" for one in provisioned("datasources", "datasources")]
-            self._say(200, "\n".join([SAID, *sources, *dashboards(), ""]))
+            self._reply(200, "\n".join([NOTICE, *sources, *dashboards(), ""]))
 
-    def _say(self, status: int, text: str) -> None:
+    def _reply(self, status: int, text: str) -> None:
         self.send_response(status)
         if status == 401:
             self.send_header("WWW-Authenticate", 'Basic realm="Grafana"')
@@ -106,12 +106,12 @@ def main(words: list[str]) -> int:
     if words[:1] == ["server"]:
         if not _STORE.exists():
             _STORE.write_text(setting("GF_SECURITY_ADMIN_PASSWORD", "admin"))
-        print(SAID)
+        print(NOTICE)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # the first process of a container ignores it
         ThreadingHTTPServer(("", 3000), Page).serve_forever()
     if words[:1] == ["cli"] and words[-2:] == ["reset-admin-password", "--password-from-stdin"]:
         return reset_password()
-    sys.stderr.write(f"the stand-in for Grafana does not know: {' '.join(words)}\n")
+    sys.stderr.write(f"the fake Grafana does not know: {' '.join(words)}\n")
     return 2
 
 

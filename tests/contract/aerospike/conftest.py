@@ -1,4 +1,4 @@
-"""The discovery agent for the tests that ask for it."""
+"""Provides the discovery agent as a module."""
 
 from collections.abc import Iterator
 from types import ModuleType

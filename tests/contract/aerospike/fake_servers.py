@@ -1,4 +1,4 @@
-"""Servers whose Aerospike nodes are those of the stand-in, as processes; their docker knows just these."""
+"""Fake servers that run fake Aerospike nodes as local processes, and answer Docker commands about them."""
 
 import re
 import socket
@@ -21,7 +21,7 @@ _LABEL = re.compile(r"service\.name=([a-z0-9-]+)")
 
 
 class FakeServer(Session):
-    """The server of one node; `is_up` false: it does not answer."""
+    """The server of one node. It is unreachable while `is_up` is false."""
 
     def __init__(self, world: "FakeServers", node: Node) -> None:
         self.name, self.node, self.world, self.is_up = node.address, node, world, True
@@ -36,8 +36,8 @@ class FakeServer(Session):
         try:
             return socket.create_connection((self.node.address, port), timeout=20)
         except OSError as exc:
-            said = f"no channel from {self.name}"
-            raise UnreachableError(said) from exc
+            message = f"no channel from {self.name}"
+            raise UnreachableError(message) from exc
 
     def close(self) -> None:
         """Nothing is held open."""
@@ -67,7 +67,7 @@ class FakeServers:
         self.services = list(self._nodes)
         self.stopped: list[str] = []
         self.key = "p"
-        """The one key that opens the servers."""
+        """The only SSH key that the servers accept."""
         self.tasks: Callable[[str], TaskView] = lambda _name: running("task")
         self.before_stop: Callable[[str], None] = lambda _name: None
         monkeypatch.setattr(nodes_module, "connect", self._connect)
@@ -76,7 +76,7 @@ class FakeServers:
         monkeypatch.setattr(joined_node, "task_view", self._task_view)
 
     def inputs(self, *names: str) -> list[dict[str, Any]]:
-        """The nodes as resources are given them."""
+        """The nodes in the form of resource inputs."""
         return [
             {"node": name, "ssh": {"host": self._nodes[name].address, "port": 22.0, "privateKey": self.key}}
             for name in names or self._nodes
@@ -86,7 +86,7 @@ class FakeServers:
         return self._nodes[name]
 
     def stop(self, name: str) -> None:
-        """What `docker service scale` to 0 comes to."""
+        """The effect of `docker service scale` to 0."""
         self.before_stop(name)
         self.stopped.append(name)
         self._nodes[name].stop()
@@ -100,11 +100,11 @@ class FakeServers:
     def _connect(self, target: Target, *, deadline_seconds: float) -> Iterator[Session]:
         server = self.servers[target.host]
         if not server.is_up:
-            said = f"no SSH session to {target}"
-            raise UnreachableError(said)
+            message = f"no SSH session to {target}"
+            raise UnreachableError(message)
         if target.private_key != self.key:
-            said = f"{target} takes another key"
-            raise AccessDeniedError(said)
+            message = f"{target} takes another key"
+            raise AccessDeniedError(message)
         yield server
 
     @contextmanager
@@ -113,8 +113,8 @@ class FakeServers:
 
     def _task_view(self, _manager: Session, name: str) -> TaskView:
         if name not in self.services:
-            said = f"the swarm does not know the service {name}"
-            raise NoServiceError(said)
+            message = f"the swarm does not know the service {name}"
+            raise NoServiceError(message)
         return self.tasks(name)
 
 

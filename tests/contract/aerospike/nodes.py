@@ -1,4 +1,4 @@
-"""Nodes of the Aerospike stand-in as processes of this machine, each on a loopback address of its own."""
+"""Runs fake Aerospike nodes as local processes, each on its own loopback address."""
 
 import os
 import shutil
@@ -15,7 +15,7 @@ from providers.aerospike.info_protocol import InfoError, ask, checked, number, p
 
 HOME = Path(__file__).resolve().parents[3] / "sandbox" / "images" / "aerospike"
 COMMUNITY, ENTERPRISE = "aerospike/aerospike-server", "aerospike/aerospike-server-enterprise"
-#: Quick enough for a unit test, and still slower than an eye: 4096 partitions take half a second.
+#: Fast enough for a test, but slow enough to observe: 4096 partitions migrate in half a second.
 RATE = "8000"
 
 _CONF = """
@@ -72,7 +72,7 @@ class Node:
         return f"A{self.number:02X}"
 
     def new_container(self, *, has_volume: bool = False) -> None:
-        """What the next start finds of the last one's metadata: all of it on a volume, else nothing."""
+        """Simulate a new container, which keeps the metadata only if it has a volume."""
         if not has_volume:
             shutil.rmtree(self.work, ignore_errors=True)
         (self.work / "smd").mkdir(parents=True, exist_ok=True)
@@ -119,7 +119,7 @@ def cluster(
     seeds: Sequence[int] = (1,),
     start: bool = True,
 ) -> Iterator[list[Node]]:
-    """Nodes 1 to `count`; all of them know the seeds. `net` is theirs alone: 127.x.y."""
+    """Nodes 1 to `count`, all with the same seeds. `net` is a prefix 127.x.y that no other test uses."""
     listed = "\n".join(f"    mesh-seed-address-port {net}.{seed} 3002" for seed in seeds)
     nodes = []
     for one in range(1, count + 1):

@@ -1,4 +1,4 @@
-"""The discovery agent against nodes of the stand-in."""
+"""The discovery agent against fake Aerospike nodes."""
 
 from pathlib import Path
 from types import ModuleType

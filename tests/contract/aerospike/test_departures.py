@@ -1,4 +1,4 @@
-"""Nodes seen joined, and nodes that leave without taking a copy along: against the stand-in's processes."""
+"""The providers that wait for nodes to join and remove them without data loss, against fake nodes."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -99,7 +99,7 @@ def test_four_become_two_and_no_copy_is_lost(four: tuple[list[Node], FakeServers
 
 
 @pytest.mark.parametrize("four", [(COMMUNITY, 4)], indirect=True)
-def test_leaving_can_be_repeated_and_goes_on_where_it_was(four: tuple[list[Node], FakeServers]) -> None:
+def test_an_interrupted_removal_is_resumed(four: tuple[list[Node], FakeServers]) -> None:
     nodes, servers = four
     servers.node("aerospike-4").stop()
     servers.services.remove("aerospike-4")
@@ -111,7 +111,7 @@ def test_leaving_can_be_repeated_and_goes_on_where_it_was(four: tuple[list[Node]
 
 
 @pytest.mark.parametrize("four", [(ENTERPRISE, 14)], indirect=True)
-def test_a_node_hands_over_though_the_key_of_its_server_is_another_one_than_recorded(
+def test_a_node_hands_over_after_the_ssh_key_was_rotated(
     four: tuple[list[Node], FakeServers],
 ) -> None:
     nodes, servers = four
@@ -140,7 +140,7 @@ def test_a_node_whose_server_is_lost_can_leave(four: tuple[list[Node], FakeServe
 
 
 @pytest.mark.parametrize("four", [(COMMUNITY, 6)], indirect=True)
-def test_nobody_leaves_while_another_one_is_missing(four: tuple[list[Node], FakeServers]) -> None:
+def test_no_node_leaves_while_another_is_missing(four: tuple[list[Node], FakeServers]) -> None:
     nodes, servers = four
     servers.lose("aerospike-2")
     olds = props(servers)
@@ -151,7 +151,9 @@ def test_nobody_leaves_while_another_one_is_missing(four: tuple[list[Node], Fake
     assert nodes[3].facts()
 
 
-def test_community_edition_lets_no_only_copy_go(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_community_edition_refuses_to_remove_the_only_copy(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with cluster(tmp_path, "127.13.7", 2, copies=1) as nodes:
         eventually("one cluster", lambda: is_one(nodes))
         servers = FakeServers(nodes, monkeypatch)
@@ -169,7 +171,7 @@ def test_enterprise_edition_moves_only_copies_away(tmp_path: Path, monkeypatch: 
         assert lost(nodes[:1]) == 0
 
 
-def test_a_handover_that_does_not_end_is_taken_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_handover_that_times_out_is_undone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with cluster(tmp_path, "127.13.9", 3, edition=ENTERPRISE) as nodes:
         eventually("one cluster", lambda: is_one(nodes))
         servers = FakeServers(nodes, monkeypatch)
@@ -188,7 +190,7 @@ def test_a_handover_that_does_not_end_is_taken_back(tmp_path: Path, monkeypatch:
 
 
 @pytest.mark.parametrize("four", [(COMMUNITY, 10)], indirect=True)
-def test_a_node_joins_when_its_task_is_the_wanted_one_and_everybody_agrees(
+def test_a_node_has_joined_when_its_task_is_current_and_all_nodes_agree(
     four: tuple[list[Node], FakeServers],
 ) -> None:
     _, servers = four
@@ -207,7 +209,7 @@ def test_a_node_joins_when_its_task_is_the_wanted_one_and_everybody_agrees(
 
 
 @pytest.mark.parametrize("four", [(COMMUNITY, 11)], indirect=True)
-def test_a_lost_server_holds_no_other_node_up_and_a_stopped_node_does(
+def test_a_stopped_node_blocks_a_join_and_a_lost_server_does_not(
     four: tuple[list[Node], FakeServers],
 ) -> None:
     nodes, servers = four
@@ -219,7 +221,7 @@ def test_a_lost_server_holds_no_other_node_up_and_a_stopped_node_does(
 
 
 @pytest.mark.parametrize("four", [(COMMUNITY, 12)], indirect=True)
-def test_what_a_wait_says_when_it_fails(four: tuple[list[Node], FakeServers]) -> None:
+def test_a_failed_wait_reports_the_cause(four: tuple[list[Node], FakeServers]) -> None:
     _, servers = four
     tasks = iter(range(100))
     servers.tasks = lambda _name: replace(running(f"task{next(tasks)}"), is_current=False, phase="exited")
@@ -231,7 +233,7 @@ def test_what_a_wait_says_when_it_fails(four: tuple[list[Node], FakeServers]) ->
 
 
 @pytest.mark.parametrize("four", [(COMMUNITY, 13)], indirect=True)
-def test_a_refresh_tells_and_changes_nothing(four: tuple[list[Node], FakeServers]) -> None:
+def test_a_refresh_reports_a_lost_node_and_plans_no_change(four: tuple[list[Node], FakeServers]) -> None:
     nodes, servers = four
     given = props(servers)
     state = {**given, **(StableClusterProvider().create(given).outs or {})}

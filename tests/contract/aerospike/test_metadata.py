@@ -1,4 +1,4 @@
-"""Secondary indexes, UDFs and truncations: every node has them, and they are lost where all start without."""
+"""Secondary indexes, UDFs and truncations reach every node, and are lost if all restart without a volume."""
 
 from pathlib import Path
 
@@ -27,7 +27,7 @@ def known(node: Node) -> dict[str, str]:
         return {}
 
 
-def test_every_node_learns_of_them_and_one_that_starts_anew_is_told(tmp_path: Path) -> None:
+def test_metadata_reaches_every_node_and_a_recreated_one(tmp_path: Path) -> None:
     with cluster(tmp_path, "127.11.13", 2) as (first, second):
         eventually("one cluster", lambda: is_one([first, second]))
         define(first)
@@ -44,7 +44,7 @@ def test_every_node_learns_of_them_and_one_that_starts_anew_is_told(tmp_path: Pa
 
 
 @pytest.mark.parametrize("has_volume", [True, False])
-def test_when_all_start_at_once_a_volume_decides(has_volume: bool, tmp_path: Path) -> None:
+def test_metadata_survives_a_full_restart_only_with_volumes(has_volume: bool, tmp_path: Path) -> None:
     with cluster(tmp_path, f"127.11.{14 + has_volume}", 2) as nodes:
         eventually("one cluster", lambda: is_one(nodes))
         define(nodes[1])
@@ -59,7 +59,7 @@ def test_when_all_start_at_once_a_volume_decides(has_volume: bool, tmp_path: Pat
         assert known(nodes[0]) == (there if has_volume else dict.fromkeys(MODULES, "<empty>"))
 
 
-def test_what_is_unknown_is_refused_in_the_servers_words(tmp_path: Path) -> None:
+def test_invalid_commands_get_the_real_servers_errors(tmp_path: Path) -> None:
     with cluster(tmp_path, "127.11.16", 1) as (only,):
         eventually("an answer", lambda: bool(only.facts()))
         for command, words in (

@@ -109,7 +109,7 @@ def test_grafana_gets_metrics_and_dashboards(watching: Watching) -> None:
     boards = {json.loads(file.read_text())["title"] for file in DASHBOARDS.iterdir()}
     assert boards <= set(watching.grafana_says(PASSWORD).splitlines())
     watching.restart_grafana("another word")
-    eventually("the new password", lambda: "stand-in" in watching.grafana_says("another word"))
+    eventually("the new password", lambda: "fake Grafana" in watching.grafana_says("another word"))
     assert not watching.grafana_says(PASSWORD)
 
 

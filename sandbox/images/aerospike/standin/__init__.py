@@ -1,1 +1,1 @@
-"""A stand-in for the Aerospike server: a real cluster view, the info protocol, and not one record."""
+"""A fake Aerospike server: real cluster membership and the info protocol, but no records."""

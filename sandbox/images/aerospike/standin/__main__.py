@@ -1,4 +1,4 @@
-"""`asd --config-file FILE`: one node of the stand-in, until SIGTERM."""
+"""`asd --config-file FILE`: runs one fake Aerospike node until SIGTERM."""
 
 import argparse
 import asyncio
@@ -18,12 +18,12 @@ from .mesh import Mesh
 from .metadata import Metadata
 
 BUILD = "8.1.2.3"
-#: Partitions that one node takes in each second; small enough that a wait for migrations is a wait.
+#: Partitions that a node receives per second; slow enough that callers really have to wait for migrations.
 RATE = 2000.0
 
 
 def main() -> int:
-    """Start. Returns 1 for a file that no server would start with."""
+    """Run the node. Returns 1 for a configuration that the real server would refuse."""
     parser = argparse.ArgumentParser(prog="asd", description=__doc__)
     parser.add_argument("--config-file", type=Path, default=Path("/etc/aerospike/aerospike.conf"))
     parser.add_argument("--fgdaemon", action="store_true")
@@ -68,14 +68,12 @@ async def _serve(conf: Conf, metadata: Metadata) -> None:
     await asyncio.start_server(partial(server.binary, commands=commands), service, conf.service_port)
     await asyncio.start_server(partial(server.text, commands=commands), service, conf.text_port)
     beating = loop.create_task(mesh.run())
-    print(
-        f"stand-in for Aerospike {edition} Edition {BUILD}: keeps no data, node {conf.node_id:X}", flush=True
-    )
+    print(f"fake Aerospike {edition} Edition {BUILD}: keeps no data, node {conf.node_id:X}", flush=True)
     waiting = loop.create_task(stop.wait())
     await asyncio.wait({beating, waiting}, return_when=asyncio.FIRST_COMPLETED)
     if beating.done():
         beating.result()
-    print("stand-in: finished clean shutdown", flush=True)
+    print("fake: finished clean shutdown", flush=True)
 
 
 def _address(name: str) -> str:

@@ -1,8 +1,8 @@
-"""One node's view of its cluster: who is heard, what the principal made of them, which copies are where.
+"""One node's view of its cluster: live peers, the current membership, and the location of partitions.
 
-The principal is the node with the highest id that is heard. When those it hears have changed, or it is told
-to, it makes a new cluster: a new key and the list of its members. The others take it over. There is one
-inventory of partitions for all namespaces, by the largest replication factor among them.
+The principal is the live node with the highest id. When the live nodes change, or on `recluster`, it forms a
+new cluster with a new key and member list, which the others adopt. All namespaces share one partition map,
+with the largest replication factor among them.
 """
 
 import secrets
@@ -16,10 +16,10 @@ QUANTUM_INTERVALS = 4
 
 @dataclass(frozen=True)
 class Made:
-    """A cluster as its principal made it.
+    """A cluster as formed by its principal.
 
-    members: node id to incarnation. quiesced: those that hand over. existing: partitions of which one of the
-    members had a copy at that moment; none at a birth.
+    members: node id to incarnation. quiesced: the nodes that hand their partitions over. existing: the
+    partitions of which some member had a copy at that moment; none in a new cluster.
     """
 
     key: int = 0
@@ -35,10 +35,10 @@ class Made:
 
 @dataclass(frozen=True)
 class Pulse:
-    """What a node says of itself in each heartbeat.
+    """A node's heartbeat.
 
-    held: copies it has, as bits of partitions. exchange: the last one that the principal opened, by which it
-    knows that it has heard this node since.
+    held: its partitions, as a bit set. exchange: the principal's latest recluster request, echoed so that the
+    principal knows that this heartbeat is newer.
     """
 
     node: int
@@ -52,7 +52,7 @@ class Pulse:
 
 
 class Cluster:
-    """The state of one node. Time is given in seconds by whoever calls."""
+    """The state of one node. Callers pass the time, in seconds."""
 
     def __init__(self, node: Pulse, *, copies: int, interval: float, timeout: int, rate: float) -> None:
         self.own = node
@@ -83,7 +83,7 @@ class Cluster:
 
     @property
     def has_integrity(self) -> bool:
-        """Whether everybody who is heard is in this node's cluster, and nobody else."""
+        """Whether the live nodes are exactly the members of this node's cluster."""
         alive = {self.own.node, *self._heard}
         same = all(pulse.made.key == self.made.key for pulse in self.peers.values())
         return bool(self.made.key) and same and alive == set(self.made.members)
@@ -96,7 +96,7 @@ class Cluster:
                 self.own = replace(self.own, exchange=pulse.exchange)
 
     def tick(self, now: float) -> None:
-        """Forget who is silent, make or take over a cluster, move copies."""
+        """Forget silent nodes, form or adopt a cluster, and migrate partitions."""
         for node, (at, _) in list(self._heard.items()):
             if now - at > self._silent_after:
                 del self._heard[node]
@@ -127,7 +127,7 @@ class Cluster:
         self.own = replace(self.own, is_quiescing=is_quiescing)
 
     def recluster(self) -> None:
-        """Make another cluster of the same nodes, once each has said anew how it is."""
+        """Form a new cluster of the same nodes, once each has sent a fresh heartbeat."""
         self._is_asked_to_recluster = True
         self.own = replace(self.own, exchange=secrets.randbits(44))
 
@@ -140,7 +140,7 @@ class Cluster:
         leaving = {node for node, pulse in self.peers.items() if pulse.is_quiescing}
         if self.own.is_quiescing:
             leaving.add(self.own.node)
-        # A cluster in which everybody hands over hands nothing over.
+        # If all nodes are quiesced, none is.
         quiesced = frozenset(leaving) if len(leaving) < len(alive) else frozenset()
         existing = self.own.held
         for pulse in self.peers.values():
@@ -153,11 +153,11 @@ class Cluster:
         nobodys = self._wanted().get(self.own.node, 0) & ~made.existing & ~self.own.held
         if made.existing:
             self.lost += nobodys.bit_count()
-        # What nobody has begins empty, and is there at once.
+        # A partition without any copy starts empty, so it needs no migration.
         self.own = replace(self.own, held=self.own.held | nobodys)
 
     def _migrate(self, now: float) -> None:
-        """Some of the missing copies arrive; superfluous ones go once nobody misses any."""
+        """Receive some missing partitions, and drop surplus ones once no node lacks any."""
         self._budget = min(self._budget + (now - self._ticked) * self.rate, partitions.PARTITIONS)
         self._ticked = now
         wanted, held = self._wanted(), self._held()
@@ -175,6 +175,6 @@ class Cluster:
         return partitions.assigned(self.made.nodes, self.made.quiesced, self.copies)
 
     def _held(self) -> dict[int, int]:
-        """Copies of the cluster's members; what a member says of another cluster counts too."""
+        """The partitions of each member, even if its heartbeat still names another cluster."""
         found = {node: pulse.held for node, pulse in self.peers.items() if node in self.made.members}
         return found | {self.own.node: self.own.held}

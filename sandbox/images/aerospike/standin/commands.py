@@ -1,4 +1,4 @@
-"""The info commands, answered in the words of the real server (8.1)."""
+"""The info commands, with the replies of the real server (8.1)."""
 
 import json
 import time
@@ -10,7 +10,7 @@ from .mesh import Mesh
 from .metadata import KINDS, now
 
 PARAMETER, CLUSTER_KEY_MISMATCH, TIMEOUT, NAMESPACE, ENTERPRISE_ONLY = 4, 7, 9, 20, 25
-#: Of what an index can be, as its definition has it.
+#: The codes of index types in an index definition.
 TYPES = {"numeric": "I", "string": "S", "blob": "B", "geo2dsphere": "G"}
 
 
@@ -28,7 +28,7 @@ class Commands:
             "build": lambda: build,
             "edition": lambda: f"Aerospike {edition} Edition",
             "version": lambda: f"Aerospike {edition} Edition build {build}",
-            "release": lambda: f"edition=Aerospike {edition} Edition;version={build};os=stand-in",
+            "release": lambda: f"edition=Aerospike {edition} Edition;version={build};os=fake",
             "cluster-name": lambda: conf.cluster_name,
             "namespaces": lambda: ";".join(one.name for one in conf.namespaces),
             "service-clear-std": lambda: cluster.own.service,
@@ -129,7 +129,7 @@ class Commands:
 
     def _config(self, parameters: str) -> str:
         if _parameter(parameters, "context") != "network":
-            return _error(PARAMETER, "this stand-in knows context=network only")
+            return _error(PARAMETER, "this fake knows context=network only")
         conf = self._conf
         lines = [
             f"service.port={conf.service_port}",
@@ -193,7 +193,7 @@ class Commands:
         name, column = _parameter(parameters, "indexname"), _parameter(parameters, "bin")
         type_ = TYPES.get(_parameter(parameters, "type"))
         if not (name and column and type_):
-            return _error(PARAMETER, "this stand-in wants 'indexname', 'bin' and 'type'")
+            return _error(PARAMETER, "this fake wants 'indexname', 'bin' and 'type'")
         return self._known_to_all("sindex", parameters, f"|{column}|.|{type_}", name)
 
     def _truncate(self, parameters: str) -> str:

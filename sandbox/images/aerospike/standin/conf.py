@@ -91,7 +91,7 @@ def read(path: Path) -> Conf:
         msg = "service cluster-name and one namespace are required"
         raise ConfError(msg)
     if conf.node_id == 0:
-        msg = "this stand-in wants a service node-id"
+        msg = "this fake wants a service node-id"
         raise ConfError(msg)
     return conf
 

@@ -1,8 +1,8 @@
-"""The heartbeat mesh: pulses in a form of this stand-in's own, as datagrams to seeds and to everybody heard.
+"""The heartbeat mesh. Heartbeats are JSON datagrams, sent to the seeds and to every live peer.
 
-Seeds behave as the real server's do: one given by name is resolved again while nobody answers there (soon
-while the name is unknown, each minute once it was known), a tip is a seed, and a seed that turns out to be
-the node itself is dropped. A seed is tried for ever; whoever is no seed is forgotten once silent.
+Seeds behave as in the real server: a name is resolved again while nothing answers there (soon if it never
+resolved, otherwise each minute), a tip adds a seed, and a seed that is the node itself is dropped. Seeds are
+retried forever; other peers are forgotten once silent.
 """
 
 import asyncio
@@ -16,7 +16,7 @@ from .metadata import Metadata
 
 UNKNOWN_AGAIN_SECONDS = 1.5
 KNOWN_AGAIN_SECONDS = 60.0
-_MAGIC = "aerospike stand-in 1"
+_MAGIC = "fake aerospike 1"
 
 
 class Seed:
@@ -50,11 +50,11 @@ class Mesh(asyncio.DatagramProtocol):
     def datagram_received(self, data: bytes, addr: Any) -> None:
         """A pulse; anything else is dropped."""
         try:
-            said = json.loads(data)
-            if said.get("magic") != _MAGIC or said["name"] != self.name:
+            message = json.loads(data)
+            if message.get("magic") != _MAGIC or message["name"] != self.name:
                 return
-            pulse = _decoded(said)
-            self.metadata.merge(said.get("metadata", {}))
+            pulse = _decoded(message)
+            self.metadata.merge(message.get("metadata", {}))
         except (ValueError, KeyError, TypeError, AttributeError):
             return
         if pulse.node == self.cluster.own.node:
@@ -62,7 +62,7 @@ class Mesh(asyncio.DatagramProtocol):
             self.seeds = [seed for seed in self.seeds if seed not in own]
             return
         self.cluster.hear(pulse, time.monotonic())
-        for address in said["heard"]:
+        for address in message["heard"]:
             self._send(address)
 
     async def run(self) -> None:
@@ -115,7 +115,7 @@ class Mesh(asyncio.DatagramProtocol):
             self._transport.sendto(json.dumps(pulse).encode(), (host, int(port)))
 
     def error_received(self, exc: Exception) -> None:
-        """Nobody listens there, which is what silence means."""
+        """Ignore ICMP errors: a dead peer is detected by its silence."""
 
 
 def _encoded(cluster: Cluster) -> dict[str, Any]:
@@ -137,20 +137,20 @@ def _encoded(cluster: Cluster) -> dict[str, Any]:
     }
 
 
-def _decoded(said: dict[str, Any]) -> Pulse:
+def _decoded(message: dict[str, Any]) -> Pulse:
     made = Made(
-        key=int(said["key"]),
-        members={int(node): int(incarnation) for node, incarnation in said["members"]},
-        quiesced=frozenset(int(node) for node in said["quiesced"]),
-        existing=int(said["existing"], 16),
+        key=int(message["key"]),
+        members={int(node): int(incarnation) for node, incarnation in message["members"]},
+        quiesced=frozenset(int(node) for node in message["quiesced"]),
+        existing=int(message["existing"], 16),
     )
     return Pulse(
-        node=int(said["node"]),
-        incarnation=int(said["incarnation"]),
-        address=str(said["address"]),
-        service=str(said["service"]),
-        is_quiescing=bool(said["quiescing"]),
+        node=int(message["node"]),
+        incarnation=int(message["incarnation"]),
+        address=str(message["address"]),
+        service=str(message["service"]),
+        is_quiescing=bool(message["quiescing"]),
         made=made,
-        held=int(said["held"], 16),
-        exchange=int(said["exchange"]),
+        held=int(message["held"], 16),
+        exchange=int(message["exchange"]),
     )

@@ -1,7 +1,7 @@
-"""What every node knows beside its records: secondary indexes, UDFs, truncations.
+"""System metadata (SMD): secondary indexes, UDFs and truncations.
 
-Each kind is a file below the work directory, as in the real server, and so is what becomes of them: a node
-takes over whatever another one of its cluster knows later, and one that starts knows what its files say.
+As in the real server, each kind is a file below the work directory. A node starts with what its files hold,
+and adopts any newer item from its peers.
 """
 
 import json
@@ -13,7 +13,7 @@ from typing import Any
 KINDS = ("sindex", "truncate", "UDF")
 #: They travel with each heartbeat, and a datagram has 64 KB.
 MOST_CHARACTERS = 16384
-#: Time is told in milliseconds since 2010.
+#: Timestamps are milliseconds since 2010.
 EPOCH_SECONDS = 1262304000
 
 
@@ -21,11 +21,11 @@ class Metadata:
     """The items of each kind: key to (timestamp, generation, value)."""
 
     def __init__(self, work_directory: Path) -> None:
-        """Raises FileNotFoundError, as the real server ends, where nobody has made the directory."""
+        """Raises FileNotFoundError if the directory is missing, as the real server fails to start."""
         self._directory = work_directory / "smd"
         if not self._directory.is_dir():
-            said = f"system metadata directory '{self._directory}' is not set up properly"
-            raise FileNotFoundError(said)
+            message = f"system metadata directory '{self._directory}' is not set up properly"
+            raise FileNotFoundError(message)
         self.items: dict[str, dict[str, tuple[int, int, str]]] = {kind: {} for kind in KINDS}
         for kind in KINDS:
             path = self._path(kind)
@@ -37,7 +37,7 @@ class Metadata:
         return ";".join(f"{key}={value}" for key, (_, _, value) in self.items[kind].items()) or "<empty>"
 
     def put(self, kind: str, key: str, value: str) -> bool:
-        """Another item or value; False if there is no room."""
+        """Add or change an item; False if there is no room."""
         if len(json.dumps(self.items)) + len(key) + len(value) > MOST_CHARACTERS:
             return False
         _, generation, before = self.items[kind].get(key, (0, 0, None))
@@ -47,7 +47,7 @@ class Metadata:
         return True
 
     def merge(self, heard: Mapping[str, Mapping[str, Any]]) -> None:
-        """What another node knows."""
+        """Adopt the newer items of another node."""
         for kind in KINDS:
             if self._take(kind, heard.get(kind, {}).items()):
                 self._save(kind)

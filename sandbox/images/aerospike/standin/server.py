@@ -1,16 +1,16 @@
-"""The doors: the info protocol on the service port, and both its forms on the other one."""
+"""The listeners: the binary info protocol on the service port, and both its forms on port 3003."""
 
 import asyncio
 
 from .commands import Commands
 
-#: A request longer than this is nobody's.
+#: Longer requests close the connection.
 MOST_BYTES = 1024 * 1024
 _HEADER = 8
 
 
 async def binary(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, commands: Commands) -> None:
-    """Requests one after another until the client leaves or says something else than the info protocol."""
+    """Answer requests until the client disconnects or sends something other than the info protocol."""
     try:
         while True:
             header = await reader.readexactly(_HEADER)

@@ -1,4 +1,5 @@
-"""The Aerospike stand-in: a real cluster view, the server's own words, an inventory that notices losses."""
+"""The fake Aerospike server: cluster membership, the real server's replies, and counting of lost
+partitions."""
 
 import contextlib
 import socket
@@ -124,7 +125,7 @@ def test_noise_on_the_service_port_ends_the_connection_and_nothing_else(tmp_path
         assert only.ask("status") == "ok"
 
 
-def test_asinfo_tells_by_its_exit_status_whether_the_node_answers(tmp_path: Path) -> None:
+def test_the_exit_status_of_asinfo_shows_whether_the_node_answers(tmp_path: Path) -> None:
     def asinfo(address: str, value: str) -> subprocess.CompletedProcess[str]:
         command = [sys.executable, str(HOME / "asinfo"), "-h", address, "-v", value]
         return subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
