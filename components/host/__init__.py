@@ -1,4 +1,4 @@
-"""Host preparation: from a server as the cloud delivers it to a Docker engine that can join the swarm."""
+"""Host preparation: turns a newly delivered server into a Docker host that can join the swarm."""
 
 from components.host.component import (
     EngineSettings,

@@ -1,4 +1,4 @@
-"""A host: a delivered server made ready for the swarm over SSH, in as few round trips as possible."""
+"""The Pulumi components that prepare a server over SSH, each with one script to save round trips."""
 
 import shlex
 from collections.abc import Mapping, Sequence
@@ -33,9 +33,9 @@ def connection_to(
     user: pulumi.Input[str] = "root",
     port: pulumi.Input[float] = 22,
 ) -> remote.ConnectionArgs:
-    """The way to a host.
+    """The SSH connection to a host.
 
-    Only the key is a secret: a connection that is secret as a whole plans replacements by itself.
+    Only the key is marked secret: a connection that is secret as a whole makes Pulumi plan replacements.
     """
     return remote.ConnectionArgs(
         host=host,
@@ -90,7 +90,7 @@ class Host(pulumi.ComponentResource):
             command=pulumi.Output.all(args.datacenter, args.instance_type).apply(
                 lambda place: _first_settings(args.plan, datacenter=place[0], instance_type=place[1])
             ),
-            # They matter at the first start only; later ones are the business of EngineSettings.
+            # The command's arguments matter only at the first start. EngineSettings applies later changes.
             opts=pulumi.ResourceOptions(parent=self, ignore_changes=["create"]),
         )
         self.prepared = preparation.stdout.apply(str.strip)
@@ -101,8 +101,8 @@ class Host(pulumi.ComponentResource):
 class EngineSettingsArgs:
     """The host whose daemon.json is kept up to date.
 
-    restart_key: another one for each restart that these settings bring, also when they come back to former
-    ones; None for the key of the settings themselves.
+    restart_key: a value that is new for each restart, even if the settings return to earlier ones. If None,
+    the hash of the settings is used.
     """
 
     connection: pulumi.Input[remote.ConnectionArgs]
@@ -115,12 +115,10 @@ class EngineSettingsArgs:
 
 
 class EngineSettings(pulumi.ComponentResource):
-    """Applies daemon.json on a prepared host: by reload where that is enough, else by a restart of the
-    engine.
+    """Applies daemon.json on a prepared host: by a reload if that is enough, else by restarting Docker.
 
-    A no-op right after a first preparation. A restart takes the host's containers with it, so where a
-    database runs each host's settings must depend on the previous host's, and on its member being Synced
-    again: the caller orders them by `depends_on`.
+    A no-op right after the first preparation. A restart stops the host's containers, so the caller must use
+    `depends_on` to make each host wait for the previous one, and for its member to be Synced again.
     """
 
     restart_key: pulumi.Output[str]
@@ -144,7 +142,7 @@ class EngineSettings(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self),
         )
         self.restart_key = pulumi.Output.all(command.stdout, args.restart_key).apply(
-            lambda told: str(told[1] or told[0]).strip()
+            lambda known: str(known[1] or known[0]).strip()
         )
         self.register_outputs({"restart_key": self.restart_key})
 
@@ -160,9 +158,9 @@ class NeighboursArgs:
 
 
 class Neighbours(pulumi.ComponentResource):
-    """Names the stack's servers in one prepared host's /etc/hosts.
+    """Writes the stack's servers into one prepared host's /etc/hosts.
 
-    Apart from `Host`, since it has to wait for the last server's address and preparation must not.
+    Separate from `Host`, because it has to wait for the last server's address and preparation must not.
     """
 
     def __init__(self, name: str, args: NeighboursArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -182,7 +180,7 @@ class Neighbours(pulumi.ComponentResource):
 
 @dataclass(frozen=True, kw_only=True)
 class ImagePrefetchArgs:
-    """The images one host shall have."""
+    """The images to pull on one host."""
 
     connection: pulumi.Input[remote.ConnectionArgs]
     server_id: pulumi.Input[str]
@@ -192,7 +190,7 @@ class ImagePrefetchArgs:
 
 
 class ImagePrefetch(pulumi.ComponentResource):
-    """Pulls images on one prepared host, beside whatever else happens; nothing has to wait for it."""
+    """Pulls images on one prepared host, in parallel with other resources; nothing has to wait for it."""
 
     def __init__(
         self, name: str, args: ImagePrefetchArgs, opts: pulumi.ResourceOptions | None = None
@@ -225,7 +223,7 @@ class KeptDirectoryArgs:
 
 
 class KeptDirectory(pulumi.ComponentResource):
-    """What a container without the volume has there lies on it before the service changes."""
+    """Copies a directory of a running container to its new volume, before the service starts to mount it."""
 
     def __init__(
         self, name: str, args: KeptDirectoryArgs, opts: pulumi.ResourceOptions | None = None
@@ -284,7 +282,7 @@ def _run(
     command: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
 ) -> remote.Command:
-    """One script on one host: progress on stderr is shown, the answer on stdout kept, no environment sent."""
+    """Run one script on one host. Its stderr is shown as progress, and its stdout is the result."""
     return remote.Command(
         name,
         connection=connection,

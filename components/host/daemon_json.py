@@ -1,6 +1,4 @@
-"""daemon.json: the engine's settings as one canonical text, and the key that tells which changes need a
-restart.
-"""
+"""Builds daemon.json as canonical text, and a key that changes whenever Docker needs a restart."""
 
 import hashlib
 import json
@@ -9,8 +7,7 @@ from dataclasses import dataclass
 from components.host.plan import EnginePlan, Filesystem
 
 RELOADED = frozenset({"labels", "registry-mirrors", "shutdown-timeout"})
-"""Settings a running engine takes over on SIGHUP, its containers untouched; every other change restarts it.
-"""
+"""Settings that Docker reloads on SIGHUP without touching containers. Any other change needs a restart."""
 
 STORAGE_DRIVERS: dict[Filesystem, str] = {
     "btrfs": "btrfs",
@@ -39,9 +36,9 @@ def daemon_settings(
 ) -> DaemonSettings:
     """The settings for one server.
 
-    Never in it: `hosts` (the engine's API stays on its local socket: on TCP it would be root for whoever
-    reaches it) and `live-restore` (the engine refuses it in a swarm). Without a data disk the engine picks
-    the storage driver that suits the directory it finds.
+    They never include `hosts` (the API stays on its local socket, since TCP would give root to anyone who
+    connects) or `live-restore` (which Docker refuses in a swarm). Without a data disk, Docker picks the
+    storage driver for the directory that it finds.
     """
     labels = {"dc": datacenter, "instance_type": instance_type, **dict(plan.labels)}
     settings: dict[str, object] = {

@@ -1,11 +1,10 @@
 """The data disk: the whole second disk as one filesystem at /var/lib/docker.
 
-A disk is formatted only when it carries no signature of anything, or when this product's own formatting of it
-was interrupted: a note on the system disk says so from before the first write until the filesystem is
-complete, and nothing is mounted for use in between. The note names the disk by path, size and, where it has
-one, serial number, and counts only while nothing lies there but what such a formatting leaves. A filesystem
-with our label is used as it is, so a reload of the operating system keeps the data. On a disk that became
-larger the filesystem grows while it is in use.
+A disk is formatted only if it has no signature, or if our own formatting of it was interrupted. A marker file
+on the system disk records that, from before the first write until the filesystem is complete; nothing is
+mounted for use in between. The marker names the disk by path, size and any serial number, and counts only
+while the disk holds nothing but the remains of such a formatting. A filesystem with our label is used as it
+is, so a reload of the operating system keeps the data. On an enlarged disk the filesystem grows online.
 """
 
 from collections.abc import Sequence
@@ -19,13 +18,13 @@ _VALUES_OF_TYPE = {"lvm-btrfs": "btrfs"}
 
 
 def disk_check(plan: DiskPlan, ordered_gb: Sequence[int] = ()) -> Part:
-    """Decides what the disk is and refuses a foreign one, before anything is touched; it only reads.
+    """A read-only step that classifies the disk and refuses a foreign one, before anything is touched.
 
-    It sets `disk` and `disk_state`: `none` (the plan wants none), `mounted` (done before), `ours` (a
-    filesystem of this product), `interrupted` (a formatting of this product that did not end) or `blank`.
+    It sets `disk` and `disk_state`: `none` (the plan has no disk), `mounted` (already set up), `ours` (has
+    our filesystem), `interrupted` (our formatting did not finish) or `blank`.
 
-    `ordered_gb` are the sizes of the server's disks. No function reads them: they make a script of their own,
-    which runs again once a disk is larger.
+    `ordered_gb` are the sizes of the server's disks. No function reads them: they only change the script's
+    text, so that it runs again when a disk is enlarged.
     """
     data_disks = ordered_gb[1:] if plan.filesystem != "none" else ()
     return Part(
@@ -47,12 +46,13 @@ def disk_check(plan: DiskPlan, ordered_gb: Sequence[int] = ()) -> Part:
 
 
 def kept_filesystem() -> Part:
-    """Comes before all that reads the plan of a disk whose filesystem nobody has chosen."""
+    """Keeps the filesystem of a disk in use if none is configured. Must precede all parts that read the
+    plan."""
     return Part(functions=shell("disk_kept"), call="keep_filesystem")
 
 
 def kept_storage_driver() -> Part:
-    """The same for the engine's settings."""
+    """Keeps Docker's current storage driver if no filesystem is configured."""
     return Part(functions=shell("disk_kept"), call="keep_storage_driver")
 
 

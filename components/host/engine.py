@@ -1,9 +1,7 @@
-"""The Docker engine: its first start as part of host preparation, and later changes of daemon.json as a
-script of their own.
+"""The Docker daemon: its first start in host preparation, and a separate script for changes of daemon.json.
 
-Host preparation never restarts an engine that it has once started: all servers are prepared at the same time,
-and a restart of the engine restarts its containers. A changed daemon.json is the business of
-`engine_settings`, which the stack runs host by host.
+Host preparation never restarts a daemon that it has started, because all servers are prepared at once and a
+restart stops the containers. `engine_settings` applies a changed daemon.json, one host at a time.
 """
 
 from components.host.daemon_json import STORAGE_DRIVERS, DaemonSettings
@@ -38,7 +36,7 @@ def stop_program(plan: HostPlan) -> str:
 
 
 def engine(plan: HostPlan) -> Part:
-    """The first start, with the script's arguments as settings, and one at every boot."""
+    """Starts Docker, with the script's arguments as its first settings, and enables it at boot."""
     return Part(
         title="engine",
         values={

@@ -1,4 +1,4 @@
-"""Kernel checks: what the plan needs is proved before anything is touched, each lack told in one sentence."""
+"""Kernel checks: each feature that the plan needs is verified before anything is touched."""
 
 from components.host.plan import Feature, HostPlan, required_features
 from components.host.script import Part, shell

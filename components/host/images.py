@@ -14,7 +14,7 @@ _HUB_KEY = "https://index.docker.io/v1/"
 
 @dataclass(frozen=True, kw_only=True)
 class RegistryAccount:
-    """registry: the host at the start of its images' names."""
+    """An account at a registry. registry: the host at the start of its images' names."""
 
     registry: str
     username: str

@@ -11,7 +11,7 @@ HOSTS_FILE = "/etc/hosts"
 
 
 def own_name(facts: HostFacts) -> Part:
-    """Sets the short host name for good and maps it to the private address."""
+    """Sets the short host name permanently and maps it to the private address."""
     own = HostEntry(address=facts.private_ip, hostname=facts.hostname, domain=facts.domain)
     return Part(
         title="names",

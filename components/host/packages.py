@@ -1,9 +1,8 @@
-"""Packages: everything a plan needs in one install, for the Debian/Ubuntu and the Rocky/CentOS Stream/RHEL
-families.
+"""Installs all packages of a plan at once, on Debian/Ubuntu and on Rocky/CentOS Stream/RHEL.
 
-Only what is missing is installed: an engine that is there is never upgraded by a later run, since that
-restarts its containers. What already lies in the package cache is used without the network; only when that is
-not enough are the lists updated, with retries inside a bounded time.
+Only missing packages are installed. Docker is never upgraded by a later run, since that restarts its
+containers. Cached packages are used without the network; the package lists are updated only if the cache is
+not enough, with a limited number of retries.
 """
 
 from components.host.plan import HostPlan

@@ -1,6 +1,4 @@
-"""What a host shall become: the frozen plan that settings fill, and the facts of one server that the cloud
-gives.
-"""
+"""The inputs of host preparation: the plan, which comes from the settings, and each server's facts."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -29,16 +27,16 @@ class Feature(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class DiskPlan:
-    """The whole second disk of a server as the home of the engine.
+    """The data disk: a server's whole second disk, which holds Docker's data.
 
-    `device` is a path, or `auto`: the first disk that carries neither the operating system nor swap nor the
-    cloud's metadata. With filesystem `none` no disk is touched and the engine lives in a plain directory.
+    `device` is a path, or `auto`: the first disk that holds neither the operating system, swap nor the
+    cloud's metadata. With filesystem `none`, no disk is touched and Docker uses a plain directory.
     """
 
     filesystem: Filesystem = "btrfs"
     device: str = "auto"
     is_chosen: bool = True
-    """Whether somebody asked for this filesystem. If not, a disk in use keeps the one it has."""
+    """Whether the user has configured this filesystem. If not, a disk in use keeps the one it has."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -150,7 +148,7 @@ class HostEntry:
 
 
 def required_features(plan: HostPlan) -> tuple[Feature, ...]:
-    """The kernel features a plan needs, in the order in which they are checked: some kernels lack them."""
+    """The kernel features that a plan needs, in the order in which they are checked."""
     disk: dict[str, Sequence[Feature]] = {
         "btrfs": [Feature.BTRFS],
         "ext4": [Feature.EXT4],

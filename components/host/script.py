@@ -1,8 +1,8 @@
-"""How a script for a host is put together: quoted values, bash functions, and one frame around them.
+"""Assembles a script for a host from quoted values, bash functions and a common frame.
 
-A script is sent over SSH to `bash -s`. Its functions (`shell/*.sh`) are never interpolated; what a plan
-decides reaches them only as quoted shell variables, so no value can become code. Nothing runs before the last
-line has arrived, and nothing reads stdin.
+A script is sent over SSH to `bash -s`. Its functions (`shell/*.sh`) are never interpolated: values reach them
+only as quoted shell variables, so no value can become code. Nothing runs before the last line has arrived,
+and nothing reads stdin.
 """
 
 import shlex

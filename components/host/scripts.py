@@ -1,6 +1,4 @@
-"""The scripts that reach a host, each put together from its parts: preparation, engine settings, neighbours'
-names, images.
-"""
+"""The complete scripts that run on a host: preparation, Docker's settings, /etc/hosts and image pulls."""
 
 from collections.abc import Sequence
 
@@ -22,11 +20,11 @@ from components.host.updates import automatic_updates
 
 
 def preparation_script(plan: HostPlan, facts: HostFacts) -> str:
-    """Everything from a delivered server to a running engine; its arguments are the first settings' text and
-    restart key.
+    """The script that takes a new server to a running Docker. Its arguments are daemon.json and the restart
+    key.
 
-    What could refuse the host (its family, kernel, disk) is asked before anything is touched. Prints the
-    preparation's id, which stays the same until the operating system is loaded anew.
+    The operating system, kernel and disk are checked before anything is touched. It prints the preparation's
+    id, which stays the same until the operating system is reloaded.
     """
     parts = [
         family_check(),

@@ -1,6 +1,4 @@
-"""Time sync by chrony; where the clock belongs to the machine below (a container), chronyd measures and never
-sets it.
-"""
+"""Time sync by chrony. In a container, which shares its host's clock, chronyd only measures."""
 
 from components.host.plan import TimePlan
 from components.host.script import Part, shell

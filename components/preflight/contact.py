@@ -43,10 +43,10 @@ class Contact:
     """A server that answered.
 
     login: the one that worked, with its host keys. arrival: the server's address of this connection.
-    clock_offset: seconds by which its clock is certainly off this workstation's.
+    clock_offset: a lower bound, in seconds, on its clock's difference from this workstation's.
     greets: its shell prints something before each command.
-    limited_at: "[address]:port" of sshd, if the firewall counts this workstation's connections.
-    findings: about its login with OpenSSH.
+    limited_at: "[address]:port" of sshd, if the firewall rate-limits this workstation's connections.
+    findings: problems of the login with OpenSSH.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""What Docker on a server must be like, whether it is there or `up` will install it."""
+"""Checks of Docker on a server, whether it is installed already or `up` will install it."""
 
 from collections.abc import Iterator, Sequence
 
@@ -19,7 +19,7 @@ _DAEMON_KEYS = {
 
 
 def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Finding]:
-    """A Docker daemon that is there can carry a swarm."""
+    """Require a Docker daemon that can join a swarm, or that can be installed."""
     name, facts, info = server.name, server.facts, server.facts.info
     if facts.one("engine") in ("snap", "other"):
         problem = "its docker command is a snap, Podman, or a client without a daemon"
@@ -80,7 +80,7 @@ def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
 
 
 def encryption(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
-    """All Docker releases derive the same IPsec keys."""
+    """With an encrypted network, require Docker releases that derive the same IPsec keys."""
     versions = {one.name: one.facts.docker_version for one in servers if one.facts.docker_version}
     for name in docker_releases.cut_off_by_encryption(versions) if settings.network.encrypted else ():
         problem = "its release cannot share an encrypted network with the other servers' releases"

@@ -30,7 +30,7 @@ def record(hardware: Hardware, settings: Settings) -> dict[str, int]:
 
 
 def _differences(server: Contact, before: Hardware) -> dict[str, int]:
-    """A tenth more or a fifth less: a new kernel or a balloon driver changes the memory a little."""
+    """The measurements that are over 10 % larger or 20 % smaller. A new kernel or ballooning causes less."""
     now = {field: server.facts.number(fact) for field, (_, fact, _) in _FIELDS.items()}
     old = vars(before)
     return {
@@ -39,7 +39,8 @@ def _differences(server: Contact, before: Hardware) -> dict[str, int]:
 
 
 def to_size_by(server: Contact, before: Hardware | None, settings: Settings) -> Hardware:
-    """before: None for a new server. Without `database.autoSize` the first measurement stays."""
+    """The hardware to size members by. before: None if new. Without `autoSize` the first measurement
+    stays."""
     if before and settings.database.auto_size is False:
         return before
     old = before or Hardware()
@@ -47,24 +48,24 @@ def to_size_by(server: Contact, before: Hardware | None, settings: Settings) -> 
 
 
 def changed(server: Contact, record: Mapping[str, Any], settings: Settings) -> Iterator[Finding]:
-    """The server has grown or shrunk since the members were sized."""
+    """Warn if the server has grown or shrunk since the members were sized."""
     before = recorded(record)
-    said = [
+    differences = [
         f"{new} {_FIELDS[field][2]} instead of {old}"
         for field, new in _differences(server, before).items()
         if (old := getattr(before, field))
     ]
-    if said:
+    if differences:
         fix = "`galera-swarm up` sizes the members by the smallest server, with a rolling restart if needed"
         if settings.database.auto_size is False:
             fix = f"set database.autoSize to true; then {fix}"
-        yield Finding(server.name, "size", f"it now has {' and '.join(said)}", fix, is_warning=True)
+        yield Finding(server.name, "size", f"it now has {' and '.join(differences)}", fix, is_warning=True)
 
 
 def room(
     server: Contact, sizes: Mapping[str, str], before: Mapping[str, str], members: int
 ) -> Iterator[Finding]:
-    """The files that follow from the disk's size fit into its free space. before: the sizes in use."""
+    """Require free space for the derived redo log and gcache. before: the sizes in use."""
     more = members * sum(int(sizes.get(name, 0)) - int(before.get(name, 0)) for name in (REDO_LOG, GCACHE))
     free = server.facts.number("free")
     is_reported = not before and free < DISK_LIMIT  # by rules.free_space

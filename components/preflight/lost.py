@@ -1,8 +1,8 @@
-"""Rebuilding around a survivor: which machines are lost already, and which of them have come back.
+"""Checks for rebuilding around a survivor: which machines are really lost, and which have come back.
 
-The quorum guard refuses to replace a majority. It leaves a machine out of its count only when that machine is
-gone, and the operator has made both the swarm and the database go on without it. Until then the new, empty
-members could let a survivor bootstrap beside a cluster that is merely cut off.
+The quorum guard refuses to replace a majority. It ignores a machine only if that machine is gone, and the
+operator has made both the swarm and the database continue without it. Before that, new empty members could
+let a survivor bootstrap beside a cluster that is merely cut off.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence

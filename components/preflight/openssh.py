@@ -22,9 +22,9 @@ def tried_with_openssh(server: Contact, root: Path, *, is_new: bool) -> Contact:
         if not (tunnel_failure := _failure(replace(login, tunnel=tunnel), root)):
             return replace(server, login=replace(login, tunnel=tunnel))
         server = replace(server, login=replace(login, tunnel=None))
-    if said := _failure(server.login, root):
-        fix = next((fix for words, fix in _FIXES.items() if words in said), "correct what OpenSSH names")
-        return replace(server, findings=[Finding(server.name, "login", f"OpenSSH fails ({said})", fix)])
+    if error := _failure(server.login, root):
+        fix = next((fix for words, fix in _FIXES.items() if words in error), "correct what OpenSSH names")
+        return replace(server, findings=[Finding(server.name, "login", f"OpenSSH fails ({error})", fix)])
     if tunnel_failure:
         problem = f"its firewall limits SSH connections, and they cannot be shared ({tunnel_failure})"
         fix = f"let {login.user} log in from the server's own address too, or replace the limit with an allow"
@@ -38,5 +38,5 @@ def _failure(login: Login, root: Path) -> str:
         done = subprocess.run(command, input=b"", capture_output=True, timeout=_SECONDS, check=False)
     except (OSError, subprocess.TimeoutExpired) as exc:
         return f"ssh: {exc.strerror}" if isinstance(exc, OSError) else f"no answer within {_SECONDS} s"
-    said = " ".join(word for word in done.stderr.decode(errors="replace").split() if word.strip("@"))
-    return (said[:400] or f"exit status {done.returncode}") if done.returncode else ""
+    error = " ".join(word for word in done.stderr.decode(errors="replace").split() if word.strip("@"))
+    return (error[:400] or f"exit status {done.returncode}") if done.returncode else ""

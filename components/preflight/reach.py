@@ -1,4 +1,4 @@
-"""What the servers reach: each other at full packet size, their registries, and the overlay network."""
+"""Connectivity checks: between servers at full packet size, to registries, and across the overlay network."""
 
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,7 +15,7 @@ from providers.swarm.image_tags import HUB, split
 from settings import Settings
 
 _SWARM_PORTS = (2377, 7946)
-#: Nothing listens here in a container, so its kernel refuses: TCP works, and no server logs a stranger.
+#: A closed port in every container: the refusal shows that TCP works, and no service logs the attempt.
 _CLOSED_PORT = 9
 _SECONDS = 60.0
 T = TypeVar("T")
@@ -30,26 +30,26 @@ def for_each(servers: Sequence[T], work: Callable[[T], Sequence[Finding]]) -> li
 def paths(
     source: Contact, peers: Mapping[Contact, str], mtu: int, settings: Settings, *, skip_ports: Sequence[str]
 ) -> list[Finding]:
-    """From one server to the private addresses of its peers.
+    """Test the paths from one server to the private addresses of its peers.
 
-    skip_ports: peers whose firewall is the stack's, and does not know this server yet.
+    skip_ports: peers that run the stack's firewall, which does not admit this server yet.
     """
     calls = [
         ["try_peer", peer.name, address, mtu, *(() if peer.name in skip_ports else _SWARM_PORTS)]
         for peer, address in peers.items()
     ]
     by_name = {peer.name: (peer, address) for peer, address in peers.items()}
-    return _judged(source, calls, lambda told: _of_paths(source.name, told, by_name, mtu, settings))
+    return _probe(source, calls, lambda facts: _of_paths(source.name, facts, by_name, mtu, settings))
 
 
 def _of_paths(
-    name: str, told: Facts, peers: Mapping[str, tuple[Contact, str]], mtu: int, settings: Settings
+    name: str, facts: Facts, peers: Mapping[str, tuple[Contact, str]], mtu: int, settings: Settings
 ) -> Iterator[Finding]:
-    blocked = sorted({line.split()[0] for line in told.all("blocked")})
+    blocked = sorted({line.split()[0] for line in facts.all("blocked")})
     for other in blocked:
         peer, address = peers[other]
         ports = " and ".join(
-            sorted(line.split()[1] for line in told.all("blocked") if line.split()[0] == other)
+            sorted(line.split()[1] for line in facts.all("blocked") if line.split()[0] == other)
         )
         where = (
             f"in {peer.facts.one('firewall')} on {other}"
@@ -61,17 +61,17 @@ def _of_paths(
             f"{' and ESP' if settings.network.encrypted else ''} between the servers {where}"
         )
         yield Finding(name, "network", f"it cannot reach {other} at {address} on TCP {ports}", fix)
-    for other in sorted(told.all("too-large")):
+    for other in sorted(facts.all("too-large")):
         problem = f"packets of {mtu} bytes do not reach {other}, though small ones do"
         fix = "set network.mtu to the MTU of the network between them, before the first `up`"
         yield Finding(name, "network", problem, fix)
-    if untested := sorted({*told.all("no-echo"), *told.all("untested")} - {*blocked}):
+    if untested := sorted({*facts.all("no-echo"), *facts.all("untested")} - {*blocked}):
         problem = f"the packet size to {', '.join(untested)} could not be tested"
         yield Finding(name, "network", problem, "install ping, and allow ICMP between the servers", True)
 
 
 def registries(server: Contact, settings: Settings) -> list[Finding]:
-    """The registry, or a mirror, of each image that the server does not have accepts a connection."""
+    """Require a connection to the registry, or a mirror, of each image that the server lacks."""
     info = server.facts.info
     if info.get("HttpsProxy"):
         return []
@@ -82,26 +82,27 @@ def registries(server: Contact, settings: Settings) -> list[Finding]:
         ways = [(url.hostname, url.port or (80 if url.scheme == "http" else 443)) for url in urls]
         calls.append(["try_registry", registry, *(part for way in ways for part in way)])
     fix = "give it a route and DNS to there, set host.registryMirrors, or load the images yourself"
-    return _judged(
+    return _probe(
         server,
         calls,
-        lambda told: (
-            Finding(server.name, "registry", f"it cannot reach {one}", fix) for one in told.all("registry")
+        lambda facts: (
+            Finding(server.name, "registry", f"it cannot reach {one}", fix) for one in facts.all("registry")
         ),
     )
 
 
 def overlay(servers: Sequence[Contact], settings: Settings) -> list[Finding]:
-    """Between one container of each server: a full-size packet, and TCP, which faulty offloading breaks."""
+    """Test a full-size packet and TCP, which faulty offloading breaks, between one container of each
+    server."""
     places: dict[str, list[str]] = {}
 
     def locate(server: Contact) -> list[Finding]:
-        def note(told: Facts) -> Iterator[Finding]:
-            if told.one("overlay"):
-                places[server.name] = told.one("overlay").split()
+        def note(facts: Facts) -> Iterator[Finding]:
+            if facts.one("overlay"):
+                places[server.name] = facts.one("overlay").split()
             return iter(())
 
-        return _judged(server, [["tell_overlay", settings.network.name]], note)
+        return _probe(server, [["tell_overlay", settings.network.name]], note)
 
     def cross(server: Contact) -> list[Finding]:
         pid, _, mtu = places[server.name]
@@ -109,25 +110,25 @@ def overlay(servers: Sequence[Contact], settings: Settings) -> list[Finding]:
             ["try_peer", name, at[1], mtu, _CLOSED_PORT] for name, at in places.items() if name != server.name
         ]
         head = f"inside=(nsenter -t {int(pid)} -n)"
-        return _judged(server, calls, lambda told: _of_overlay(server.name, told, settings), head)
+        return _probe(server, calls, lambda facts: _of_overlay(server.name, facts, settings), head)
 
     found = for_each([server for server in servers if server.facts.info], locate)
     return found + for_each([server for server in servers if server.name in places], cross)
 
 
-def _of_overlay(name: str, told: Facts, settings: Settings) -> Iterator[Finding]:
-    for other in sorted({line.split()[0] for line in told.all("blocked")}):
+def _of_overlay(name: str, facts: Facts, settings: Settings) -> Iterator[Finding]:
+    for other in sorted({line.split()[0] for line in facts.all("blocked")}):
         fix = (
             f"allow {settings.swarm.data_path_port}/udp between the servers; on VMware also run"
             " `ethtool -K <interface> tx-checksum-ip-generic off`"
         )
         yield Finding(name, "overlay", f"its containers cannot reach those on {other}", fix)
-    for other in sorted(told.all("too-large")):
+    for other in sorted(facts.all("too-large")):
         fix = "raise the MTU between the servers, or move the data to a stack with a lower network.mtu"
         yield Finding(name, "overlay", f"full-size packets do not reach the containers on {other}", fix)
 
 
-def _judged(
+def _probe(
     server: Contact,
     calls: Sequence[Sequence[object]],
     judge: Callable[[Facts], Iterator[Finding]],
@@ -139,7 +140,7 @@ def _judged(
     lines = [f"{shlex.join(map(str, call))} </dev/null &" for call in calls]
     script = "\n".join([shell("reach"), head, *lines, "wait\n"])
     try:
-        told = server.session.run("bash -s", stdin=script, timeout_seconds=_SECONDS).stdout
+        facts = server.session.run("bash -s", stdin=script, timeout_seconds=_SECONDS).stdout
     except SshError as exc:
         return [Finding(server.name, "login", str(exc), "run this again")]
-    return list(judge(Facts.parse(told)))
+    return list(judge(Facts.parse(facts)))

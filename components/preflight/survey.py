@@ -1,4 +1,4 @@
-"""All servers of a stack examined at once: who each of them is, and everything that is wrong."""
+"""Runs the preflight on all servers of a stack in parallel, and collects their identities and findings."""
 
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -31,9 +31,9 @@ ANSWER_SECONDS, BOOT_SECONDS = 8.0, 180.0
 
 @dataclass(frozen=True, kw_only=True)
 class Survey:
-    """mtu: of the network between the servers. hardware: of each, by which the members are sized.
+    """The result of a preflight. mtu: of the network between the servers. hardware: for sizing the members.
 
-    lost: servers that are replaced or removed, and without which the swarm and the database run already.
+    lost: servers that are replaced or removed, and without which the swarm and the database already run.
     """
 
     findings: Sequence[Finding]
@@ -44,12 +44,12 @@ class Survey:
 
     @property
     def problems(self) -> list[Finding]:
-        """What stops a deployment."""
+        """The findings that stop a deployment."""
         return [finding for finding in self.findings if not finding.is_warning]
 
     @property
     def warnings(self) -> list[Finding]:
-        """What does not."""
+        """The findings that do not stop a deployment."""
         return [finding for finding in self.findings if finding.is_warning]
 
 
@@ -156,7 +156,7 @@ def _enter(settings: Settings, entry: ExistingServer, sessions: ExitStack, *, th
 
 
 def _is_as_recorded(entry: ExistingServer, record: Mapping[str, Any] | None) -> bool:
-    """Whether the entry still describes the recorded machine, as far as that can be told without it."""
+    """Whether the entry still describes the recorded machine, judged without contacting it."""
     login = recorded_login(record)
     return (
         record is not None

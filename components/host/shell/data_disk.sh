@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# The data disk formatted once and mounted for good.
+# Formats the data disk once, and mounts it at every boot.
 
 # The device that carries the filesystem: the disk itself, or the logical volume on it.
 disk_volume() { if [ "$disk_plan" = lvm-btrfs ]; then echo "/dev/$volume_group/docker"; else echo "$disk"; fi; }
@@ -139,6 +139,6 @@ set_up_disk() {
       ;;
   esac
   mount_disk
-  # It may have become larger before the operating system was loaded anew.
+  # It may have become larger before the operating system was reloaded.
   [ "$disk_state" != ours ] || grow_disk
 }

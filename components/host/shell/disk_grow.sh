@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# A data disk that an upgrade of the server made larger: its filesystem takes the rest, while it is in use.
+# Grows the filesystem online after an upgrade has enlarged the data disk.
 
 # Filesystems and groups leave less than this at the end of a disk; an upgrade adds whole GB.
 grow_from=$((64 * 1024 * 1024))

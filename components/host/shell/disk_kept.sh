@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# Where nobody has chosen a filesystem, the default is one for new disks: a disk in use keeps what it has.
+# The default filesystem applies only to new disks: a disk in use keeps what it has.
 
 keep_filesystem() {
   case "$(cat "$data_root/$disk_mark" 2>/dev/null || true)" in

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# Which disk is the data disk, and what lies on it; these functions only read.
+# Finds the data disk and classifies its content. These functions only read.
 
 disk_mark=.galera-swarm-disk
 

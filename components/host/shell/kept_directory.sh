@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# A directory of a container that gets a volume: the next container would find it empty.
+# Copies a container's directory to its new volume, which the next container would otherwise find empty.
 
 # A container that has the volume already keeps it up to date itself.
 keep_directory() {

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# What the kernel must offer, proved before anything on the host is touched.
+# Checks the required kernel features before anything on the host is touched.
 
 load_module() { modprobe -q "$1" 2>/dev/null || true; }
 

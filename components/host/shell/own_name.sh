@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# The host's own name.
+# Sets the host name, and keeps cloud-init from changing it.
 
 set_own_name() {
   if [ "$(uname -n)" != "$short_name" ] || [ "$(cat /etc/hostname 2>/dev/null)" != "$short_name" ]; then

@@ -7,10 +7,10 @@ inside=()
 
 # A refusal comes from the other side's kernel, so the way there is open.
 tcp() {
-  local said
+  local error
   # shellcheck disable=SC2016 # expanded by the inner shell
-  if said="$("${inside[@]}" timeout 4 bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2" 2>&1)"; then echo open
-  elif [[ "$said" == *refused* ]]; then echo refused
+  if error="$("${inside[@]}" timeout 4 bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2" 2>&1)"; then echo open
+  elif [[ "$error" == *refused* ]]; then echo refused
   else echo blocked; fi
 }
 

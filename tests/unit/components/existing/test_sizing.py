@@ -65,7 +65,7 @@ def test_a_new_stack_is_sized_and_follows_growth(project: Project) -> None:
     assert environment(project.up(ALL, **SERVICES))["GALERA_BUFFER_POOL_MB"] == "3968"
 
 
-def test_a_stack_with_fixed_sizes_keeps_them_until_it_is_told(project: Project) -> None:
+def test_a_stack_with_fixed_sizes_keeps_them_until_configured(project: Project) -> None:
     before = project.up(ALL, database={"autoSize": False, "myCnf": LONG_IDLE}, **SERVICES)
     sizes = {name: value for name, value in environment(before).items() if value.isdigit() and int(value) > 1}
     assert sizes == {"GALERA_BUFFER_POOL_MB": "3968", "GALERA_MAX_CONNECTIONS": "151"}
@@ -86,7 +86,7 @@ def test_a_disk_without_room_for_the_derived_files_is_refused(project: Project) 
     assert "the redo log and gcache would take 6144 MB" in str(problems[0])
 
 
-def test_so_is_adopting_them_on_such_a_disk(project: Project) -> None:
+def test_enabling_auto_size_on_such_a_disk_is_refused(project: Project) -> None:
     project.up(ALL, database={"autoSize": False})
     measure(project, free=2000)
     assert touched(project.up(ALL)) == {}

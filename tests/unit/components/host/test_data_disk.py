@@ -52,7 +52,7 @@ def line_of(server: FakeServer) -> str:
 
 
 def assert_in_service(server: FakeServer) -> None:
-    """Mounted for good with its mark, nothing left to be done, and the engine down until it is started."""
+    """Mounted permanently with its mark, nothing left to do, and Docker down until it is started."""
     assert server.mounted == ["docker"]
     assert (server.data_root / MARK).read_text() == f"{TYPES[server.plan]}\n"
     assert server.fstab.read_text() == FSTAB + line_of(server)
@@ -62,7 +62,7 @@ def assert_in_service(server: FakeServer) -> None:
 
 
 @every_filesystem
-def test_a_blank_disk_is_formatted_and_mounted_for_good(plan: str, tmp_path: Path) -> None:
+def test_a_blank_disk_is_formatted_and_mounted_permanently(plan: str, tmp_path: Path) -> None:
     server = FakeServer(tmp_path, plan)
     done = server.set_up()
     assert done.returncode == 0, done.stderr
@@ -136,7 +136,7 @@ def test_a_formatting_is_noted_with_what_names_the_disk(serial: str, note: str, 
         ("lvm-btrfs", "mkfs.btrfs"),
     ],
 )
-def test_killed_on_its_way_it_is_finished_by_the_next_run(plan: str, program: str, tmp_path: Path) -> None:
+def test_an_interrupted_run_is_finished_by_the_next(plan: str, program: str, tmp_path: Path) -> None:
     server = FakeServer(tmp_path, plan)
     assert server.set_up(killed_at=program).returncode == -9
     done = server.set_up()

@@ -64,7 +64,7 @@ def test_what_fills_its_disk_is_left_alone(plan: str, tmp_path: Path) -> None:
         ("lvm-btrfs", "lvextend"),
     ],
 )
-def test_killed_on_its_way_it_is_finished_by_the_next_run(plan: str, program: str, tmp_path: Path) -> None:
+def test_an_interrupted_run_is_finished_by_the_next(plan: str, program: str, tmp_path: Path) -> None:
     server = in_service(tmp_path, plan)
     server.enlarge()
     assert server.set_up(killed_at=program).returncode == -9
@@ -86,7 +86,7 @@ def test_killed_on_its_way_it_is_finished_by_the_next_run(plan: str, program: st
         ("lvm-btrfs", {"lvextend": "exit 5"}, "cannot extend the logical volume of"),
     ],
 )
-def test_what_cannot_grow_is_told(plan: str, fakes: dict[str, str], words: str, tmp_path: Path) -> None:
+def test_a_failure_to_grow_is_reported(plan: str, fakes: dict[str, str], words: str, tmp_path: Path) -> None:
     server = in_service(tmp_path, plan)
     server.enlarge()
     done = server.set_up(fakes=fakes)

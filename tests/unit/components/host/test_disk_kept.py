@@ -54,7 +54,7 @@ def test_the_engine_keeps_its_storage_driver(running: str | None, tmp_path: Path
 
 
 @pytest.mark.parametrize("is_chosen", [True, False])
-def test_only_a_filesystem_that_nobody_chose_gives_way(is_chosen: bool) -> None:
+def test_only_a_default_filesystem_yields_to_the_existing_one(is_chosen: bool) -> None:
     plan = HostPlan(disk=DiskPlan(filesystem="xfs", is_chosen=is_chosen))
     settings = settings_for(plan, datacenter="dal13", instance_type="m")
     for text in (preparation_script(plan, FACTS), engine_settings_script(plan, "galera-1", settings)):

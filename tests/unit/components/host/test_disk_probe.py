@@ -197,7 +197,7 @@ def test_a_named_disk_is_not_trusted_more_than_a_found_one(tmp_path: Path) -> No
         ("auto", "there is no second disk"),
     ],
 )
-def test_a_machine_without_the_wanted_disk_is_told_so(device: str, words: str, tmp_path: Path) -> None:
+def test_a_missing_data_disk_is_reported(device: str, words: str, tmp_path: Path) -> None:
     verdict, sentence = decide(tmp_path, FakeMachine([system()], ROOT), device=device)
     assert (verdict, words in sentence) == ("refused", True)
 

@@ -49,7 +49,7 @@ def test_what_a_stack_publishes_is_opened(host: FakeHost) -> None:
     assert host.answers("internet", PUBLIC, PORTS) == {22, 443}
 
 
-def test_a_restricted_private_interface_knows_its_friends(host: FakeHost) -> None:
+def test_a_restricted_private_interface_admits_trusted_subnets(host: FakeHost) -> None:
     host.apply(FirewallPlan(restrict_private=True, trusted_subnets=("10.0.0.0/26", "10.9.0.0/16")))
     assert host.answers("office", PRIVATE, PORTS, "10.9.0.9") == set(PORTS)
     assert host.answers("office", PRIVATE, PORTS, "10.8.0.8") == {22}
@@ -125,7 +125,7 @@ def test_an_address_that_left_its_interface_is_closed_where_it_was(host: FakeHos
     assert host.answers("internet", PUBLIC, PORTS) == {22}
 
 
-def test_an_address_never_seen_is_told(host: FakeHost) -> None:
+def test_an_address_never_seen_is_reported(host: FakeHost) -> None:
     host.run("host", f"ip addr del {PUBLIC}/24 dev pub0")
     with pytest.raises(subprocess.CalledProcessError) as failure:
         host.apply(FirewallPlan())

@@ -38,7 +38,7 @@ def test_a_failure_is_one_sentence_and_ends_the_script(tmp_path: Path) -> None:
     assert done.stderr == "galera-swarm: galera-1: this is wrong; do that\n"
 
 
-def test_work_goes_on_when_nobody_listens_any_more(tmp_path: Path) -> None:
+def test_the_script_continues_after_the_caller_disconnects(tmp_path: Path) -> None:
     call = 'exec 2> >(exit 0); command sleep 0.1; say one; say two; touch "$room/worked"'
     run_functions(tmp_path, files=[], call=call)
     assert (tmp_path / "worked").exists()
@@ -235,7 +235,7 @@ def test_present_images_are_not_pulled(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("lacking", list(Feature))
-def test_a_kernel_that_lacks_something_is_told_with_the_way_out(lacking: Feature, tmp_path: Path) -> None:
+def test_a_missing_kernel_feature_is_reported_with_a_remedy(lacking: Feature, tmp_path: Path) -> None:
     features = list(Feature)
     done = run_functions(
         tmp_path,

@@ -180,22 +180,22 @@ def redhat(
     return done.returncode, [re.sub(r" --?[a-zA-Z][^ ]*", "", line) for line in calls(room)], done.stderr
 
 
-def test_the_other_family_gets_the_engine_from_its_repository(tmp_path: Path) -> None:
+def test_redhat_gets_docker_from_its_repository(tmp_path: Path) -> None:
     status, done, _ = redhat(tmp_path, there="iptables")
     assert (status, done[1:]) == (0, ["dnf install docker-ce iproute"])
     assert done[0].endswith("https://repository.example.com/docker-ce.repo")
     assert (tmp_path / "repos/docker-ce.repo").read_text() == "repo\n"
 
 
-def test_the_other_family_too_leaves_alone_what_is_there(tmp_path: Path) -> None:
+def test_redhat_leaves_installed_packages_alone(tmp_path: Path) -> None:
     assert redhat(tmp_path, there="docker-ce iproute iptables", dnf="exit 1")[:2] == (0, [])
 
 
-def test_the_other_family_too_keeps_docker_from_another_package(tmp_path: Path) -> None:
+def test_redhat_keeps_docker_from_another_package(tmp_path: Path) -> None:
     assert redhat(tmp_path, there="moby-engine iptables", engine=True)[:2] == (0, ["dnf install iproute"])
 
 
-def test_the_other_family_too_gives_up_in_one_sentence(tmp_path: Path) -> None:
+def test_redhat_reports_a_failed_install_in_one_sentence(tmp_path: Path) -> None:
     status, done, stderr = redhat(tmp_path, there="iptables", dnf="exit 1")
     assert (status, done.count("dnf install docker-ce iproute")) == (1, 6)
     assert "dnf install docker-ce iproute failed six times" in stderr
@@ -209,7 +209,7 @@ def test_the_other_family_too_gives_up_in_one_sentence(tmp_path: Path) -> None:
         ("xt_conntrack", True, []),
     ],
 )
-def test_the_other_family_gets_the_modules_that_its_kernel_lacks_for_iptables(
+def test_redhat_gets_missing_kernel_modules_for_iptables(
     modules: str, engine: bool, wanted: list[str], tmp_path: Path
 ) -> None:
     there = "docker-ce iproute iptables"
