@@ -1,4 +1,4 @@
-# Everything at once, on the stand-in cloud of this machine: `make up STACK=dev-full`.
+# Everything at once, in the sandbox on this machine: `make up STACK=dev-full`.
 config:
   galera-swarm:cloud:
     endpoint: http://127.0.0.1:18080/xmlrpc/v3.1

@@ -8,4 +8,4 @@ main: .
 template:
   description: A verified MariaDB Galera cluster on Docker Swarm
   quickstart: |-
-    Bring the database up, on a stand-in cloud on this machine:  make up
+    Bring the database up, in a sandbox on this machine:  make up

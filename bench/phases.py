@@ -15,7 +15,7 @@ RULES: tuple[tuple[str, tuple[str, ...], tuple[str, ...]], ...] = (
     ("network", ("network:Network",), ()),
     ("files", (":ServiceConfig", ":Secret", ":RandomPassword"), ()),
     ("trial", (":TriedConfiguration",), ()),
-    ("birth", (":ClusterBirth",), ()),
+    ("bootstrap", (":ClusterBirth",), ()),
     ("members", ("service:Service", ":SyncedMember", ":AbsentMembers"), ("-settings",)),
     ("sql", (":Database", ":DatabaseUser"), ()),
     ("program", ("providers:", ":StackReference", ":TopologyGuard", ":TopologySettled"), ()),

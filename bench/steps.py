@@ -184,8 +184,8 @@ def everything(stage: Stage) -> None:
 #: These need no stack; the first two not even Docker.
 ALONE = (
     Step("import", "import of the program, by python -X importtime", imports),
-    Step("load", "the stand-in's API with 200 servers under 20 clients", crowd),
-    Step("sql", "sysbench at our members and at the same image as its makers have it", contest),
+    Step("load", "the sandbox's API with 200 servers under 20 clients", crowd),
+    Step("sql", "sysbench at our members and at the same image as shipped upstream", contest),
     Step("sizing", "sysbench with derived and with fixed sizes, on small and on large data", sizes),
     Step("binary-log", "sysbench with the binary log, and where its cost comes from", binary_log),
     Step("freezes", "members frozen for 1 to 10 s, under both kinds of failure detection", freezes),

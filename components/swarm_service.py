@@ -78,7 +78,7 @@ class SwarmServiceArgs:
     health: how the swarm finds out whether a container is well; None for the image's own check.
     stop_grace: how long a stop may take before the kill, in the provider's form ("1m", never "1m0s"). A
         container that needs all of it makes `destroy` fail, so the process inside must end well before.
-    proof: wait until the containers run; None where somebody else looks at them.
+    `proof`: a readiness check to wait for; None if another resource checks the containers.
     """
 
     service_name: str

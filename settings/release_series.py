@@ -48,8 +48,8 @@ class Product:
     hole: str = ""
 
 
-def _series(end: str = "", then: str = "", mended: str = "", via: str = "") -> Series:
-    return Series(end=date.fromisoformat(end) if end else None, then=then, via=via, mended=_numbers(mended))
+def _series(end: str = "", then: str = "", fixed: str = "", via: str = "") -> Series:
+    return Series(end=date.fromisoformat(end) if end else None, then=then, via=via, mended=_numbers(fixed))
 
 
 def _numbers(text: str) -> Release:
@@ -136,8 +136,8 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         image="quay.io/coreos/etcd:v{}",
         hole="unauthenticated memory exhaustion (CVE-2026-73500)",
         lines={
-            "3.6": _series(then="3.7.4", mended="3.6.14", via="3.6.17"),
-            "3.7": _series(mended="3.7.1"),
+            "3.6": _series(then="3.7.4", fixed="3.6.14", via="3.6.17"),
+            "3.7": _series(fixed="3.7.1"),
         },
     ),
     "consul": Product(
@@ -196,9 +196,9 @@ def concerns(product: Product, release: str, today: date, *, is_new: bool = Fals
         write = way[-1] if is_new else ", then ".join(way)
         yield f"{product.title} {name} {when} ({product.source}): use {write}"
     if len(numbers) > 2 and numbers < series.mended:
-        mended = product.image.format(".".join(map(str, series.mended)))
+        fixed = product.image.format(".".join(map(str, series.mended)))
         exact = ".".join(map(str, numbers))
-        yield f"{product.title} {exact} is vulnerable to {product.hole}; use {mended} or newer"
+        yield f"{product.title} {exact} is vulnerable to {product.hole}; use {fixed} or newer"
 
 
 def is_later(image: str, other: str) -> bool:

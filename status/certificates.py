@@ -60,7 +60,7 @@ def tls_endpoints(outputs: Outputs) -> dict[str, list[TlsEndpoint]]:
     """By server: the endpoints at which its services present a certificate."""
     endpoints: dict[str, list[TlsEndpoint]] = {}
     for view in VIEWS:
-        for server, endpoint in view.doors(outputs):
+        for server, endpoint in view.tls_endpoints(outputs):
             endpoints.setdefault(server, []).append(endpoint)
     if _is_ours(outputs):
         hosts = outputs.get("access", {}).get("hosts", ())

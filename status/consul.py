@@ -75,5 +75,5 @@ VIEW = View(
     ask=lambda session, server, port, _: ask_agent(session, server, port),
     silent=lambda server, _: AgentNow(server=server, answers=False),
     table=lambda outputs, agents: consul_table(outputs["consul"], agents),
-    doors=consul_tls_endpoints,
+    tls_endpoints=consul_tls_endpoints,
 )

@@ -87,5 +87,5 @@ VIEW = View(
     ask=lambda session, server, service, _: ask_etcd(session, server, service),
     silent=lambda server, service: EtcdNow(member=service, server=server, state="unreachable"),
     table=etcd_table,
-    doors=etcd_tls_endpoints,
+    tls_endpoints=etcd_tls_endpoints,
 )

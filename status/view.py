@@ -21,7 +21,7 @@ class View:
     silent: the row of an unreachable server, given its name and place.
     table: renders all rows. fails: whether they make the stack unhealthy (`status` exits with 2).
     as_json: the rows in `status --json`; the format is documented and must stay compatible.
-    doors: pairs of a server and an endpoint there that presents a certificate from the stack's CA."""
+    tls_endpoints: pairs of a server and an endpoint there that presents a certificate from the stack's CA."""
 
     name: str
     places: Callable[[Outputs], Mapping[str, Any]]
@@ -30,4 +30,4 @@ class View:
     table: Callable[[Outputs, Sequence[Any]], Table]
     fails: Callable[[Sequence[Any]], bool] = lambda _: False
     as_json: Callable[[Sequence[Any]], object] | None = None
-    doors: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()
+    tls_endpoints: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()

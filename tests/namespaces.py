@@ -5,7 +5,7 @@ import sys
 from collections.abc import Collection
 from pathlib import Path
 
-Door = tuple[str, int]
+Target = tuple[str, int]
 """An address, and a port there."""
 
 
@@ -39,7 +39,7 @@ class Namespaces:
         self.start(where, LISTEN, *ports)
 
     def start(self, where: str, program: str, *arguments: object) -> "subprocess.Popen[str]":
-        """A Python program that runs on there, once it has said that it is ready."""
+        """Start a Python program in a namespace, and wait until it prints `ready`."""
         command = [*self._enter(where), sys.executable, "-ISc", program, *map(str, arguments)]
         begun = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self._programs.append(begun)
@@ -57,11 +57,10 @@ class Namespaces:
             check=True,
         )
 
-    def reached(self, where: str, doors: Collection[Door], source: str = "") -> set[Door]:
-        """Those of the doors that take a connection from there, which comes from the address `source`. What
-        stays silent costs one wait for all.
-        """
-        words = [f"{address}:{port}" for address, port in doors]
+    def reached(self, where: str, targets: Collection[Target], source: str = "") -> set[Target]:
+        """The targets that accept a connection from a namespace, made from the address `source`. All silent
+        ones share one timeout."""
+        words = [f"{address}:{port}" for address, port in targets]
         found = subprocess.run(
             [*self._enter(where), sys.executable, "-ISc", CONNECT, source, *words],
             capture_output=True,
@@ -69,7 +68,7 @@ class Namespaces:
             timeout=20,
             check=True,
         )
-        return {door for door, word in zip(doors, words, strict=True) if word in found.stdout.split()}
+        return {target for target, word in zip(targets, words, strict=True) if word in found.stdout.split()}
 
     def _enter(self, where: str) -> list[str]:
         return ["nsenter", "-t", str(self._sleepers[where].pid), "-n"]
@@ -77,7 +76,7 @@ class Namespaces:
 
 LISTEN = """
 import signal, socket, sys
-doors = [socket.create_server(("", int(port)), backlog=99) for port in sys.argv[1:]]
+listeners = [socket.create_server(("", int(port)), backlog=99) for port in sys.argv[1:]]
 print("ready", flush=True)
 signal.pause()
 """
@@ -85,21 +84,21 @@ signal.pause()
 # The kernel alone shakes hands, while the first packet is sent: whatever is late was dropped.
 CONNECT = """
 import contextlib, select, socket, sys, time
-source, *doors = sys.argv[1:]
+source, *targets = sys.argv[1:]
 waiting = {}
-for word in doors:
-    door = socket.socket()
-    door.setblocking(False)
+for word in targets:
+    client = socket.socket()
+    client.setblocking(False)
     if source:
-        door.bind((source, 0))
+        client.bind((source, 0))
     address, port = word.split(":")
-    door.connect_ex((address, int(port)))
-    waiting[door] = word
+    client.connect_ex((address, int(port)))
+    waiting[client] = word
 end = time.monotonic() + 0.3
 while waiting and time.monotonic() < end:
-    for door in select.select([], waiting, [], 0.05)[1]:
-        word = waiting.pop(door)
+    for client in select.select([], waiting, [], 0.05)[1]:
+        word = waiting.pop(client)
         with contextlib.suppress(OSError):
-            door.getpeername()
+            client.getpeername()
             print(word)
 """

@@ -51,7 +51,7 @@ ATTEMPTS = 3
 BUFFER_POOL = "[mysqld]\ninnodb_buffer_pool_size=128M\n"
 UNIT = "a second"
 #: The names of the setups in the results.
-OURS, THEIRS = "through the writer's port", "as its makers have it, through a load balancer"
+OURS, THEIRS = "through the writer's port", "as shipped upstream, through a load balancer"
 DIRECT = "at the member itself"
 LAZY = "with innodb_flush_log_at_trx_commit=2"
 _Found = TypeVar("_Found")

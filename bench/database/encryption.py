@@ -38,7 +38,7 @@ MOST_LOST = 15.0
 WORK: Mapping[str, tuple[Callable[[Access], float], int]] = {
     "writing transactions": (writing_transactions, LoadBalancer().writer_port),
     "reading transactions": (reading_transactions, LoadBalancer().reader_port),
-    "clients that connect anew": (connections, LoadBalancer().reader_port),
+    "clients that reconnect": (connections, LoadBalancer().reader_port),
 }
 CLEAR, BETWEEN, EVERYWHERE = "in clear text", "with TLS between members", "with TLS everywhere"
 

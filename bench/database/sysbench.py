@@ -68,7 +68,7 @@ def build(image: str = IMAGE, context: Path = Path(__file__).parent) -> None:
     if done.returncode != 0:
         last = (done.stderr.strip().splitlines() or ["nothing"])[-1]
         message = (
-            f"the image {image} cannot be built from Debian's packages: docker said '{last}'; "
+            f"the image {image} cannot be built from Debian's packages: docker printed '{last}'; "
             "check the way there, and this machine's apt sources"
         )
         raise SysbenchError(message)

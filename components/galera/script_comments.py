@@ -10,7 +10,7 @@ import re
 
 
 class ScriptError(ValueError):
-    """A script whose comments cannot be told from its code with certainty."""
+    """A script whose comments cannot be distinguished from its code with certainty."""
 
 
 @functools.cache

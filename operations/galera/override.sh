@@ -16,7 +16,7 @@ main() {
     if ! { mkdir -p "${file%/*}" && chmod 0755 "${file%/*}" && note_durably "$file" "$value"; } 2>/dev/null; then
         refuse "its volume cannot be written$(room_left)"
     fi
-    { say "the operator's word: $word $value" >>"$member_log"; } 2>/dev/null || :
+    { say "the operator's override: $word $value" >>"$member_log"; } 2>/dev/null || :
     if [[ $acts_now != yes ]]; then
         printf 'has the word, and acts on it when somebody is Primary\n'
         return

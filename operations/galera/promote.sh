@@ -31,7 +31,7 @@ main() {
         { say "promoted by the operator at $uuid:$seqno" >>"$member_log"; } 2>/dev/null || :
     else
         give_back "$before"
-        refuse "it did not become Primary within $patience s: $(noted "$run_dir/promote.out" "no error was told")"
+        refuse "it did not become Primary within $patience s: $(noted "$run_dir/promote.out" "no error was reported")"
     fi
 }
 
@@ -54,9 +54,9 @@ sql() { # STATEMENT
 }
 
 status_of() { # NAME: its value, or the client's error
-    local said
-    said=$(sql "SHOW GLOBAL STATUS LIKE '$1'") || { printf '%s' "$said" && return 1; }
-    printf '%s' "${said##*$'\t'}"
+    local output
+    output=$(sql "SHOW GLOBAL STATUS LIKE '$1'") || { printf '%s' "$output" && return 1; }
+    printf '%s' "${output##*$'\t'}"
 }
 
 await_primary() {

@@ -187,7 +187,7 @@ class Departure:
                 except RefusedError:
                     continue  # The discovery agent has already done it.
                 except (InfoError, SshError) as exc:
-                    message = f"{self.leaver} has left, but {name} cannot be told to forget it: {exc}"
+                    message = f"{self.leaver} has left, but {name} cannot be made to forget it: {exc}"
                     raise AerospikeError(message) from exc
 
     def _until(self, what: str, why_not: Callable[[Mapping[str, NodeView]], str | None]) -> None:

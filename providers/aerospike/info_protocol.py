@@ -46,8 +46,8 @@ def request(commands: Sequence[str]) -> bytes:
     """The bytes that ask for these commands. Raises ValueError for one that is not a single line."""
     for command in commands:
         if not command or "\n" in command or "\t" in command:
-            said = f"not an info command: {command!r}"
-            raise ValueError(said)
+            message = f"not an info command: {command!r}"
+            raise ValueError(message)
     return framed("".join(f"{command}\n" for command in commands).encode())
 
 
@@ -59,15 +59,15 @@ def framed(body: bytes) -> bytes:
 def body_length(header: bytes) -> int:
     """The length that a header announces. Raises InfoError for anything that is no header of an answer."""
     if len(header) != HEADER_BYTES:
-        said = f"the answer was cut off after {len(header)} of {HEADER_BYTES} bytes of its header"
-        raise InfoError(said)
+        message = f"the answer was cut off after {len(header)} of {HEADER_BYTES} bytes of its header"
+        raise InfoError(message)
     if header[0] != VERSION or header[1] != TYPE_INFO:
-        said = f"not the info protocol: version {header[0]}, type {header[1]}"
-        raise InfoError(said)
+        message = f"not the info protocol: version {header[0]}, type {header[1]}"
+        raise InfoError(message)
     length = int.from_bytes(header[2:], "big")
     if length > MOST_BYTES:
-        said = f"the answer announces {length} bytes, and {MOST_BYTES} is the most that is read"
-        raise InfoError(said)
+        message = f"the answer announces {length} bytes, and {MOST_BYTES} is the most that is read"
+        raise InfoError(message)
     return length
 
 
@@ -76,16 +76,16 @@ def answers(body: bytes) -> dict[str, str]:
     try:
         text = body.decode()
     except UnicodeDecodeError as exc:
-        said = "the answer is not text"
-        raise InfoError(said) from exc
+        message = "the answer is not text"
+        raise InfoError(message) from exc
     found: dict[str, str] = {}
     for line in text.split("\n"):
         if not line:
             continue
         command, tab, value = line.partition("\t")
         if not tab:
-            said = f"a line of the answer has no value: {line[:80]!r}"
-            raise InfoError(said)
+            message = f"a line of the answer has no value: {line[:80]!r}"
+            raise InfoError(message)
         found[command] = value
     return found
 
@@ -99,8 +99,8 @@ def ask(stream: Stream, *commands: str) -> dict[str, str]:
     found = answers(_exactly(stream, body_length(_exactly(stream, HEADER_BYTES))))
     missing = [command for command in commands if command not in found]
     if missing:
-        said = f"the node left {missing[0]} unanswered" + _first_word(found)
-        raise InfoError(said)
+        message = f"the node left {missing[0]} unanswered" + _first_word(found)
+        raise InfoError(message)
     return found
 
 
@@ -146,15 +146,15 @@ def _exactly(stream: Stream, size: int) -> bytes:
     while left:
         part = stream.recv(min(left, _CHUNK))
         if not part:
-            said = f"the answer was cut off after {size - left} of {size} bytes"
-            raise InfoError(said)
+            message = f"the answer was cut off after {size - left} of {size} bytes"
+            raise InfoError(message)
         parts.append(part)
         left -= len(part)
     return b"".join(parts)
 
 
 def _first_word(found: Mapping[str, str]) -> str:
-    """What the node said in its place, such as that it wants a login."""
+    """The node's answer instead of the expected one, such as that it wants a login."""
     for command, value in found.items():
-        return f"; it said {command} {value}"[:120]
+        return f"; it answered {command} {value}"[:120]
     return ""

@@ -73,7 +73,7 @@ def _write_absent(members: Sequence[Mapping[str, Any]], absent: Sequence[str]) -
                 )
         except SshError as exc:
             message = (
-                f"{member['member']} cannot be told that {', '.join(absent) or 'nobody'} is absent: {exc};"
+                f"{member['member']} did not learn that {', '.join(absent) or 'nobody'} is absent: {exc};"
                 " bring its server back, or add it to database.absent if it is permanently lost"
             )
             raise GaleraError(message) from exc

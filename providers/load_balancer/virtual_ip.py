@@ -20,8 +20,8 @@ address=$1 port=$2 own=$3
 read -r _ interface _ network _ < <(ip -o addr show to "$own")
 [[ $network != */32 && $(ip -o link show "$interface") != *NOARP* ]] || echo "isolated $interface"
 for peer in "${{@:4}}"; do [[ $(ip -o route get "$peer") != *' via '* ]] || echo "routed $peer"; done
-if said=$(timeout 3 bash -c ': <"/dev/tcp/$0/$1"' "$address" "$port" 2>&1); then echo 'answer open'
-elif [[ $said == *refused* ]] || ping -n -c 1 -w 1 "$address" >/dev/null 2>&1; then echo 'answer closed'; fi
+if out=$(timeout 3 bash -c ': <"/dev/tcp/$0/$1"' "$address" "$port" 2>&1); then echo 'answer open'
+elif [[ $out == *refused* ]] || ping -n -c 1 -w 1 "$address" >/dev/null 2>&1; then echo 'answer closed'; fi
 """
 
 

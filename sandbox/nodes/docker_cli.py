@@ -96,5 +96,5 @@ def last_line(output: Sequence[int] | bytes) -> str:
     """The last meaningful line, without Docker's usual prefixes."""
     lines = [line.strip() for line in bytes(output).decode(errors="replace").splitlines() if line.strip()]
     lines = [line for line in lines if not line.startswith("See 'docker")]
-    text = lines[-1] if lines else "docker said nothing"
+    text = lines[-1] if lines else "docker printed nothing"
     return text.removeprefix("Error response from daemon: ").removeprefix("Error: ")

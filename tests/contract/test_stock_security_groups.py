@@ -20,7 +20,7 @@ def components(client: SoftLayer.API.BaseClient, guest: int) -> dict[int, int]:
 def test_slcli_makes_fills_attaches_and_deletes_a_group(
     slcli: Callable[..., Any], client: SoftLayer.API.BaseClient
 ) -> None:
-    slcli("securitygroup", "create", "--name", "doors", "--description", "ours")
+    slcli("securitygroup", "create", "--name", "ingress", "--description", "ours")
     (group,) = slcli("securitygroup", "list")
     number = str(group["id"])
     ports = ("--port-min", "22", "--port-max", "22")
@@ -32,7 +32,7 @@ def test_slcli_makes_fills_attaches_and_deletes_a_group(
     guest = client.call("Account", "getVirtualGuests", mask="mask[id]")[0]["id"]
     ready(client, guest)
     assert [one["interface"] for one in slcli("securitygroup", "interface-list", number)] == ["PUBLIC"]
-    assert "doors" in str(slcli("vs", "detail", str(guest)))
+    assert "ingress" in str(slcli("vs", "detail", str(guest)))
     slcli("securitygroup", "interface-add", number, "-s", str(guest), "-i", "private")
     assert len(slcli("securitygroup", "detail", number)["servers"]) == 2
     for interface in ("private", "public"):
@@ -57,7 +57,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
 @pytest.mark.parametrize(("rule", "words"), REFUSED, ids=[case[1] for case in REFUSED])
 def test_a_wrong_rule_is_refused(client: SoftLayer.API.BaseClient, rule: dict[str, Any], words: str) -> None:
     manager = SoftLayer.NetworkManager(client)
-    group = manager.create_securitygroup("doors", "")["id"]
+    group = manager.create_securitygroup("ingress", "")["id"]
     with pytest.raises(SoftLayer.SoftLayerAPIError, match=words):
         manager.add_securitygroup_rules(group, [SSH, rule])
     assert manager.list_securitygroup_rules(group) == []
@@ -65,7 +65,7 @@ def test_a_wrong_rule_is_refused(client: SoftLayer.API.BaseClient, rule: dict[st
 
 def test_a_group_takes_fifty_rules_and_an_interface_five_groups(client: SoftLayer.API.BaseClient) -> None:
     manager = SoftLayer.NetworkManager(client)
-    groups = [manager.create_securitygroup(f"doors-{number}", "")["id"] for number in range(6)]
+    groups = [manager.create_securitygroup(f"ingress-{number}", "")["id"] for number in range(6)]
     manager.add_securitygroup_rules(groups[0], [SSH] * 50)
     with pytest.raises(SoftLayer.SoftLayerAPIError, match="takes 50 rules"):
         manager.add_securitygroup_rules(groups[0], [SSH])
@@ -80,7 +80,7 @@ def test_a_group_takes_fifty_rules_and_an_interface_five_groups(client: SoftLaye
 
 def test_a_group_filters_a_running_guest_after_its_restart(client: SoftLayer.API.BaseClient) -> None:
     manager = SoftLayer.NetworkManager(client)
-    group = manager.create_securitygroup("doors", "")["id"]
+    group = manager.create_securitygroup("ingress", "")["id"]
     guest = place(client)
     ready(client, guest)
     public = components(client, guest)[1]
@@ -93,7 +93,7 @@ def test_a_group_filters_a_running_guest_after_its_restart(client: SoftLayer.API
 
 def test_a_group_in_use_stays(client: SoftLayer.API.BaseClient) -> None:
     manager = SoftLayer.NetworkManager(client)
-    group, other = (manager.create_securitygroup(name, "")["id"] for name in ("doors", "other"))
+    group, other = (manager.create_securitygroup(name, "")["id"] for name in ("ingress", "other"))
     manager.add_securitygroup_rules(other, [{"direction": "ingress", "remoteGroupId": group}])
     with pytest.raises(SoftLayer.SoftLayerAPIError, match="rules of other groups name it"):
         manager.delete_securitygroup(group)

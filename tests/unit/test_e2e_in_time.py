@@ -23,7 +23,7 @@ def test_a_module_that_has_begun_comes_to_its_end(monkeypatch: pytest.MonkeyPatc
     conftest.pytest_runtest_setup(two)
 
 
-def test_the_stack_that_modules_share_is_born_by_the_first() -> None:
+def test_the_shared_stack_is_created_by_the_first_module() -> None:
     names = ["test_alone.py", "test_birth.py", "test_drift.py", "test_spine.py", "test_takeover.py"]
     items = [SimpleNamespace(path=Path(name)) for name in names]
 

@@ -10,11 +10,11 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* \
     && mkdir -p /opt/aerospike/data /opt/aerospike/smd
 
-COPY standin /opt/aerospike-stand-in/standin
+COPY standin /opt/aerospike-fake/standin
 COPY entrypoint /entrypoint
 COPY asinfo /usr/bin/asinfo
 
-LABEL galera-swarm.stand-in="a cluster view and the info protocol of Aerospike; keeps no data"
+LABEL galera-swarm.fake="a cluster view and the info protocol of Aerospike; keeps no data"
 
 # The image's name selects the edition that it imitates.
 ARG IMAGE=aerospike/aerospike-server

@@ -16,7 +16,7 @@ RUN apt-get update \
 COPY standin.py /usr/share/grafana/bin/grafana
 COPY run.sh /run.sh
 
-LABEL galera-swarm.stand-in="reads Grafana's settings and provisioning; draws nothing"
+LABEL galera-swarm.fake="reads Grafana's settings and provisioning; draws nothing"
 ENV PATH=/usr/share/grafana/bin:$PATH \
     PYTHONUNBUFFERED=1 \
     GF_PATHS_CONFIG=/etc/grafana/grafana.ini \

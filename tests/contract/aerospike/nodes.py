@@ -159,7 +159,7 @@ def is_one(nodes: Sequence[Node], *, settled: bool = True) -> bool:
 
 def lost(nodes: Sequence[Node]) -> int:
     """Partitions whose last copy went away."""
-    return max(number(node.facts(), "stand_in_partitions_lost") for node in nodes)
+    return max(number(node.facts(), "fake_partitions_lost") for node in nodes)
 
 
 def eventually(what: str, holds: Callable[[], bool], seconds: float = 120.0) -> None:

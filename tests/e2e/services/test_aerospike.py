@@ -78,7 +78,7 @@ def hosts_of(outputs: dict[str, Any]) -> list[str]:
 
 def lost(hosts: list[str]) -> int:
     """Partitions that lost their last copy, which the fake counts and the real server cannot report."""
-    return max(number(facts(host), "stand_in_partitions_lost") for host in hosts)
+    return max(number(facts(host), "fake_partitions_lost") for host in hosts)
 
 
 def inside(hostname: str, service: str, command: str) -> str:

@@ -31,7 +31,7 @@ def span(name: str, started: float, ended: float, kind: str = "x:y:Z") -> Span:
         ("docker:index/serviceConfig:ServiceConfig", "galera-scripts", "files"),
         ("docker:index/secret:Secret", "galera-root-password", "files"),
         (DYNAMIC + "secrets:RandomPassword", "galera-root-password", "files"),
-        (DYNAMIC + "galera:ClusterBirth", "galera-birth", "birth"),
+        (DYNAMIC + "galera:ClusterBirth", "galera-birth", "bootstrap"),
         ("docker:index/service:Service", "galera-1", "members"),
         (DYNAMIC + "galera:SyncedMember", "galera-1-synced", "members"),
         (DYNAMIC + "galera:Database", "demo", "sql"),

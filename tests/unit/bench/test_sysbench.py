@@ -76,7 +76,7 @@ def test_the_client_is_built_with_the_machines_own_sources(
     recorded = (docker / "arguments").read_text().split()
     assert {"--build-arg=BASE=base-bookworm:1", "--build-arg=http_proxy"} <= set(recorded)
     (docker / "status").write_text("1\n")
-    with pytest.raises(SysbenchError, match=r"docker said 'complaint'; check the way there"):
+    with pytest.raises(SysbenchError, match=r"docker printed 'complaint'; check the way there"):
         sysbench.build()
 
 

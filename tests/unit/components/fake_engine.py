@@ -129,8 +129,8 @@ class FakeEngine(mocks.MockMonitor):
         made = self._planned(urn, request)
         with self._lock:
             if urn in self.registered:
-                said = f"{urn} is declared twice"
-                raise RefusedError(said)
+                message = f"{urn} is declared twice"
+                raise RefusedError(message)
             self.registered[urn] = made
         return resource_pb2.RegisterResourceResponse(urn=urn, id=made.id, object=encoded(made.outputs))
 
@@ -193,9 +193,9 @@ class FakeEngine(mocks.MockMonitor):
             if operation == "same" and request.type in self.differing:
                 operation = "update"
         if operation == "update":
-            told = pulumi.ResourceHookArgs(urn, prior.id if prior else "", request.name, request.type)
+            hook_args = pulumi.ResourceHookArgs(urn, prior.id if prior else "", request.name, request.type)
             for hook in request.hooks.before_update:
-                self.hooks[hook](told)
+                self.hooks[hook](hook_args)
         names = set(request.additionalSecretOutputs)
         secrets = {**dict.fromkeys(names, Secret(None)), **inputs}
         outputs, id_ = self._outcome(request, checked, prior, operation)

@@ -22,7 +22,7 @@ IMAGE = "pulumi-python:dynamic/swarm:PinnedImage"
 GUARD = "pulumi-python:dynamic/topology:TopologyGuard"
 SETTLED = "pulumi-python:dynamic/topology:TopologySettled"
 RUNNING = "pulumi-python:dynamic/swarm:RunningService"
-BIRTH = "pulumi-python:dynamic/galera:ClusterBirth"
+BOOTSTRAP = "pulumi-python:dynamic/galera:ClusterBirth"
 ABSENT = "pulumi-python:dynamic/galera:AbsentMembers"
 SYNCED = "pulumi-python:dynamic/galera:SyncedMember"
 ETCD_MEMBER = "pulumi-python:dynamic/etcd:EtcdMember"
@@ -80,11 +80,11 @@ class Stacks:
         differing: frozenset[str] = frozenset(),
     ) -> FakeEngine:
         """A deployment of the changed stack. Raises what the program raises."""
-        # The dev stack has three servers; said or not, it is the same deployment.
-        told = {"servers.count": 3, **(changes or {})}
-        key = (json.dumps(told, sort_keys=True), previous, preview, world, targets, differing)
+        # The dev stack has three servers; explicit or not, it is the same deployment.
+        keys = {"servers.count": 3, **(changes or {})}
+        key = (json.dumps(keys, sort_keys=True), previous, preview, world, targets, differing)
         if key not in self._made:
-            settings = self.settings(told)
+            settings = self.settings(keys)
             self._made[key] = run(
                 lambda: deploy(settings),
                 previous=previous,

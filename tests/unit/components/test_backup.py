@@ -79,7 +79,7 @@ def test_a_prover_beside_each_agent_with_its_files_and_its_members_volume(on: Fa
     for prover, agent in zip(provers, numbered(on, SERVICE, "backup-#"), strict=True):
         own, other = (one.plain["taskSpec"] for one in (prover, agent))
         assert own["placement"] == other["placement"]
-        assert own["restartPolicy"]["condition"] == "any", "it ends in order after each proof"
+        assert own["restartPolicy"]["condition"] == "any", "it exits after each restore test"
         assert own["containerSpec"]["commands"] == [*other["containerSpec"]["commands"], "prover"]
         for part in ("image", "configs", "secrets", "mounts"):
             assert own["containerSpec"][part] == other["containerSpec"][part]

@@ -39,7 +39,9 @@ def found(changes: dict[str, Any]) -> dict[str, str | None]:
     return {problem.key: problem.value for problem in outcome if problem.severity == "error"}
 
 
-def test_what_the_cloud_says_is_told_with_every_other_problem(asked: list[tuple[str, str, str]]) -> None:
+def test_cloud_problems_are_reported_with_all_others(
+    asked: list[tuple[str, str, str]],
+) -> None:
     problems = found({"servers.count": 0, "sevrers": {}})
     assert set(problems) == {"servers.count", "sevrers", "cloud.apiKey"}
     assert problems["cloud.apiKey"] is None, "a secret is not shown"

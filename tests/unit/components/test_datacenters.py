@@ -1,4 +1,4 @@
-"""What members and load balancers are told in several datacenters, and which changes restart them."""
+"""The settings of members and load balancers in several datacenters, and which changes restart them."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -80,7 +80,7 @@ def test_growth_restarts_nothing(stacks: Stacks, before: dict[str, Any], change:
     assert restarted(again(stacks, stacks.deployed(before), before | change)[0]) & {*ALL, "galera"} == set()
 
 
-def test_a_stack_that_runs_without_segments_keeps_that_until_it_is_told(stacks: Stacks) -> None:
+def test_a_stack_without_segments_keeps_that_until_configured(stacks: Stacks) -> None:
     before = stacks.deployed({**SEVERAL, "database.datacenterAware": False})
     kept, warned = again(stacks, before, SEVERAL)
     assert touched(kept) == {}

@@ -40,26 +40,26 @@ def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     assert not [key for key in engine.outputs if "etcd" in key]
 
 
-def test_one_member_after_another_each_added_before_its_service_before_its_proof(on: FakeEngine) -> None:
+def test_each_member_is_added_then_started_then_checked_in_turn(on: FakeEngine) -> None:
     added = numbered(on, ADDED, "etcd-#-seat")
     services = numbered(on, SERVICE, "etcd-#")
-    proofs = numbered(on, MEMBER, "etcd-#-member")
-    assert len(added) == len(services) == len(proofs) == 3
+    checks = numbered(on, MEMBER, "etcd-#-member")
+    assert len(added) == len(services) == len(checks) == 3
     for index in range(3):
         assert added[index].urn in on.before(services[index])
-        assert services[index].urn in on.before(proofs[index])
-        assert {services[index].urn, added[index].urn} <= proofs[index].property_dependencies["triggers"]
-        assert {proof.urn for proof in proofs[:index]} <= on.before(added[index])
+        assert services[index].urn in on.before(checks[index])
+        assert {services[index].urn, added[index].urn} <= checks[index].property_dependencies["triggers"]
+        assert {check.urn for check in checks[:index]} <= on.before(added[index])
         placement = services[index].plain["taskSpec"]["placement"]["constraints"]
         assert placement == [f"node.labels.galera-swarm.server==db-{index + 1}"]
 
 
 def test_each_is_looked_at_before_its_service_changes_and_by_what_changes_it(on: FakeEngine) -> None:
     for number, check in enumerate(numbered(on, RESTART_CHECK, "etcd-#-leeway"), start=1):
-        service, proof = on[SERVICE, f"etcd-{number}"], on[MEMBER, f"etcd-{number}-member"]
+        service, readiness = on[SERVICE, f"etcd-{number}"], on[MEMBER, f"etcd-{number}-member"]
         assert check.urn in on.before(service)
         assert {on[MEMBER, f"etcd-{before}-member"].urn for before in range(1, number)} <= on.before(check)
-        assert set(check.plain["triggers"]) <= set(proof.plain["triggers"])
+        assert set(check.plain["triggers"]) <= set(readiness.plain["triggers"])
 
 
 def test_what_leaves_leaves_the_cluster_before_its_container_and_its_server(on: FakeEngine) -> None:

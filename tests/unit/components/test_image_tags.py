@@ -47,7 +47,7 @@ def test_a_tag_that_does_not_exist_is_named_with_its_key(asked: list[str]) -> No
         ({"host.registryMirrors": ["https://mirror.example.com"]}, {}),
         ({"cloud.endpoint": "http://127.0.0.1:18080/xmlrpc/v3.1"}, {}),
     ],
-    ids=["kept", "running", "by digest", "a mirror is asked first", "stand-in"],
+    ids=["kept", "running", "by digest", "a mirror is asked first", "sandbox"],
 )
 def test_nobody_is_asked_without_need(
     asked: list[str], changes: dict[str, Any], images: dict[str, str]

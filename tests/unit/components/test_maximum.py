@@ -61,7 +61,7 @@ def test_what_is_refused_orders_nothing(stacks: Stacks, judge: FakeJudge, previe
     assert len(judge.budgets) == 2
 
 
-def test_a_new_server_is_told_that_the_run_leaves_the_guard_out(stacks: Stacks, judge: FakeJudge) -> None:
+def test_a_new_server_knows_that_the_run_skips_the_guard(stacks: Stacks, judge: FakeJudge) -> None:
     changes = {**LIMITED, "servers.count": 4}
     after = stacks.deployed(changes, previous=stacks.first(3), targets=frozenset({GUEST}))
     assert after[GUEST, "db-4"].plain["unjudged"] is True

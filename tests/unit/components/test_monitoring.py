@@ -165,14 +165,14 @@ def test_of_an_engine_a_container_gets_nothing_but_the_socket_for_figures(on: Fa
 
 def test_figures_leave_room_for_a_member_on_the_same_disk(stacks: Stacks) -> None:
     engine = stacks.deployed({**ON, "monitoring.keepDays": 3650, "monitoring.keepGb": 7})
-    told = engine[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["args"]
-    assert {"--storage.tsdb.retention.time=3650d", "--storage.tsdb.retention.size=7GB"} <= set(told)
+    given = engine[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["args"]
+    assert {"--storage.tsdb.retention.time=3650d", "--storage.tsdb.retention.size=7GB"} <= set(given)
 
 
-def test_no_alert_begins_anew_when_prometheus_does(on: FakeEngine) -> None:
+def test_no_alert_begins_again_when_prometheus_does(on: FakeEngine) -> None:
     """It takes up those again that wait at least as long as its grace period; the others would seem over."""
-    told = on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["args"]
-    grace = next((one.partition("=")[2] for one in told if "for-grace-period=" in one), "10m")
+    given = on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]["args"]
+    grace = next((one.partition("=")[2] for one in given if "for-grace-period=" in one), "10m")
     rules = (ROOT / "services" / "monitoring" / "alerts.yml").read_text()
     waits = [minutes(one) for one in re.findall(r"for: (\w+)", rules)]
     assert len(waits) == rules.count("- alert: ")
@@ -187,9 +187,9 @@ def minutes(duration: str) -> int:
 def test_its_own_pages_are_where_the_output_says(on: FakeEngine) -> None:
     container = on[SERVICE, "monitoring"].plain["taskSpec"]["containerSpec"]
     (file,) = (one["fileName"] for one in container["configs"] if "pages" in one["configName"])
-    told = on.outputs["monitoring"]
+    given = on.outputs["monitoring"]
     folder, _, name = file.rpartition("/")
-    assert told["overview"] == f"{told['url']}/consoles/{name}"
+    assert given["overview"] == f"{given['url']}/consoles/{name}"
     assert f"--web.console.templates={folder}" in container["args"]
     page = text(on, CONFIG, "monitoring-pages")
     assert page.index("<!DOCTYPE html>") > page.index('{{define "cluster"}}')
@@ -285,12 +285,14 @@ def test_passwords_are_in_secrets_only(on: FakeEngine) -> None:
         ({"database.tls": {**OWN, "members": "none"}}, {"database.tls.certificate"}),
     ],
 )
-def test_every_certificate_has_its_end_told(stacks: Stacks, changes: dict[str, Any], names: set[str]) -> None:
+def test_the_expiry_of_every_certificate_is_exported(
+    stacks: Stacks, changes: dict[str, Any], names: set[str]
+) -> None:
     (group,) = json.loads(text(stacks.deployed({**ON, **changes}), CONFIG, "monitoring-facts"))["groups"]
-    told = {rule["labels"]["certificate"]: rule["expr"] for rule in group["rules"]}
-    assert set(told) == names
+    given = {rule["labels"]["certificate"]: rule["expr"] for rule in group["rules"]}
+    assert set(given) == names
     if "database.tls" in changes:
-        assert told["database.tls.certificate"] == f"vector({OWN_ENDS.timestamp():.0f})"
+        assert given["database.tls.certificate"] == f"vector({OWN_ENDS.timestamp():.0f})"
 
 
 def test_the_page_knows_its_password_by_the_same_hash_each_time() -> None:
@@ -325,7 +327,7 @@ def test_each_alert_names_a_section_that_there_is() -> None:
         ({"mail": {"to": ["a@b.c", "d@e.f"], "sender": "g@b.c", "server": "s:25"}}, {"email_configs"}),
     ],
 )
-def test_whoever_is_named_is_told(alerts: dict[str, Any], kinds: set[str]) -> None:
+def test_each_configured_receiver_gets_alerts(alerts: dict[str, Any], kinds: set[str]) -> None:
     (receiver,) = json.loads(alertmanager(Alerts.model_validate_json(json.dumps(alerts)), "dev"))["receivers"]
     assert set(receiver) - {"name"} == kinds
     assert [one["to"] for one in receiver.get("email_configs", ())] == ["a@b.c, d@e.f"] * ("mail" in alerts)

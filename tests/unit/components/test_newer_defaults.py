@@ -40,7 +40,7 @@ def test_the_image_of_every_service_is_found_again_by_its_key(stacks: Stacks) ->
 @pytest.mark.parametrize(
     ("changes", "restarted"),
     [({}, ""), ({"loadBalancer.image": "haproxy:3.0"}, "load-balancer")],
-    ids=["nothing is said", "one is written down"],
+    ids=["none is set", "one is written down"],
 )
 def test_only_what_is_written_down_is_upgraded(
     stacks: Stacks, changes: dict[str, str], restarted: str

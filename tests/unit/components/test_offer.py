@@ -48,9 +48,9 @@ def test_a_preview_shows_what_would_be_ordered_and_an_up_does_not(
     preview: bool,
     deployed_before: bool,
 ) -> None:
-    cloud, said = FakeCloud(), list[str]()
+    cloud, logged = FakeCloud(), list[str]()
     monkeypatch.setattr(offer, "offer", cloud)
-    monkeypatch.setattr(pulumi.log, "info", lambda line: said.append(line))
+    monkeypatch.setattr(pulumi.log, "info", lambda line: logged.append(line))
     before: FakeEngine | None = stacks.first(3) if deployed_before else None
     settings = stacks.settings(changes)
 
@@ -67,14 +67,14 @@ def test_a_preview_shows_what_would_be_ordered_and_an_up_does_not(
     there = frozenset((f"db-{number}", "sandbox.test") for number in (1, 2, 3))
     moves = Moves(names=there, replaced=frozenset(replaced), resized=frozenset(resized))
     assert cloud.asked == ([(names, moves if deployed_before else Moves())] if preview else [])
-    assert said == ([f"db-{number}: dear" for number in (1, 2, 3)] if preview else [])
+    assert logged == ([f"db-{number}: dear" for number in (1, 2, 3)] if preview else [])
 
 
 def test_deploy_passes_its_plan_to_the_callback(tmp_path: Path) -> None:
     settings = Stacks(tmp_path).settings()
-    told = []
-    run(lambda: deploy(settings, on_plan=lambda *what: told.append(what)))
-    ((seen, topology, deployed),) = told
+    offers = []
+    run(lambda: deploy(settings, on_plan=lambda *what: offers.append(what)))
+    ((seen, topology, deployed),) = offers
     assert seen is settings
     assert [server["name"] for server in topology.servers] == ["db-1", "db-2", "db-3"]
     assert isinstance(deployed, pulumi.StackReference)

@@ -35,18 +35,18 @@ def test_what_has_a_certificate_is_touched_and_nothing_else(renewed: FakeEngine)
 
 
 @pytest.mark.parametrize(
-    ("service", "proof"),
+    ("service", "check"),
     [("etcd-#", (ETCD_MEMBER, "etcd-#-member")), ("consul-#", (AGENT, "consul-#-working"))],
 )
 def test_the_new_ones_walk_from_server_to_server(
-    renewed: FakeEngine, service: str, proof: tuple[str, str]
+    renewed: FakeEngine, service: str, check: tuple[str, str]
 ) -> None:
-    services, proofs = numbered(renewed, SERVICE, service), numbered(renewed, *proof)
-    assert len(services) == len(proofs) == 3
+    services, checks = numbered(renewed, SERVICE, service), numbered(renewed, *check)
+    assert len(services) == len(checks) == 3
     for index in (0, 1, 2):
-        assert proofs[index].operation == "update", "somebody looks whether it works with the new one"
-        assert services[index].urn in renewed.before(proofs[index])
-        assert index == 0 or proofs[index - 1].urn in renewed.before(services[index])
+        assert checks[index].operation == "update", "somebody looks whether it works with the new one"
+        assert services[index].urn in renewed.before(checks[index])
+        assert index == 0 or checks[index - 1].urn in renewed.before(services[index])
 
 
 def test_a_renewed_authority_has_its_key_and_renews_no_other_certificate(stacks: Stacks) -> None:
@@ -70,6 +70,6 @@ def test_equal_members_are_seen_together_when_etcd_believes_them_again(stacks: S
     after = stacks.deployed(equal, previous=due, world=World())
     assert after[SERVICE, "galera"].operation == "same"
     laid = {one.urn for one in after.of_type(FILES)}
-    proofs = numbered(after, SYNCED, "galera-db-#-synced")
-    assert [one.operation for one in proofs] == ["update"] * 3
-    assert all(laid <= after.before(one) for one in proofs)
+    checks = numbered(after, SYNCED, "galera-db-#-synced")
+    assert [one.operation for one in checks] == ["update"] * 3
+    assert all(laid <= after.before(one) for one in checks)

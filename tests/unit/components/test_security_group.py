@@ -1,4 +1,4 @@
-"""The security group of a stack: its doors are the firewall's, and it comes and goes without a new server."""
+"""A stack's security group: it opens the firewall's ports, and is added and removed without a new server."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def test_nobody_gets_a_group_who_did_not_ask(stacks: Stacks) -> None:
     assert "security_group_id" not in engine[GUEST, "db-1"].plain
 
 
-def test_ssh_is_the_only_door_until_a_setting_opens_another(stacks: Stacks) -> None:
+def test_ssh_is_the_only_port_until_a_setting_opens_another(stacks: Stacks) -> None:
     assert open_ports(stacks) == [22]
     balancer = {"loadBalancer.enabled": True, "loadBalancer.public": ["writer"]}
     assert open_ports(stacks, **balancer) == [22, 6446]

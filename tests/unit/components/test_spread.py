@@ -44,7 +44,7 @@ def test_all_servers_of_a_running_stack_are_not_exchanged_for_it(stacks: Stacks,
 
 
 @pytest.mark.parametrize("preview", [False, True])
-def test_one_server_at_a_time_is_ordered_anew_into_its_group(stacks: Stacks, preview: bool) -> None:
+def test_one_server_at_a_time_is_ordered_again_into_its_group(stacks: Stacks, preview: bool) -> None:
     after = stacks.deployed(
         {"servers.overrides.db-2.spread": True}, previous=stacks.first(3), preview=preview
     )

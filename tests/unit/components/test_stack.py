@@ -132,7 +132,7 @@ class TestOutputs:
             None,
         ]
 
-    def test_the_next_deployment_is_told_which_topology_was_reached(self, stacks: Stacks) -> None:
+    def test_the_reached_topology_is_recorded_for_the_next_deployment(self, stacks: Stacks) -> None:
         first = stacks.first(3)
         again = stacks.deployed(previous=first)
         assert again[GUARD, "topology"].plain["settled"] == first.outputs["topology"]

@@ -8,7 +8,7 @@ import pytest
 from tests.unit.components.fake_engine import FakeEngine, RefusedError
 from tests.unit.components.stacks import (
     ABSENT,
-    BIRTH,
+    BOOTSTRAP,
     CERTIFICATE,
     COMMAND,
     CONFIG,
@@ -57,30 +57,30 @@ class TestGrowth:
     def grown(self, stacks: Stacks) -> FakeEngine:
         return stacks.deployed({"servers.count": 5}, previous=stacks.first(3))
 
-    def test_members_that_are_there_keep_their_spec_and_the_cluster_its_birth(
+    def test_members_that_are_there_keep_their_spec_and_the_cluster_its_bootstrap(
         self, stacks: Stacks, grown: FakeEngine
     ) -> None:
         kept = shown(*stacks.first(3).of_type(SERVICE, CONFIG, SECRET, NETWORK, PASSWORD, GUEST, HOST_KEY))
-        kept |= shown(grown[BIRTH, "galera-birth"], grown[ABSENT, "galera-absent"])
+        kept |= shown(grown[BOOTSTRAP, "galera-birth"], grown[ABSENT, "galera-absent"])
         kept |= shown(grown[IMAGE, "database-image"], grown["pulumi:providers:docker", "docker"])
         assert {grown.operations[what] for what in kept} == {"same"}
 
-    def test_docker_and_the_hosts_are_told_the_same_as_before(
+    def test_docker_and_the_hosts_get_the_same_inputs_as_before(
         self, stacks: Stacks, grown: FakeEngine
     ) -> None:
         for before in stacks.first(3).of_type(SERVICE, CONFIG, SECRET, NETWORK, COMMAND):
             if not before.name.endswith("-neighbours"):
                 assert grown.registered[before.urn].plain == before.plain, before.name
 
-    def test_nothing_makes_an_old_member_start_anew(self, stacks: Stacks, grown: FakeEngine) -> None:
+    def test_nothing_makes_an_old_member_start_again(self, stacks: Stacks, grown: FakeEngine) -> None:
         for before in stacks.first(3).of_type(SYNCED):
             assert grown.registered[before.urn].plain["triggers"] == before.plain["triggers"]
 
     def test_what_is_updated_all_the_same_restarts_nothing(self, stacks: Stacks, grown: FakeEngine) -> None:
-        """Two managers more are two more doors to knock at: whoever asks managers or members is told of them.
+        """Each resource that connects to managers or members gets the two new servers as inputs.
 
         The members' certificate names the new servers, too, and is taken up by those who run.
-        /etc/hosts gets two lines, the guard and its record another topology, and each proof looks once more.
+        /etc/hosts gets two lines, the guard and its record another topology, and each check runs again.
         """
         updated = {
             *shown(*stacks.first(3).of_type(INIT, NODE, SYNCED, DATABASE, USER, GUARD, SETTLED)),
@@ -90,11 +90,11 @@ class TestGrowth:
             "pulumi-python:dynamic/swarm:RunningService cluster-checks-running",
         }
         assert {what for what, how in grown.operations.items() if how == "update"} == updated
-        doors = {"managers", "manager_ssh", "members", "ssh_of_members", "servers"}
+        ssh_inputs = {"managers", "manager_ssh", "members", "ssh_of_members", "servers"}
         for before in stacks.first(3).of_type(INIT, NODE, SYNCED, DATABASE, USER):
             after = grown.registered[before.urn].plain
             moved = {key for key in after if after[key] != before.plain.get(key)}
-            assert moved <= doors, before.name
+            assert moved <= ssh_inputs, before.name
 
     def test_only_new_servers_are_added(self, grown: FakeEngine) -> None:
         assert not {"replace", "delete"} & set(grown.operations.values())
@@ -105,7 +105,7 @@ class TestGrowth:
     def test_members_alone_can_grow_on_servers_that_are_there(self, stacks: Stacks) -> None:
         wide = stacks.deployed({"servers.count": 5, "database.members": 3})
         grown = stacks.deployed({"servers.count": 5, "database.members": 5}, previous=wide)
-        for before in wide.of_type(SERVICE, BIRTH, GUEST, NODE, INIT):
+        for before in wide.of_type(SERVICE, BOOTSTRAP, GUEST, NODE, INIT):
             assert grown.registered[before.urn].operation == "same", before.name
         assert grown[SERVICE, "galera-5"].operation == "create"
 
@@ -117,7 +117,7 @@ class TestGrowth:
         assert gone == shown(*grown.registered.values()) - shown(*stacks.first(3).registered.values()) & gone
         assert {f"{SERVICE} galera-4", f"{NODE} swarm-db-5", f"{GUEST} db-4"} <= gone
         assert "replace" not in back.operations.values()
-        for before in stacks.first(3).of_type(SERVICE, CONFIG, SECRET, NETWORK, BIRTH, GUEST):
+        for before in stacks.first(3).of_type(SERVICE, CONFIG, SECRET, NETWORK, BOOTSTRAP, GUEST):
             assert back.registered[before.urn].operation == "same", before.name
 
     @pytest.mark.parametrize("preview", [False, True])
@@ -169,23 +169,23 @@ class TestChange:
         assert after[SERVICE, "network-anchor"].operation == (
             "update" if "database.image" in changes else "same"
         )
-        for proof in after.of_type(SYNCED):
-            assert proof.plain["triggers"] != before.registered[proof.urn].plain["triggers"]
-        untouched = shown(*after.of_type(GUEST, HOST_KEY, NODE, INIT, BIRTH, NETWORK, GUARD))
+        for check in after.of_type(SYNCED):
+            assert check.plain["triggers"] != before.registered[check.urn].plain["triggers"]
+        untouched = shown(*after.of_type(GUEST, HOST_KEY, NODE, INIT, BOOTSTRAP, NETWORK, GUARD))
         assert {after.operations[what] for what in untouched} == {"same"}
         replaced = {what for what, how in after.operations.items() if how == "replace"}
         assert {what.split(" ")[0] for what in replaced} <= {CONFIG, SECRET}
 
     @pytest.mark.parametrize("preview", [False, True])
-    def test_what_only_the_plugin_sees_in_the_services_is_followed_by_a_proof_each(
+    def test_service_changes_that_only_the_plugin_sees_rerun_each_check(
         self, stacks: Stacks, preview: bool
     ) -> None:
         voting = {"etcd.enabled": True, "consul.enabled": True}
         before = stacks.deployed(voting)
         after = stacks.deployed(voting, previous=before, preview=preview, differing=frozenset({SERVICE}))
-        proofs = after.of_type(SYNCED, ETCD_MEMBER, CONSUL_AGENT)
-        assert len(proofs) == 9
-        assert touched(after) == dict.fromkeys(shown(*after.of_type(SERVICE), *proofs), "update")
+        checks = after.of_type(SYNCED, ETCD_MEMBER, CONSUL_AGENT)
+        assert len(checks) == 9
+        assert touched(after) == dict.fromkeys(shown(*after.of_type(SERVICE), *checks), "update")
         if not preview:
             assert touched(stacks.deployed(voting, previous=after)) == {}
 
@@ -212,12 +212,12 @@ class TestChange:
         }
 
     @pytest.mark.parametrize("changes", SPARING, ids=str)
-    def test_what_is_not_in_the_spec_starts_no_member_anew(
+    def test_what_is_not_in_the_spec_starts_no_member_again(
         self, stacks: Stacks, changes: dict[str, Any]
     ) -> None:
-        def spared(told: dict[str, Any]) -> bool:
-            after = stacks.deployed(told, previous=stacks.first(3))
-            return {one.operation for one in after.of_type(SERVICE, SYNCED, BIRTH, CONFIG, SECRET)} == {
+        def spared(inputs: dict[str, Any]) -> bool:
+            after = stacks.deployed(inputs, previous=stacks.first(3))
+            return {one.operation for one in after.of_type(SERVICE, SYNCED, BOOTSTRAP, CONFIG, SECRET)} == {
                 "same"
             }
 
@@ -225,7 +225,7 @@ class TestChange:
         together = {key: value for change in SPARING for key, value in change.items()}
         assert spared(together) or spared(changes)
 
-    def test_absent_members_are_told_to_those_left_and_no_proof_waits_again(self, stacks: Stacks) -> None:
+    def test_absent_members_reach_the_others_and_rerun_no_check(self, stacks: Stacks) -> None:
         after = stacks.deployed({"database.absent": ["galera-3"]}, previous=stacks.first(3))
         assert touched(after) == {f"{ABSENT} galera-absent": "update"}
 
@@ -237,21 +237,19 @@ class TestChange:
         after = Stacks(tmp_path).deployed(previous=before, preview=preview)
         replaced = {what for what, how in after.operations.items() if how == "replace"}
         assert replaced == {"pulumi-python:dynamic/softlayer:SshKey ssh-key"}
-        stays = after.of_type(GUEST, SERVICE, CONFIG, SECRET, NETWORK, BIRTH, PASSWORD, GUARD, SETTLED)
+        stays = after.of_type(GUEST, SERVICE, CONFIG, SECRET, NETWORK, BOOTSTRAP, PASSWORD, GUARD, SETTLED)
         assert {one.operation for one in stays} == {"same"}
         assert {one.operation for one in after.of_type(HOST_KEY, NODE, SYNCED)} == {"update"}
-        for proof in () if preview else after.of_type(SYNCED):
-            assert proof.plain["triggers"] == before.registered[proof.urn].plain["triggers"]
+        for check in () if preview else after.of_type(SYNCED):
+            assert check.plain["triggers"] == before.registered[check.urn].plain["triggers"]
 
-    def test_other_settings_of_the_engines_are_followed_by_a_proof_each(self, stacks: Stacks) -> None:
+    def test_changed_docker_settings_rerun_each_check(self, stacks: Stacks) -> None:
         after = stacks.deployed({"host.logMaxFiles": 9}, previous=stacks.first(3))
         settings = [one for one in after.of_type(COMMAND) if one.name.endswith("-settings")]
         assert {one.operation for one in (*settings, *after.of_type(SYNCED))} == {"update"}
         assert {one.operation for one in after.of_type(SERVICE)} == {"same"}
 
-    def test_a_server_that_an_upgrade_reboots_is_followed_by_the_proof_of_its_member(
-        self, stacks: Stacks
-    ) -> None:
+    def test_an_upgrade_that_reboots_a_server_reruns_its_members_check(self, stacks: Stacks) -> None:
         after = stacks.deployed({"servers.overrides.db-2.memoryMb": 16384}, previous=stacks.first(3))
         assert after[GUEST, "db-2"].operation == "update"
         assert after[SYNCED, "galera-2-synced"].operation == "update"
@@ -278,10 +276,10 @@ class TestChange:
         # A preview cannot know yet that the new server's key is another one; up replaces it.
         assert replaced - {f"{HOST_KEY} db-{number}-host-key"} == own
         assert preview or f"{HOST_KEY} db-{number}-host-key" in replaced
-        stays = after.of_type(SERVICE, CONFIG, SECRET, NETWORK, BIRTH, PASSWORD, IMAGE)
+        stays = after.of_type(SERVICE, CONFIG, SECRET, NETWORK, BOOTSTRAP, PASSWORD, IMAGE)
         assert {one.operation for one in stays} == {"same"}
 
-    def test_the_proof_of_a_replaced_servers_member_is_made_again(self, stacks: Stacks) -> None:
+    def test_a_replaced_server_reruns_its_members_check(self, stacks: Stacks) -> None:
         after = stacks.deployed(
             {"servers.overrides.db-2.datacenter": "tor04"}, previous=stacks.first(3), preview=False
         )

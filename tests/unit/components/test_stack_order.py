@@ -10,7 +10,7 @@ from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.fake_world import World
 from tests.unit.components.stacks import (
     AUTHORITY,
-    BIRTH,
+    BOOTSTRAP,
     CERTIFICATE,
     COMMAND,
     CONFIG,
@@ -44,14 +44,14 @@ def test_nothing_outside_is_touched_before_the_guard_has_judged(stacks: Stacks, 
 
 
 @pytest.mark.parametrize("count", COUNTS)
-def test_a_member_is_touched_only_after_the_proofs_of_all_earlier_waves(stacks: Stacks, count: int) -> None:
+def test_a_member_is_touched_only_after_earlier_batches_are_ready(stacks: Stacks, count: int) -> None:
     engine = stacks.first(count)
     services = numbered(engine, SERVICE, "galera-#")
-    proofs = numbered(engine, SYNCED, "galera-#-synced")
-    assert len(services) == len(proofs) == count
-    for wave in waves(count):
-        earlier = {proof.urn for proof in proofs[: wave.start]}
-        for index in wave:
+    checks = numbered(engine, SYNCED, "galera-#-synced")
+    assert len(services) == len(checks) == count
+    for batch in waves(count):
+        earlier = {check.urn for check in checks[: batch.start]}
+        for index in batch:
             # A restart of the engine takes the member with it: it waits its turn like a new spec.
             for restarting in (services[index], engine[COMMAND, f"db-{index + 1}-settings"]):
                 assert earlier <= engine.before(restarting), restarting.name
@@ -76,17 +76,17 @@ def test_the_trial_needs_no_server_but_the_first(stacks: Stacks) -> None:
 
 
 @pytest.mark.parametrize("count", COUNTS)
-def test_a_proof_waits_for_everything_that_may_restart_its_member(stacks: Stacks, count: int) -> None:
+def test_a_check_waits_for_everything_that_may_restart_its_member(stacks: Stacks, count: int) -> None:
     engine = stacks.first(count)
-    for number, proof in enumerate(numbered(engine, SYNCED, "galera-#-synced"), 1):
+    for number, check in enumerate(numbered(engine, SYNCED, "galera-#-synced"), 1):
         service = engine[SERVICE, f"galera-{number}"]
         settings = engine[COMMAND, f"db-{number}-settings"]
         assert settings.urn in engine.before(service)
-        assert {service.urn, settings.urn} <= engine.before(proof)
-        assert {service.urn, settings.urn} <= proof.property_dependencies["triggers"]
+        assert {service.urn, settings.urn} <= engine.before(check)
+        assert {service.urn, settings.urn} <= check.property_dependencies["triggers"]
 
 
-def test_members_of_one_wave_do_not_wait_for_each_other(stacks: Stacks) -> None:
+def test_members_of_one_batch_do_not_wait_for_each_other(stacks: Stacks) -> None:
     engine = stacks.first(5)
     third, fourth = engine[SERVICE, "galera-3"], engine[SERVICE, "galera-4"]
     theirs = {engine[SYNCED, "galera-3-synced"].urn, engine[SYNCED, "galera-4-synced"].urn}
@@ -108,45 +108,45 @@ def test_whoever_takes_the_writes_is_changed_last(stacks: Stacks, count: int, wr
     changes = {"servers.count": count, "database.myCnf": "[mysqld]\nwait_timeout=99\n"}
     engine = stacks.deployed(changes, previous=stacks.first(count), world=World(writer=f"galera-{writer}"))
     last = engine[SERVICE, f"galera-{writer}"]
-    services, proofs = (
+    services, checks = (
         [one for one in numbered(engine, type_, names) if f"galera-{writer}" not in one.name]
         for type_, names in ((SERVICE, "galera-#"), (SYNCED, "galera-#-synced"))
     )
-    assert len(services) == len(proofs) == count - 1
-    assert {one.urn for one in proofs} <= engine.before(last)
+    assert len(services) == len(checks) == count - 1
+    assert {one.urn for one in checks} <= engine.before(last)
     for lower, upper in pairwise(services):
         assert lower.urn in engine.before(upper)
         assert last.urn not in engine.before(upper)
 
 
 @pytest.mark.parametrize(("writer", "absent"), [(1, 3), (1, 2), (2, 1), (3, 3)])
-def test_nobody_waits_for_a_member_that_is_gone_for_good(stacks: Stacks, writer: int, absent: int) -> None:
+def test_nobody_waits_for_a_member_that_is_gone_permanently(stacks: Stacks, writer: int, absent: int) -> None:
     """Else an upgrade would stop before whoever takes the writes, until there is another server."""
     changes = {"database.absent": [f"galera-{absent}"], "database.myCnf": "[mysqld]\nwait_timeout=99\n"}
     engine = stacks.deployed(changes, previous=stacks.first(3), world=World(writer=f"galera-{writer}"))
-    proof = engine[SYNCED, f"galera-{absent}-synced"].urn
+    check = engine[SYNCED, f"galera-{absent}-synced"].urn
     services = numbered(engine, SERVICE, "galera-#")
     assert len(services) == 3
-    assert not [one.name for one in services if proof in engine.before(one)]
+    assert not [one.name for one in services if check in engine.before(one)]
 
 
 @pytest.mark.parametrize("count", COUNTS)
-def test_birth_follows_the_first_member_and_no_other(stacks: Stacks, count: int) -> None:
+def test_the_bootstrap_follows_the_first_member_and_no_other(stacks: Stacks, count: int) -> None:
     engine = stacks.first(count)
-    birth = engine[BIRTH, "galera-birth"]
+    bootstrap = engine[BOOTSTRAP, "galera-birth"]
     services = [one.urn for one in numbered(engine, SERVICE, "galera-#")]
-    assert [urn for urn in services if urn in engine.before(birth)] == services[:1]
+    assert [urn for urn in services if urn in engine.before(bootstrap)] == services[:1]
     for urn in services[1:]:
-        assert birth.urn in engine.before(engine.registered[urn])
+        assert bootstrap.urn in engine.before(engine.registered[urn])
 
 
 @pytest.mark.parametrize("count", COUNTS)
-def test_birth_looks_only_at_servers_whose_engine_runs(stacks: Stacks, count: int) -> None:
+def test_the_bootstrap_looks_only_at_servers_whose_engine_runs(stacks: Stacks, count: int) -> None:
     engine = stacks.first(count)
-    birth = engine[BIRTH, "galera-birth"]
+    bootstrap = engine[BOOTSTRAP, "galera-birth"]
     prepared = numbered(engine, COMMAND, "db-#-preparation")
-    assert len(prepared) == len(birth.plain["ssh_of_members"]) == count
-    assert [one.name for one in prepared if one.urn not in engine.before(birth)] == []
+    assert len(prepared) == len(bootstrap.plain["ssh_of_members"]) == count
+    assert [one.name for one in prepared if one.urn not in engine.before(bootstrap)] == []
 
 
 @pytest.mark.parametrize("count", COUNTS)
@@ -171,16 +171,16 @@ def test_every_docker_object_is_made_through_the_first_manager(stacks: Stacks) -
 
 
 def test_a_gcache_of_another_size_reaches_the_members_and_else_they_are_as_before(stacks: Stacks) -> None:
-    def told(engine: FakeEngine) -> dict[str, str]:
+    def member_environment(engine: FakeEngine) -> dict[str, str]:
         task = engine[SERVICE, "galera-1"].plain["taskSpec"]
         environment: dict[str, str] = task["containerSpec"]["env"]
         return environment
 
-    before = told(stacks.first(3))
+    before = member_environment(stacks.first(3))
     assert "GALERA_GCACHE_MB" not in before
     after = stacks.deployed({"database.gcacheMb": 1024}, previous=stacks.first(3))
     del before["GALERA_DEFAULT_GCACHE_MB"]
-    assert told(after) == {**before, "GALERA_GCACHE_MB": "1024"}
+    assert member_environment(after) == {**before, "GALERA_GCACHE_MB": "1024"}
 
 
 def test_servers_are_ordered_prepared_and_joined_beside_each_other(stacks: Stacks) -> None:
@@ -210,7 +210,7 @@ def test_engines_without_a_member_are_settled_last_and_one_after_another(stacks:
 def test_a_topology_is_settled_when_everything_with_a_quorum_is(stacks: Stacks) -> None:
     engine = stacks.first(3)
     last = engine.before(engine[SETTLED, "topology-settled"])
-    assert {one.urn for one in engine.of_type(NODE, SERVICE, SYNCED, BIRTH, DATABASE, USER)} <= last
+    assert {one.urn for one in engine.of_type(NODE, SERVICE, SYNCED, BOOTSTRAP, DATABASE, USER)} <= last
 
 
 @pytest.mark.parametrize("changes", [{}, {"database.mode": "homogeneous", "etcd.enabled": True}], ids=str)

@@ -27,17 +27,17 @@ def operation(engine: FakeEngine) -> str:
 
 @pytest.fixture
 def from_before(tmp_path: Path) -> tuple[Stacks, FakeEngine]:
-    """A stack whose provider was made before it was told everything."""
+    """A stack whose provider was created with fewer inputs than today's."""
     stacks = Stacks(tmp_path)
     engine = stacks.first(3)
     del engine.shown[""][RECORD]
-    told = provider(engine)
-    options = json.loads(told.checked["sshOpts"])
+    inputs = provider(engine)
+    options = json.loads(inputs.checked["sshOpts"])
     assert options[-4:] == ["-F", "/dev/null", "-o", "GlobalKnownHostsFile=/dev/null"]
-    less = {key: value for key, value in told.checked.items() if key not in EMPTY}
+    less = {key: value for key, value in inputs.checked.items() if key not in EMPTY}
     assert not options[1].startswith("/"), "the checkout cannot be moved"
     less["sshOpts"] = json.dumps(["-i", str(tmp_path / options[1]), *options[2:-4]])
-    engine.registered[told.urn] = replace(told, inputs=less, checked=less, outputs=less)
+    engine.registered[inputs.urn] = replace(inputs, inputs=less, checked=less, outputs=less)
     return stacks, engine
 
 

@@ -1,4 +1,4 @@
-"""A change that failed and is taken back: whatever starts anew for it is waited for, as at any other one."""
+"""Reverting a failed change: services that restart for it are waited for, as in any other change."""
 
 import copy
 from typing import Any
@@ -37,17 +37,17 @@ def before(stacks: Stacks) -> FakeEngine:
     return stacks.deployed(EVERYTHING)
 
 
-def is_proof(one: Registration) -> bool:
+def is_check(one: Registration) -> bool:
     """Resources of ours that look again when a trigger changes; a check does so before the change."""
     return one.type.startswith("pulumi-python:") and "triggers" in one.plain and "Leeway" not in one.type
 
 
 def failed(before: FakeEngine, changed: FakeEngine) -> FakeEngine:
-    """What the engine remembers when everything was changed and no proof of it succeeded."""
+    """What the engine remembers when everything was changed and no readiness check succeeded."""
     state = copy.copy(changed)
     state.shown = before.shown
     state.registered = {
-        urn: before.registered[urn] if is_proof(one) or one.type == SETTLED else one
+        urn: before.registered[urn] if is_check(one) or one.type == SETTLED else one
         for urn, one in changed.registered.items()
     }
     return state
@@ -59,7 +59,7 @@ def test_every_trigger_that_a_failed_change_pulled_is_pulled_again_by_its_way_ba
     changed = stacks.deployed({**EVERYTHING, **CHANGES}, previous=before)
     back = stacks.deployed(EVERYTHING, previous=failed(before, changed))
     pulled = 0
-    for one in filter(is_proof, before.registered.values()):
+    for one in filter(is_check, before.registered.values()):
         ways = [run.registered[one.urn].plain["triggers"] for run in (before, changed, back)]
         for was, wanted, now in zip(*ways, strict=True):
             assert (was == wanted) is (was == now), one.name

@@ -99,14 +99,14 @@ def test_a_certificate_beside_a_key_stays_readable() -> None:
 def test_the_archive_is_redacted_private_and_never_overwrites(tmp_path: Path) -> None:
     file, files = (
         tmp_path / "r.tar.gz",
-        {"a.log": f"said {PASSWORD}", "b.json": {"myCnf": "x\npassword=hush\ny"}},
+        {"a.log": f"logged {PASSWORD}", "b.json": {"myCnf": "x\npassword=hush\ny"}},
     )
     write_archive(file, "report", files, Redactor([PASSWORD]))
     with pytest.raises(OperationError, match="cannot be written"):
         write_archive(file, "report", {}, Redactor([]))
     with tarfile.open(file) as archive:
         log, config = (archive.extractfile(one).read().decode() for one in archive)
-    assert (log, json.loads(config)) == (f"said {MASK}", {"myCnf": f"x\npassword={MASK}\ny"})
+    assert (log, json.loads(config)) == (f"logged {MASK}", {"myCnf": f"x\npassword={MASK}\ny"})
     assert file.stat().st_mode & 0o777 == 0o600
 
 

@@ -200,7 +200,7 @@ def run_override(shell: Shell, name: str, value: str, *, acts_now: str = "yes", 
         input=f"word={name} value={value} acts_now={acts_now}\n{script}",
         capture_output=True,
         text=True,
-        env=shell.environment() | {"member_log": str(shell.run_dir / "said")},
+        env=shell.environment() | {"member_log": str(shell.run_dir / "log")},
         timeout=120,
         check=False,
     )
@@ -221,7 +221,7 @@ def test_a_member_reads_the_override_and_none_is_left_behind(
     done = run_override(waiting, name, f"{UUID_A}:7", then=then)
     assert done.returncode == status, done.stderr
     assert (waiting.run_dir / "seen").read_text() == f"{UUID_A}:7\n"
-    assert f"the operator's word: {name}" in (waiting.run_dir / "said").read_text()
+    assert f"the operator's override: {name}" in (waiting.run_dir / "log").read_text()
     assert not (waiting.keep / "operator" / name).exists()
     assert ("withdrawn" in done.stderr) == bool(status)
 

@@ -59,7 +59,7 @@ def run(shell: Shell, script: str, *, before: str = "", **more: str) -> subproce
         input=before + (SCRIPTS / script).read_text().replace(patience, patience + FAST),
         capture_output=True,
         text=True,
-        env=shell.environment() | {"member_log": str(shell.run_dir / "said")} | more,
+        env=shell.environment() | {"member_log": str(shell.run_dir / "log")} | more,
         timeout=120,
         check=False,
     )
@@ -76,7 +76,7 @@ def test_the_lineage_is_extended_and_the_password_is_in_no_argument(
 ) -> None:
     done = run(lonely, "promote.sh", **release)
     assert done.returncode == 0, done.stderr
-    assert f"promoted by the operator at {UUID_A}:41" in (lonely.run_dir / "said").read_text()
+    assert f"promoted by the operator at {UUID_A}:41" in (lonely.run_dir / "log").read_text()
     first, second = lineage(lonely).splitlines()
     assert first.startswith("7/aa,41/")
     assert second == "7/aa"

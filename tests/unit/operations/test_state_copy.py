@@ -29,10 +29,10 @@ S3 = "s3://bucket/state"
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "ciphertext": "v1:x"}
 
 
-def state(backend: str, day: int, *, born: int = 1, written: int = 0, servers: bool = True) -> LocalState:
+def state(backend: str, day: int, *, created: int = 1, written: int = 0, servers: bool = True) -> LocalState:
     """Of a stack that was last changed on that day."""
     outputs = {"name": "db-1", "record": {"login": {"address": "db-1"}}}
-    root = {"urn": "stack", "type": "pulumi:pulumi:Stack", "created": f"2026-01-{born:02}T00:00:00Z"}
+    root = {"urn": "stack", "type": "pulumi:pulumi:Stack", "created": f"2026-01-{created:02}T00:00:00Z"}
     server = {"urn": "db-1", "type": EXISTING, "modified": f"2026-02-{day:02}T00:00:00Z", "outputs": outputs}
     manifest = {"time": f"2026-02-{written or day:02}T01:00:00.123456789+01:00"}
     deployment = {"manifest": manifest, "resources": [root, *[server] * servers]}
@@ -93,8 +93,8 @@ def test_an_organization_is_no_part_of_the_stack_files_name() -> None:
 
 
 def test_a_recreated_stack_outdates_the_states_of_its_predecessor_only(alice: str, bob: str) -> None:
-    assert state(alice, 9).is_outdated_by(stored(state(bob, 2, born=2)))
-    assert not state(alice, 1, born=2).is_outdated_by(stored(state(bob, 9)))
+    assert state(alice, 9).is_outdated_by(stored(state(bob, 2, created=2)))
+    assert not state(alice, 1, created=2).is_outdated_by(stored(state(bob, 9)))
 
 
 def test_an_interrupted_run_outdates_other_states(alice: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -119,8 +119,8 @@ def test_a_version_of_a_later_release_is_refused_and_a_damaged_one_ignored(alice
     [
         ({"day": 1}, False, "rebuilt"),
         ({"day": 8}, False, "rebuilt"),  # its latest resource was deleted since
-        ({"day": 9, "born": 1}, False, "rebuilt"),
-        ({"day": 9, "born": 5, "servers": False}, False, "rebuilt"),
+        ({"day": 9, "created": 1}, False, "rebuilt"),
+        ({"day": 9, "created": 5, "servers": False}, False, "rebuilt"),
         ({"day": 5}, False, "up to date"),
         ({"day": 6}, True, "is newer than this copy"),
         ({"day": 3}, False, "has changes that this copy lacks"),
@@ -128,8 +128,8 @@ def test_a_version_of_a_later_release_is_refused_and_a_damaged_one_ignored(alice
     ],
 )
 def test_recovery_overwrites_only_an_older_state(alice, bob, monkeypatch, capsys, own, descends, outcome):
-    copied, local = state(bob, 5, born=2), state(alice, **{"born": 2} | own)
-    version = stored(copied, stored(state(bob, 8, born=2), stored(state(bob, 1, born=2))))
+    copied, local = state(bob, 5, created=2), state(alice, **{"created": 2} | own)
+    version = stored(copied, stored(state(bob, 8, created=2), stored(state(bob, 1, created=2))))
     if descends:
         local.remember(version.fingerprint)
     monkeypatch.setattr(recover, "local_state", lambda _stack: local)

@@ -99,13 +99,13 @@ def test_mmdebstrap_is_given_debians_keyring_if_it_is_installed(
     keys, program = tmp_path / "debian.gpg", tmp_path / "mmdebstrap"
     if is_installed:
         keys.touch()
-    program.write_text(f'#!/bin/sh\nfor last; do :; done\ncp "$last" {tmp_path}/told\n')
+    program.write_text(f'#!/bin/sh\nfor last; do :; done\ncp "$last" {tmp_path}/given\n')
     program.chmod(0o755)
     monkeypatch.setattr(base_system, "KEYS", keys)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     bases(FakeDocker(program="false"), layout).ensure(TRIXIE)
     option = f"[signed-by={keys}] " if is_installed else ""
-    assert (tmp_path / "told").read_text() == f"deb {option}{CONFIG.sources[0].uri} trixie main\n"
+    assert (tmp_path / "given").read_text() == f"deb {option}{CONFIG.sources[0].uri} trixie main\n"
 
 
 def test_a_mirror_that_apt_reaches_directly_is_reached_so(

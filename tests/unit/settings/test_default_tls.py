@@ -6,7 +6,7 @@ import pytest
 
 from settings import default_tls
 from settings.default_tls import NEW, MemberTls
-from tests.unit.components.stacks import BIRTH, GUARD, SERVICE
+from tests.unit.components.stacks import BOOTSTRAP, GUARD, SERVICE
 from tests.unit.settings.config import problems_of, sound, spoil
 
 NONE = MemberTls()
@@ -130,8 +130,8 @@ AGENT = resource(SERVICE, labels=[], taskSpec={"containerSpec": {"env": {"GALERA
         ([member(GALERA_TLS_CLIENTS="optional")], CLIENTS),
         ([member(), member(GALERA_TLS_CLIENTS="optional", GALERA_TLS_MEMBERS="optional")], HALF_WAY),
         ([WITH, {**member(), "delete": True}], NEW),
-        ([resource(BIRTH), resource(GUARD, tls="required")], NEW),
-        ([resource(BIRTH), resource(GUARD, tls=None)], NONE),
+        ([resource(BOOTSTRAP), resource(GUARD, tls="required")], NEW),
+        ([resource(BOOTSTRAP), resource(GUARD, tls=None)], NONE),
     ],
     ids=[
         *("empty", "no member yet", "all", "all and demanded", "none", "clients", "half way"),

@@ -43,8 +43,8 @@ def test_what_is_overdue_fails(rows: list[AgentNow], trouble: str) -> None:
 
 def test_a_reason_may_have_tabs_in_it() -> None:
     """A crashed program prints a stack trace, whose lines begin with a tab."""
-    (log,) = read_health("log\t5\tlate\tthe store said: main.main() \tmain.go:12\n")
-    assert log.trouble == "the store said: main.main() \tmain.go:12"
+    (log,) = read_health("log\t5\tlate\tthe store answered: main.main() \tmain.go:12\n")
+    assert log.trouble == "the store answered: main.main() \tmain.go:12"
 
 
 def test_a_server_whose_clock_is_ahead_has_nothing_from_tomorrow() -> None:

@@ -94,8 +94,8 @@ class Commands:
             "paxos_principal": f"{cluster.principal:X}",
             "migrate_allowed": _flag(self._is_allowed()),
             "migrate_partitions_remaining": coming + going,
-            "stand_in_partitions_held": cluster.own.held.bit_count(),
-            "stand_in_partitions_lost": cluster.lost,
+            "fake_partitions_held": cluster.own.held.bit_count(),
+            "fake_partitions_lost": cluster.lost,
         }
         return ";".join(f"{key}={value}" for key, value in facts.items())
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-#: The keys of each context that may stand in a file. Most of them change nothing here.
+#: The keys of each context that a file may have. Most of them change nothing here.
 KNOWN = {
     "": {"service", "logging", "network", "namespace"},
     "service": {"cluster-name", "node-id", "proto-fd-max", "feature-key-file", "work-directory"},

@@ -33,8 +33,8 @@ def test_nothing_is_declared_while_it_is_off(stacks: Stacks) -> None:
 def test_each_node_waits_until_the_one_before_has_joined(stacks: Stacks) -> None:
     engine = stacks.deployed(ON | {"aerospike.replicas": 3})
     for number in (1, 2, 3):
-        proof = engine[JOINED, f"aerospike-{number}-joined"]
-        assert service(engine, f"aerospike-{number}").urn in engine.before(proof)
+        check = engine[JOINED, f"aerospike-{number}-joined"]
+        assert service(engine, f"aerospike-{number}").urn in engine.before(check)
         if number > 1:
             before = engine.before(service(engine, f"aerospike-{number}"))
             assert engine[JOINED, f"aerospike-{number - 1}-joined"].urn in before
@@ -126,7 +126,7 @@ def test_shrinking_updates_the_cluster_before_services_are_deleted(stacks: Stack
     assert opened(after.outputs)["aerospike"]["size"] == 2
 
 
-def test_another_image_touches_every_node_and_its_proof(stacks: Stacks) -> None:
+def test_another_image_touches_every_node_and_its_readiness_check(stacks: Stacks) -> None:
     before = stacks.deployed(ON)
     after = stacks.deployed(ON | {"aerospike.image": "aerospike/aerospike-server:8.1.2.4"}, previous=before)
     changed = touched(after)
@@ -138,10 +138,10 @@ def test_another_image_touches_every_node_and_its_proof(stacks: Stacks) -> None:
 
 def test_the_agent_is_waited_for_beside_the_nodes(stacks: Stacks) -> None:
     engine = stacks.deployed(ON)
-    proof = engine[RUNNING, "aerospike-discovery-running"]
-    assert proof.plain["service"] == "aerospike-discovery"
-    assert service(engine, "aerospike-discovery").urn in engine.before(proof)
-    assert proof.urn not in engine.before(engine[STABLE, "aerospike-stable"])
+    check = engine[RUNNING, "aerospike-discovery-running"]
+    assert check.plain["service"] == "aerospike-discovery"
+    assert service(engine, "aerospike-discovery").urn in engine.before(check)
+    assert check.urn not in engine.before(engine[STABLE, "aerospike-stable"])
 
 
 def test_another_image_of_the_agent_is_waited_for(stacks: Stacks) -> None:
@@ -203,7 +203,7 @@ def test_the_first_two_nodes_are_everybody_s_seeds_but_their_own(
     assert f"node-id A{number:02X}" in text
 
 
-def test_the_guard_is_told_of_nodes_and_copies(stacks: Stacks) -> None:
+def test_the_guard_gets_nodes_and_copies(stacks: Stacks) -> None:
     engine = stacks.deployed(ON | {"aerospike.replicas": 3})
     (guard,) = engine.of_type("pulumi-python:dynamic/topology:TopologyGuard")
     assert guard.plain["copies"] == {"aerospike": {"servers": ["db-1", "db-2", "db-3"], "copies": 2}}

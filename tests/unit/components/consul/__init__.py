@@ -1,1 +1,1 @@
-"""Consul: its agents and what they are told."""
+"""Consul: its agents and their configuration."""

@@ -1,4 +1,4 @@
-"""What an agent is told, and what is never in it."""
+"""An agent's configuration, and what it never contains."""
 
 import base64
 import json
@@ -31,18 +31,18 @@ def config(*, is_server: bool = True, member: DatabaseMember | None = MEMBER) ->
 
 
 def test_nothing_listens_anywhere_but_on_the_private_and_the_loopback_address() -> None:
-    told = config()
-    assert told["bind_addr"] == told["advertise_addr"] == "10.141.0.11"
-    assert told["client_addr"] == "127.0.0.1"
-    assert told["addresses"] == {"dns": "10.141.0.11", "https": "10.141.0.11"}
-    assert {name: port for name, port in dict(told["ports"]).items() if port == -1} == {  # type: ignore[call-overload]
+    agent = config()
+    assert agent["bind_addr"] == agent["advertise_addr"] == "10.141.0.11"
+    assert agent["client_addr"] == "127.0.0.1"
+    assert agent["addresses"] == {"dns": "10.141.0.11", "https": "10.141.0.11"}
+    assert {name: port for name, port in dict(agent["ports"]).items() if port == -1} == {  # type: ignore[call-overload]
         "grpc": -1,
         "grpc_tls": -1,
         "serf_wan": -1,
     }
 
 
-def test_only_a_server_is_told_how_many_elect_the_first_leader() -> None:
+def test_only_a_server_gets_the_expected_number_of_voters() -> None:
     assert config()["bootstrap_expect"] == 3
     assert "bootstrap_expect" not in config(is_server=False)
 

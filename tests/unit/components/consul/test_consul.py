@@ -40,7 +40,7 @@ class OtherVolumes(World):
 
     def made(self, type_: str, name: str, inputs: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
         id_, found = super().made(type_, name, inputs)
-        return (f"{id_}-anew" if type_ == VOLUME else id_), found
+        return (f"{id_}-recreated" if type_ == VOLUME else id_), found
 
 
 def without(engine: FakeEngine, what: str) -> FakeEngine:
@@ -80,23 +80,23 @@ def test_switched_on_it_changes_of_the_rest_only_what_tells_the_health(
         assert ports == [3306, 9200]
 
 
-def test_each_server_is_touched_only_after_the_proof_of_the_one_before(stacks: Stacks) -> None:
+def test_each_server_is_touched_only_after_the_previous_one_is_ready(stacks: Stacks) -> None:
     engine = stacks.deployed({**ON, "servers.count": 5, "consul.servers": 5})
     services = numbered(engine, SERVICE, "consul-#")
-    proofs = numbered(engine, WORKING_AGENT, "consul-#-working")
-    assert len(services) == len(proofs) == 5
+    checks = numbered(engine, WORKING_AGENT, "consul-#-working")
+    assert len(services) == len(checks) == 5
     for index, service in enumerate(services):
-        assert {proof.urn for proof in proofs[:index]} <= engine.before(service)
-        assert service.urn in engine.before(proofs[index])
+        assert {check.urn for check in checks[:index]} <= engine.before(service)
+        assert service.urn in engine.before(checks[index])
 
 
 def test_each_that_votes_is_looked_at_before_its_service_changes(five: FakeEngine) -> None:
     checks = numbered(five, RESTART_CHECK, "consul-#-leeway")
     assert len(checks) == 3
     for number, check in enumerate(checks, start=1):
-        proof = five[WORKING_AGENT, f"consul-{number}-working"]
+        readiness = five[WORKING_AGENT, f"consul-{number}-working"]
         assert check.urn in five.before(five[SERVICE, f"consul-{number}"])
-        assert set(check.plain["triggers"]) <= set(proof.plain["triggers"])
+        assert set(check.plain["triggers"]) <= set(readiness.plain["triggers"])
         assert check.plain["servers"] == ["db-1", "db-2", "db-3"]
         previous = {five[WORKING_AGENT, f"consul-{before}-working"].urn for before in range(1, number)}
         assert previous <= five.before(check)
@@ -111,8 +111,8 @@ def test_clients_wait_for_the_acl_system_and_not_for_each_other(five: FakeEngine
 
 
 def test_the_acl_system_is_set_up_when_the_first_three_servers_are_there(five: FakeEngine) -> None:
-    proofs = {five[WORKING_AGENT, f"consul-{number}-working"].urn for number in (1, 2, 3)}
-    assert proofs <= five.before(five[ACL, "consul-acl"])
+    checks = {five[WORKING_AGENT, f"consul-{number}-working"].urn for number in (1, 2, 3)}
+    assert checks <= five.before(five[ACL, "consul-acl"])
 
 
 def test_an_agent_leaves_before_its_service_and_its_volume_goes_after_it(three: FakeEngine) -> None:
@@ -166,7 +166,7 @@ def test_a_server_that_becomes_a_client_leaves_before_its_service_is_changed(sta
     assert after.operations[f"{SERVICE} consul-1"] == "same"
 
 
-def test_a_lost_volume_is_made_anew_and_all_that_rely_on_it_look_again(
+def test_a_lost_volume_is_made_again_and_all_that_rely_on_it_look_again(
     stacks: Stacks, three: FakeEngine
 ) -> None:
     """After a refresh that found no peers in the volume of db-2."""
@@ -180,7 +180,7 @@ def test_a_lost_volume_is_made_anew_and_all_that_rely_on_it_look_again(
     }
 
 
-def test_an_acl_system_that_was_lost_is_set_up_anew(stacks: Stacks, three: FakeEngine) -> None:
+def test_an_acl_system_that_was_lost_is_set_up_again(stacks: Stacks, three: FakeEngine) -> None:
     after = stacks.deployed(ON, previous=without(three, f"{ACL} consul-acl"))
     assert touched(after) == {f"{ACL} consul-acl": "create"}
 
@@ -189,7 +189,7 @@ def test_nothing_changes_the_second_time(stacks: Stacks, three: FakeEngine) -> N
     assert touched(stacks.deployed(ON, previous=three, preview=True)) == {}
 
 
-def test_outputs_name_the_doors_and_hide_the_token(three: FakeEngine) -> None:
+def test_outputs_name_the_ports_and_hide_the_token(three: FakeEngine) -> None:
     shown = three.outputs["consul"]
     assert shown["servers"] == ["db-1", "db-2", "db-3"]
     assert shown["leader"] == "db-1"
@@ -198,7 +198,7 @@ def test_outputs_name_the_doors_and_hide_the_token(three: FakeEngine) -> None:
     assert type(three.outputs["consulToken"]).__name__ == "Secret"
 
 
-def test_no_secret_of_it_travels_in_clear(three: FakeEngine) -> None:
+def test_no_secret_of_it_travels_in_plain_text(three: FakeEngine) -> None:
     token = three.outputs["consulToken"].value
     for one in three.registered.values():
         open_parts = json.dumps(dict(one.inputs), default=lambda _: "hidden")

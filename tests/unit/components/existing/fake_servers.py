@@ -81,8 +81,8 @@ class FakeServers(dict[str, FakeServer]):
         } | server.facts
         lines = [
             f"{key} {one}"
-            for key, told in facts.items()
-            for one in (told if isinstance(told, list) else [told])
+            for key, values in facts.items()
+            for one in (values if isinstance(values, list) else [values])
         ]
         jump = (
             Login(address=entry.jump.host, user=entry.jump.user, host_key="ssh-ed25519 JUMP")
@@ -97,11 +97,11 @@ class FakeServers(dict[str, FakeServer]):
             host_key=f"ssh-ed25519 AAAA{number}",
             jump=jump,
         )
-        told = {"arrival": entry.host} | server.contact
+        values = {"arrival": entry.host} | server.contact
         return Contact(
             name=entry.name,
             login=login,
             session=cast("Session", server),
             facts=Facts.parse("\n".join(lines)),
-            **told,
+            **values,
         )

@@ -235,9 +235,9 @@ def test_a_key_that_only_paramiko_takes_is_a_problem(home: Path, mode: int, fixe
 
 
 def test_an_image_that_forbids_root_names_its_user() -> None:
-    said = 'Please login as the user "ubuntu" rather than the user "root".\n'
+    output = 'Please login as the user "ubuntu" rather than the user "root".\n'
     session = mock.Mock(spec=Session)
     session.without_sudo.return_value = session
-    session.run.return_value = Completed(exit_status=142, stdout=said, stderr="")
+    session.run.return_value = Completed(exit_status=142, stdout=output, stderr="")
     with pytest.raises(ContactError, match=r"root@db is not allowed to log in\. Fix: set user: ubuntu\.$"):
         examine("db-1", Login(address="db"), session, "")

@@ -4,7 +4,7 @@ from typing import Any
 
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.stacks import (
-    BIRTH,
+    BOOTSTRAP,
     COMMAND,
     CONFIG,
     GUARD,
@@ -31,13 +31,13 @@ def environment(engine: FakeEngine, service: str) -> dict[str, str]:
 class TestOneService:
     """The spec, which nothing tells how many members there are."""
 
-    def test_one_service_with_a_seat_and_a_proof_for_each_member(self, stacks: Stacks) -> None:
+    def test_one_service_with_a_seat_and_a_check_for_each_member(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
         names = [one.name for one in engine.of_type(SERVICE) if one.name.startswith("galera")]
         assert names == ["galera"]
         assert [one.name for one in engine.of_type(SEAT)] == [f"galera-db-{n}-seat" for n in (1, 2, 3)]
-        proofs = [one.name for one in engine.of_type(SYNCED) if one.name.endswith("-synced")]
-        assert proofs == [f"galera-db-{number}-synced" for number in (1, 2, 3)]
+        checks = [one.name for one in engine.of_type(SYNCED) if one.name.endswith("-synced")]
+        assert checks == [f"galera-db-{number}-synced" for number in (1, 2, 3)]
 
     def test_members_are_named_by_the_swarm(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
@@ -76,7 +76,8 @@ class TestOneService:
         assert not engine.of_type(ETCD)
 
     def test_alone_it_grows_when_etcd_is_turned_on(self, stacks: Stacks) -> None:
-        """Its service is told of etcd, once that is there; its birth, seat and volume stay what they were."""
+        """Its service is configured for etcd once that exists; its bootstrap, seat and volume stay the
+        same."""
         alone = {"database.mode": "homogeneous", "database.members": 1}
         before = stacks.deployed(alone)
         grown = stacks.deployed({**EQUAL, "database.members": 3}, previous=before)
@@ -86,7 +87,7 @@ class TestOneService:
         assert {name: how for name, how in what.items() if SEAT in name} == {
             f"{SEAT} galera-db-{number}-seat": "create" for number in (2, 3)
         }
-        assert f"{BIRTH} galera-birth" not in what
+        assert f"{BOOTSTRAP} galera-birth" not in what
         then, now = (one[SERVICE, "galera"].plain["taskSpec"]["containerSpec"] for one in (before, grown))
         assert then["mounts"] == now["mounts"]
 
@@ -94,7 +95,7 @@ class TestOneService:
         engine = stacks.deployed({**EQUAL, "database.storage": "ephemeral"})
         mounts = engine[SERVICE, "galera"].plain["taskSpec"]["containerSpec"]["mounts"]
         assert [one["source"] for one in mounts] == ["galera-tls"], "no data"
-        members = engine[BIRTH, "galera-birth"].plain["ssh_of_members"]
+        members = engine[BOOTSTRAP, "galera-birth"].plain["ssh_of_members"]
         assert [(one["volume"], one["service"]) for one in members] == [("", "galera")] * 3
 
 
@@ -113,18 +114,18 @@ class TestOrder:
         rest = engine.before(engine[COMMAND, "db-3-settings"])
         assert engine[SYNCED, "galera-db-2-synced"].urn in rest
 
-    def test_a_seat_waits_for_the_proofs_of_earlier_waves_and_the_seat_before(self, stacks: Stacks) -> None:
+    def test_a_seat_waits_for_earlier_batches_and_the_previous_seat(self, stacks: Stacks) -> None:
         engine = stacks.deployed({**EQUAL, "servers.count": 5})
         seats = [engine[SEAT, f"galera-db-{number}-seat"] for number in range(1, 6)]
-        proofs = [engine[SYNCED, f"galera-db-{number}-synced"].urn for number in range(1, 6)]
+        checks = [engine[SYNCED, f"galera-db-{number}-synced"].urn for number in range(1, 6)]
         for number, earlier in ((1, 1), (2, 2), (3, 2), (4, 4)):
             before = engine.before(seats[number])
             assert seats[number - 1].urn in before
-            assert [urn for urn in proofs if urn in before] == proofs[:earlier]
+            assert [urn for urn in checks if urn in before] == checks[:earlier]
 
-    def test_birth_follows_the_first_seat_alone(self, stacks: Stacks) -> None:
+    def test_the_bootstrap_follows_the_first_seat_alone(self, stacks: Stacks) -> None:
         engine = stacks.deployed(EQUAL)
-        before = engine.before(engine[BIRTH, "galera-birth"])
+        before = engine.before(engine[BOOTSTRAP, "galera-birth"])
         assert [one.name for one in engine.of_type(SEAT) if one.urn in before] == ["galera-db-1-seat"]
 
     def test_engines_change_one_after_another_each_seen_steady(self, stacks: Stacks) -> None:

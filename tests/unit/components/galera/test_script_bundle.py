@@ -28,10 +28,10 @@ def unpack(scripts: dict[str, str], into: Path, *arguments: str) -> list[str]:
     with subprocess.Popen(
         ["bash", str(program), *arguments], stdout=subprocess.PIPE, text=True, cwd=into.parent
     ) as process:
-        said = (process.communicate()[0]).splitlines()
+        output = (process.communicate()[0]).splitlines()
         assert process.returncode == 0
-        assert said.pop(0) == str(process.pid), "the script takes the process over, and with it its signals"
-    return said
+        assert output.pop(0) == str(process.pid), "the script takes the process over, and with it its signals"
+    return output
 
 
 @given(st.dictionaries(NAMES, TEXTS, max_size=4))
@@ -39,8 +39,8 @@ def test_every_script_arrives_as_it_was(scripts: dict[str, str]) -> None:
     scripts["start"] = START
     with TemporaryDirectory() as directory:
         into = Path(directory) / "a place"
-        said = unpack(scripts, into, "one", "two words")
-        assert said == ["one", "two words", str(into), directory]
+        output = unpack(scripts, into, "one", "two words")
+        assert output == ["one", "two words", str(into), directory]
         assert {path.name: path.read_bytes() for path in into.iterdir()} == {
             name: text.encode() for name, text in scripts.items()
         }

@@ -32,7 +32,7 @@ def test_a_stack_without_it_has_nothing_of_it(stacks: Stacks) -> None:
 
 @pytest.mark.parametrize("mode", [{}, HOMOGENEOUS], ids=["ordered", "homogeneous"])
 def test_each_member_finds_the_file_on_its_server(stacks: Stacks, mode: dict[str, Any]) -> None:
-    engine = stacks.deployed({**TLS, **mode})  # said, since homogeneous members have none by themselves
+    engine = stacks.deployed({**TLS, **mode})  # explicit, since homogeneous members have none by default
     (files, *others) = engine.of_type(FILES)
     assert len(others) == 2
     for service in ["galera"] if mode else ["galera-1", "galera-2", "galera-3"]:
@@ -168,8 +168,8 @@ def test_the_stacks_own_clients_verify_where_no_next_step_can_shut_them_out(
     engine = stacks.deployed({**SITE, "backup.enabled": True, "monitoring.enabled": True, **chosen})
     authority = engine.outputs["database"]["authority"] if verified else ""
     assert {one.plain["files"][VERIFIED_BY] for one in engine.of_type(FILES)} == {authority}
-    proofs = engine.of_type("pulumi-python:dynamic/load-balancer:ServingBalancer")
-    assert {one.plain.get("authority") or "" for one in proofs} == {authority}
+    checks = engine.of_type("pulumi-python:dynamic/load-balancer:ServingBalancer")
+    assert {one.plain.get("authority") or "" for one in checks} == {authority}
     of_agent = {one["fileName"] for one in container(engine, "backup-1")["secrets"]}
     assert ("/run/secrets/backup_authority" in of_agent) is verified
     assert ("ssl-ca" in text(engine, SECRET, "monitoring-members-access")) is verified

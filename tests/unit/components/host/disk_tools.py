@@ -17,7 +17,7 @@ read -r killed <"$room/killed"
 [ "$program" != "$killed" ] || trap 'kill -KILL "$PPID"' EXIT
 """
 
-# Refuse what holds anything, as the real ones do, unless they are told to go on.
+# Refuse what holds anything, as the real ones do, unless they are forced.
 _MKFS = """
 case " $* " in *" FORCE "*) ;; *) [ ! -s "$tags" ] || exit 1 ;; esac
 [ "${last##*/}" != docker ] || [ -e "$room/active" ] || exit 1
@@ -177,8 +177,8 @@ class FakeServer:
     def grown_by(self) -> list[str]:
         """The calls that made something larger; DEV is the devices' directory, MOUNT_POINT the disk's."""
         growers = ("pvresize", "lvextend", "btrfs filesystem resize", "resize2fs", "xfs_growfs MOUNT_POINT")
-        told = [call.replace(str(self.data_root), "MOUNT_POINT") for call in self.asked]
-        return [call for call in told if call.startswith(growers)]
+        calls = [call.replace(str(self.data_root), "MOUNT_POINT") for call in self.asked]
+        return [call for call in calls if call.startswith(growers)]
 
     @property
     def data_root(self) -> Path:

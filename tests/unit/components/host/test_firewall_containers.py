@@ -7,7 +7,7 @@ from typing import NamedTuple
 import pytest
 
 from components.host import FirewallPlan, HostFacts
-from tests.namespaces import Door
+from tests.namespaces import Target
 from tests.unit.components.host.fake_host import PRIVATE, PUBLIC, FakeHost, can_make_namespaces
 from tests.unit.components.host.samples import FACTS, PRIVATE_FACTS
 
@@ -84,7 +84,7 @@ CASES = {
 CONTAINERS = {(address, port) for address in (MEMBER, SITE, LONE) for port in INSIDE}
 
 
-def seen(host: FakeHost) -> dict[str, set[Door]]:
+def seen(host: FakeHost) -> dict[str, set[Target]]:
     """Everything that answers each neighbour."""
     neighbours = {
         "internet": ("internet", PUBLIC, ""),
@@ -93,7 +93,7 @@ def seen(host: FakeHost) -> dict[str, set[Door]]:
         "vpn": ("vpn", VPN, ""),
     }
 
-    def look(neighbour: str) -> set[Door]:
+    def look(neighbour: str) -> set[Target]:
         where, server, source = neighbours[neighbour]
         return host.reached(where, [*CONTAINERS, *((server, port) for port in PUBLISHED)], source)
 
@@ -148,15 +148,15 @@ def test_a_connection_past_the_published_port_ends_when_the_rules_come(host: Fak
         address: host.start("office", HOLD, address, port)
         for address, port in ((MEMBER, 4567), (PRIVATE, 3307))
     }
-    said = {}
+    answers = {}
     for plan in (FirewallPlan(enabled=False), FirewallPlan()):
         host.apply(plan)
         for address, line in held.items():
             assert line.stdin
             assert line.stdout
             print("x", file=line.stdin, flush=True)
-            said[address, plan.enabled] = line.stdout.readline().strip()
-    assert said == {
+            answers[address, plan.enabled] = line.stdout.readline().strip()
+    assert answers == {
         (MEMBER, False): "arrived",
         (PRIVATE, False): "arrived",
         (MEMBER, True): "lost",

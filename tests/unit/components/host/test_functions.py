@@ -195,7 +195,7 @@ def test_an_image_that_cannot_be_pulled_is_named_and_the_others_are_there(tmp_pa
 
 
 @pytest.mark.parametrize(
-    ("said", "advice"),
+    ("output", "advice"),
     [
         ("toomanyrequests: You have reached your pull rate limit", "pull limit is reached"),
         ("pull access denied for shop/db", "needs a valid account in host.registryAuth"),
@@ -203,8 +203,8 @@ def test_an_image_that_cannot_be_pulled_is_named_and_the_others_are_there(tmp_pa
         ("dial tcp: i/o timeout", "the server's internet access"),
     ],
 )
-def test_a_failed_pull_gets_the_advice_that_fits(said: str, advice: str, tmp_path: Path) -> None:
-    assert advice in fetch(tmp_path, f"echo '{said}'; exit 1", ("shop/db:1",))[2].splitlines()[-1]
+def test_a_failed_pull_gets_the_advice_that_fits(output: str, advice: str, tmp_path: Path) -> None:
+    assert advice in fetch(tmp_path, f"echo '{output}'; exit 1", ("shop/db:1",))[2].splitlines()[-1]
 
 
 def test_an_account_reaches_only_its_own_registry_and_is_gone_after_the_pull(tmp_path: Path) -> None:

@@ -55,5 +55,5 @@ def test_nothing_is_made_where_there_is_nothing_to_keep(given: dict[str, str], t
 
 
 def test_a_copy_that_fails_stops_the_run(tmp_path: Path) -> None:
-    said = keep(tmp_path, old="broken")
-    assert "cannot copy /opt/known of node-1 to the volume kept" in said
+    output = keep(tmp_path, old="broken")
+    assert "cannot copy /opt/known of node-1 to the volume kept" in output

@@ -7,7 +7,7 @@ from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, SYNCED, Stacks, numbered
 
-PROOF = "pulumi-python:dynamic/load-balancer:ServingBalancer"
+READINESS_CHECK = "pulumi-python:dynamic/load-balancer:ServingBalancer"
 ON = {"loadBalancer": {"enabled": True}}
 
 
@@ -25,11 +25,11 @@ def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
 def test_one_is_pinned_to_each_server_behind_all_members(on: FakeEngine) -> None:
     services = numbered(on, SERVICE, "load-balancer-#")
     assert len(services) == 3
-    proofs = {one.urn for one in on.of_type(SYNCED)}
+    checks = {one.urn for one in on.of_type(SYNCED)}
     for number, service in enumerate(services, 1):
         placement = service.plain["taskSpec"]["placement"]["constraints"]
         assert placement == [f"node.labels.galera-swarm.server==db-{number}"]
-        assert proofs <= on.before(service)
+        assert checks <= on.before(service)
         ports = service.plain["endpointSpec"]["ports"]
         assert [(port["targetPort"], port["publishedPort"], port["publishMode"]) for port in ports] == [
             (6446, 6446, "host"),
@@ -39,14 +39,14 @@ def test_one_is_pinned_to_each_server_behind_all_members(on: FakeEngine) -> None
 
 
 def test_a_change_walks_from_server_to_server(on: FakeEngine) -> None:
-    services, proofs = (
+    services, checks = (
         numbered(on, SERVICE, "load-balancer-#"),
-        numbered(on, PROOF, "load-balancer-#-serving"),
+        numbered(on, READINESS_CHECK, "load-balancer-#-serving"),
     )
     for index in (1, 2):
-        assert proofs[index - 1].urn in on.before(services[index])
-    for service, proof in zip(services, proofs, strict=True):
-        assert service.urn in proof.property_dependencies["triggers"]
+        assert checks[index - 1].urn in on.before(services[index])
+    for service, check in zip(services, checks, strict=True):
+        assert service.urn in check.property_dependencies["triggers"]
 
 
 def test_members_are_the_same_with_and_without_it(stacks: Stacks, on: FakeEngine) -> None:
@@ -83,7 +83,7 @@ def test_a_server_without_a_member_has_one_too(stacks: Stacks) -> None:
     assert {engine[NODE, "swarm-db-4"].urn, engine[GUEST, "db-4"].urn} <= engine.before(fourth)
 
 
-def test_outputs_name_every_door_and_hide_the_password(on: FakeEngine) -> None:
+def test_outputs_name_every_port_and_hide_the_password(on: FakeEngine) -> None:
     balancer = on.outputs["loadBalancer"]
     assert balancer["writer"] == [
         {"server": f"db-{number}", "host": f"10.141.0.{9 + number}", "port": 6446} for number in (1, 2, 3)
@@ -95,7 +95,7 @@ def test_outputs_name_every_door_and_hide_the_password(on: FakeEngine) -> None:
 @pytest.mark.parametrize(
     ("public", "ports"), [([], ()), (["reader"], (6447,)), (["stats", "writer"], (6446, 8404))]
 )
-def test_only_the_doors_that_were_asked_for_are_open_to_the_world(
+def test_only_the_ports_that_were_asked_for_are_open_to_the_world(
     stacks: Stacks, public: list[str], ports: tuple[int, ...]
 ) -> None:
     settings = stacks.settings({"loadBalancer": {"enabled": True, "public": public}})
@@ -114,11 +114,11 @@ def test_the_configuration_has_more_places_than_members() -> None:
 def test_the_statistics_page_is_shut_by_the_password() -> None:
     page = statistics_page("hush")
     assert "user admin insecure-password hush\n" in page
-    door = page.index("http-request auth realm galera-swarm unless { http_auth(statistics) }")
-    assert door < page.index("use-service") < page.index("stats enable")
+    auth_rule = page.index("http-request auth realm galera-swarm unless { http_auth(statistics) }")
+    assert auth_rule < page.index("use-service") < page.index("stats enable")
 
 
-def test_only_a_balancer_that_has_the_exporter_is_told_of_it() -> None:
+def test_the_exporter_is_configured_only_for_a_balancer_that_has_it() -> None:
     """Others would not start."""
     asked = statistics_page("hush", metrics=True).splitlines()
     place = asked.index(".if feature(PROMEX)")

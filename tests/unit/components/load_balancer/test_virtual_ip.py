@@ -20,7 +20,7 @@ HOLDER = replace(BACKUP, holds=True)
 
 
 @pytest.mark.parametrize(
-    ("changes", "said"),
+    ("changes", "expected"),
     [
         ({"loadBalancer.virtualIp": "10.0.0.100/24"}, "without a prefix length"),
         ({"loadBalancer.virtualIp": "fd00::1"}, "one IPv4 address"),
@@ -30,11 +30,13 @@ HOLDER = replace(BACKUP, holds=True)
         ({"servers.overrides": {"db-3": {"datacenter": "mon01"}}}, "between datacenters"),
     ],
 )
-def test_an_address_that_cannot_work_is_refused(changes: dict[str, Any], said: str, tmp_path: Path) -> None:
+def test_an_address_that_cannot_work_is_refused(
+    changes: dict[str, Any], expected: str, tmp_path: Path
+) -> None:
     given = {"loadBalancer.enabled": True, "loadBalancer.virtualIp": ADDRESS, **changes}
     parsed = parse(spoil(given, read(ROOT / "Pulumi.dev.yaml")), "dev", tmp_path)
     assert not isinstance(parsed, Settings)
-    assert said in str(parsed)
+    assert expected in str(parsed)
 
 
 def test_it_joins_the_certificate_and_restarts_no_member(stacks: Stacks) -> None:
@@ -59,7 +61,7 @@ def test_every_server_has_its_own_priority_and_names_all_others(count: int) -> N
 
 
 @pytest.mark.parametrize(
-    ("first", "second", "said"),
+    ("first", "second", "expected"),
     [
         (View(), View(), []),
         (View(answer="open"), HOLDER, []),
@@ -69,13 +71,13 @@ def test_every_server_has_its_own_priority_and_names_all_others(count: int) -> N
         (View(holds=True, answer="open"), View(answer="open"), ["one of its own addresses"]),
     ],
 )
-def test_what_shows_before_keepalived_runs(first: View, second: View, said: list[str]) -> None:
+def test_what_shows_before_keepalived_runs(first: View, second: View, expected: list[str]) -> None:
     faults = list(unfit({"db-1": first, "db-2": second}, ADDRESS))
-    assert all(text in fault.problem for text, fault in zip(said, faults, strict=True))
+    assert all(text in fault.problem for text, fault in zip(expected, faults, strict=True))
 
 
 @pytest.mark.parametrize(
-    ("first", "second", "said"),
+    ("first", "second", "expected"),
     [
         (HOLDER, BACKUP, []),
         (HOLDER, HOLDER, ["at the same time"]),
@@ -85,6 +87,6 @@ def test_what_shows_before_keepalived_runs(first: View, second: View, said: list
         (replace(BACKUP, answer=""), replace(BACKUP, answer=""), ["no server holds"]),
     ],
 )
-def test_what_shows_afterwards(first: View, second: View, said: list[str]) -> None:
+def test_what_shows_afterwards(first: View, second: View, expected: list[str]) -> None:
     faults = list(broken({"db-1": first, "db-2": second}, ADDRESS))
-    assert all(text in fault.problem for text, fault in zip(said, faults, strict=True))
+    assert all(text in fault.problem for text, fault in zip(expected, faults, strict=True))

@@ -22,7 +22,7 @@ from tests.unit.components.stacks import (
     touched,
 )
 
-PROOF = "pulumi-python:dynamic/wordpress:InstalledSite"
+READINESS_CHECK = "pulumi-python:dynamic/wordpress:InstalledSite"
 BALANCING = "pulumi-python:dynamic/load-balancer:ServingBalancer"
 ON: dict[str, Any] = {
     "loadBalancer.enabled": True,
@@ -122,7 +122,7 @@ def test_secrets_are_files_of_the_web_server_alone(on: FakeEngine) -> None:
         assert type(one.inputs["data"]).__name__ == "Secret"
 
 
-def test_the_site_is_told_every_server_and_nothing_secret(on: FakeEngine) -> None:
+def test_the_site_gets_every_server_and_no_secret(on: FakeEngine) -> None:
     data = opened(on[CONFIG, "wordpress-site-json"].plain["data"])
     assert json.loads(base64.b64decode(data)) == {
         "addresses": [f"10.141.0.{9 + number}:8080" for number in (1, 2, 3)],
@@ -137,15 +137,15 @@ def test_the_site_is_told_every_server_and_nothing_secret(on: FakeEngine) -> Non
 
 
 def test_it_is_installed_behind_database_user_and_load_balancers(on: FakeEngine) -> None:
-    proof = on[PROOF, "wordpress-installed"]
-    before = on.before(proof)
+    check = on[READINESS_CHECK, "wordpress-installed"]
+    before = on.before(check)
     assert {one.urn for one in on.of_type(BALANCING)} <= before
     assert on[DATABASE, "wordpress-sql-wordpress"].urn in before
     assert on[USER, "wordpress-sql-wordpress-any"].urn in before
     services = {on[SERVICE, name].urn for name in ("wordpress", "wordpress-files")}
-    assert services <= proof.property_dependencies["triggers"]
-    assert proof.plain["services"] == {"wordpress-files": 1, "wordpress": 1}
-    assert type(proof.inputs["admin_password"]).__name__ == "Secret"
+    assert services <= check.property_dependencies["triggers"]
+    assert check.plain["services"] == {"wordpress-files": 1, "wordpress": 1}
+    assert type(check.inputs["admin_password"]).__name__ == "Secret"
 
 
 def test_replicas_of_a_change_roll_one_service_after_the_other(on: FakeEngine) -> None:
@@ -177,9 +177,9 @@ def test_with_s3_all_replicas_are_one_service_and_the_key_is_a_secret_file(stack
     assert "/var/www/html/wp-content/mu-plugins/uploads-on-s3.php" in {
         one["fileName"] for one in container["configs"]
     }
-    told = base64.b64decode(opened(engine[CONFIG, "wordpress-site-json"].plain["data"])).decode()
-    assert "hush-hush" not in told
-    assert json.loads(told)["s3"] == {
+    given = base64.b64decode(opened(engine[CONFIG, "wordpress-site-json"].plain["data"])).decode()
+    assert "hush-hush" not in given
+    assert json.loads(given)["s3"] == {
         "accessKey": "AKIA",
         "acl": "public-read",
         "bucket": "media",
@@ -193,7 +193,7 @@ def test_another_title_or_password_touches_nothing(stacks: Stacks, on: FakeEngin
     """They are of the first installation, which is over."""
     changes = ON | {"wordpress.title": "Other", "wordpress.adminPassword": "hush-another-one"}
     after = stacks.deployed(changes, previous=on)
-    assert {what for what in touched(after) if SERVICE in what or PROOF in what} == set()
+    assert {what for what in touched(after) if SERVICE in what or READINESS_CHECK in what} == set()
 
 
 def test_outputs(on: FakeEngine) -> None:
@@ -241,9 +241,9 @@ class TestFrontend:
 
 
 def test_the_second_service_is_changed_when_the_first_runs_again(on: FakeEngine) -> None:
-    proof = on[RUNNING, "wordpress-files-running"]
-    assert proof.urn in on.before(on[SERVICE, "wordpress"])
-    assert on[SERVICE, "wordpress-files"].urn in on.before(proof)
+    check = on[RUNNING, "wordpress-files-running"]
+    assert check.urn in on.before(on[SERVICE, "wordpress"])
+    assert on[SERVICE, "wordpress-files"].urn in on.before(check)
 
 
 def test_a_site_with_an_address_of_its_own_is_not_changed_by_growth(stacks: Stacks) -> None:

@@ -103,7 +103,7 @@ def test_noise_is_an_error_and_no_crash(noise: bytes) -> None:
 
 
 def test_an_unanswered_command_is_named_with_what_came_in_its_place() -> None:
-    with pytest.raises(InfoError, match=r"left status unanswered; it said ERROR:80:not authenticated"):
+    with pytest.raises(InfoError, match=r"left status unanswered; it answered ERROR:80:not authenticated"):
         ask(FakeStream(framed(b"ERROR:80:not authenticated\t\n")), "status")
 
 
@@ -143,12 +143,12 @@ def test_pairs_seeds_and_numbers_take_any_text(text: str) -> None:
 
 
 def test_seeds_are_found_among_the_rest_of_the_network_s_configuration() -> None:
-    said = (
+    answer = (
         "service.port=3000;heartbeat.mode=mesh;heartbeat.mesh-seed-address-port=aerospike-1:3002;"
         "heartbeat.mesh-seed-address-port=172.16.100.9:3002;heartbeat.mesh-seed-address-port=[fd00::9]:3002;"
         "heartbeat.mesh-seed-address-port=;heartbeat.interval=150"
     )
-    assert seeds(said) == [("aerospike-1", 3002), ("172.16.100.9", 3002), ("fd00::9", 3002)]
+    assert seeds(answer) == [("aerospike-1", 3002), ("172.16.100.9", 3002), ("fd00::9", 3002)]
 
 
 def test_the_module_needs_nothing_but_the_standard_library() -> None:

@@ -20,8 +20,8 @@ DIFFS: dict[str, tuple[dict[str, Any], bool | None]] = {
     "one node fewer": ({"names": ["a-1"]}, True),
     "one node more": ({"names": ["a-1", "a-2", "a-3"]}, True),
     "another port": ({"port": 3100.0}, True),
-    "something started anew": ({"triggers": ["u"]}, True),
-    "something may start anew": ({"triggers": [UNKNOWN]}, None),
+    "something restarted": ({"triggers": ["u"]}, True),
+    "something may restart": ({"triggers": [UNKNOWN]}, None),
 }
 
 

@@ -32,7 +32,7 @@ def manager(sites: FakeSites, monkeypatch: pytest.MonkeyPatch) -> FakeManager:
     task = SimpleNamespace(is_current=True, phase="running")
     monkeypatch.setattr(agent_provider, "task_view", lambda *_: task)
     for server in sites.servers.values():
-        server.__class__ = type("FakeTold", (FakeManager,), {})
+        server.__class__ = type("FakeScripted", (FakeManager,), {})
     monkeypatch.setattr(agent_provider, "any_manager", _opened(made))
     return made
 

@@ -108,8 +108,8 @@ def test_scripts_fixed_after_an_interruption_replace_the_old_ones(
     (offer / "initdb.d" / "10.sql").write_text("old")
     tried = refuses(clock, network.servers[0], "no\n")
     with pytest.raises(GaleraError):
-        bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": b"mended"}))
-    assert tried == [{"mended"}]
+        bootstrap(network, init_scripts=scripts(tmp_path, **{"10_sql": b"fixed"}))
+    assert tried == [{"fixed"}]
 
 
 def test_scripts_that_are_already_there_are_not_sent_again(

@@ -115,10 +115,10 @@ SEATED = [server(number, "galera") for number in (1, 2, 3)]
         "two of them away",
         "two services",
         "a service that ends",
-        "one gone for good",
+        "one permanently lost",
         "a seat that is about to go",
         "a server that took another's place",
-        "and the one before was named as gone for good",
+        "and the one before was named as permanently lost",
         "pinned ones",
     ],
 )
@@ -161,7 +161,7 @@ def test_members_that_are_missing_only_until_the_upgrade_reaches_them(
         ("2/3 (max 1 per node)\n", 2, True),
         ("3/3 (max 1 per node)\n1/2 (max 1 per node)\n", 5, False),
     ],
-    ids=["all run", "one starts", "one is gone for good", "one of another service starts"],
+    ids=["all run", "one starts", "one is permanently lost", "one of another service starts"],
 )
 def test_a_paused_roll_goes_on_only_while_all_members_run(
     replicas: str, members: int, is_resumed: bool

@@ -247,7 +247,7 @@ def test_an_upgrade_waits_for_agents_that_have_been_there(
         ({"absent": ["galera-3"]}, True),
         ({"is_up": True}, True),
     ],
-    ids=["server down", "no change", "not recorded", "gone for good", "member down alone"],
+    ids=["server down", "no change", "not recorded", "permanently lost", "member down alone"],
 )
 def test_no_tls_change_while_a_server_is_down(
     network: FakeNetwork, change: dict[str, Any], *, is_open: bool

@@ -48,7 +48,7 @@ ALLOWED = [
     ("newer than this table", ["12.3.3"] * 3, "13.1.1"),
     ("an upgrade that was interrupted", ["11.4.9", "10.11.14", "10.11.14 down"], "11.4.9"),
     (
-        "the mended image of an upgrade that was interrupted",
+        "the corrected image of an upgrade that was interrupted",
         ["11.4.8 down", "10.11.14", "10.11.14"],
         "11.4.9",
     ),

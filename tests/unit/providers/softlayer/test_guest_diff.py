@@ -172,7 +172,7 @@ def test_drift_has_no_effect_until_the_declaration_changes(
         (PLAIN.to_props(), UNKNOWN, False),
         ({}, True, False),
     ],
-    ids=["past the guard", "judged", "not told", "not known yet", "a new server"],
+    ids=["past the guard", "judged", "not given", "not known yet", "a new server"],
 )
 def test_a_change_that_bypasses_the_guard_is_refused(
     olds: dict[str, Any], unjudged: Any, refused: bool

@@ -56,7 +56,7 @@ def test_the_limit_that_a_refusal_names_is_kept_by_all(tmp_path: Path) -> None:
     clock = FakeSharedClock()
     one, other = (RequestBudget(clock=clock, path=tmp_path / "pace") for _ in range(2))
     assert one.refused(FIVE)
-    assert not other.refused(FIVE), "it was said"
+    assert not other.refused(FIVE), "it was reported already"
     for _ in range(10):
         other.take()
     assert len(clock.gone) == 10, "after a refusal nobody goes at once"

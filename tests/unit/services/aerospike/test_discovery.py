@@ -173,7 +173,7 @@ def test_an_unresolved_name_is_retried_with_back_off(
     state = tmp_path / "state.json"
     discovery.run(discovery.Agent("aerospike", resolve=nodes.resolve), 5.0, stop, state)
     assert waits == [10.0, 20.0, 40.0, 60.0, 60.0, 60.0]
-    assert capsys.readouterr().out.count("cannot be resolved") == 1, "said once, not each round"
+    assert capsys.readouterr().out.count("cannot be resolved") == 1, "logged once, not each round"
     assert discovery.health(state) == 0
 
 

@@ -119,7 +119,7 @@ def test_a_timestamp_that_cannot_be_true_does_not_decide(files: dict[int, list[i
             logged = [transaction(f"1-1-{number + n}", time=time) for n, time in enumerate(times, start=1)]
             selection.select(log(f"1-1-{number}", logged), LOCAL, closed)
             number += len(times)
-        said = f"{selection.last} at {selection.time}"
+        result = f"{selection.last} at {selection.time}"
     except BackupError as exc:
-        said = str(exc)
-    assert said.endswith(outcome)
+        result = str(exc)
+    assert result.endswith(outcome)

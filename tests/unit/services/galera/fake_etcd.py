@@ -11,8 +11,8 @@ from typing import Any
 
 #: Connects to the named port as socat's TCP4 address would.
 SOCAT = """
-for word; do case $word in TCP4:*) door=${word#TCP4:} door=${door%%,*} ;; esac; done
-exec 3<>"/dev/tcp/${door%:*}/${door#*:}" || exit 1
+for word; do case $word in TCP4:*) endpoint=${word#TCP4:} endpoint=${endpoint%%,*} ;; esac; done
+exec 3<>"/dev/tcp/${endpoint%:*}/${endpoint#*:}" || exit 1
 IFS= read -r -d '' asked
 printf '%s' "$asked" >&3
 exec cat <&3

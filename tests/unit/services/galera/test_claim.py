@@ -19,8 +19,8 @@ def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
     quoted = " ".join(f"'{answer}'" for answer in answers)
     return shell.run(
         f"{': >$claim_file; ' if claims else ''}"
-        'older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { printf %s "$said"; }; '
-        f"for said in {quoted}; do an_older_one_serves && echo serves || echo not; done"
+        'older=10.0.0.9; declare -A silent_since=() refusals=(); status_of() { printf %s "$fake_status"; }; '
+        f"for fake_status in {quoted}; do an_older_one_serves && echo serves || echo not; done"
     ).splitlines()
 
 

@@ -20,37 +20,37 @@ NO_DATA = [
 ]
 
 INITIAL_BOOTSTRAP = [
-    Case(name="birth by a permit", answers=(blank("g1", permit=True),), verdict="birth"),
+    Case(name="bootstrap by a permit", answers=(blank("g1", permit=True),), verdict="birth"),
     Case(
-        name="birth beside members without data",
+        name="bootstrap beside members without data",
         answers=(blank("g1", permit=True), blank("g2"), blank("g3")),
         verdict="birth",
     ),
     Case(
-        name="birth goes on with the data it made",
+        name="bootstrap goes on with the data it made",
         answers=(Answer(member="g1", seqno=0, permit=True), blank("g2")),
         verdict="birth",
     ),
     Case(
-        name="no birth beside somebody's data",
+        name="no bootstrap beside somebody's data",
         answers=(blank("g1", permit=True), crashed("g2", 5)),
         verdict="park",
         says=("g2",),
     ),
     Case(
-        name="no birth beside somebody who remembers a view",
+        name="no bootstrap beside somebody who remembers a view",
         answers=(blank("g1", permit=True), blank("g2", view=ALL, view_seqno=3)),
         verdict="park",
         says=("g2",),
     ),
     Case(
-        name="no birth beside foreign data",
+        name="no bootstrap beside foreign data",
         answers=(blank("g1", permit=True), Answer(member="g2", data="foreign")),
         verdict="park",
         says=("g2",),
     ),
     Case(
-        name="no birth while a position is not known",
+        name="no bootstrap while a position is not known",
         answers=(blank("g1", permit=True), Answer(member="g2", data="unknown", phase="recovering")),
         verdict="wait",
     ),
@@ -61,7 +61,7 @@ INITIAL_BOOTSTRAP = [
         says=("g2",),
     ),
     Case(
-        name="a birth under way elsewhere",
+        name="a bootstrap under way elsewhere",
         answers=(blank("g1"), blank("g2", phase="birth", permit=True)),
         verdict="wait",
         winner="g2",

@@ -10,7 +10,7 @@ CASES = [
     Case(name="null data joins a Primary", answers=(null("g1"), primary("g2")), verdict="join"),
     Case(name="data of that history joins", answers=(crashed("g1", 12), primary("g2")), verdict="join"),
     Case(
-        name="a Primary comes before a birth permit",
+        name="a Primary comes before a bootstrap permit",
         answers=(blank("g1", permit=True), primary("g2")),
         verdict="join",
     ),
@@ -69,7 +69,7 @@ CASES = [
         says=("this member runs 10.11", "all Primary members run 11.8"),
     ),
     Case(
-        name="a release that nobody told keeps nobody out",
+        name="an unknown release keeps nobody out",
         answers=(blank("g1"), primary("g2", release="-")),
         verdict="join",
     ),

@@ -14,7 +14,7 @@ SILENT = [
     ),
     Case(name="two of the view are silent", answers=(crashed("g1", 50),), verdict="park", says=("g2", "g3")),
     Case(
-        name="safe_to_bootstrap is no proof of anything",
+        name="safe_to_bootstrap is not trusted",
         answers=(crashed("g1", 50, safe=1), crashed("g2", 50)),
         verdict="park",
         says=("g3",),
@@ -167,7 +167,7 @@ ABSENT = [
         says=("declared absent",),
     ),
     Case(
-        name="without data, absence of the others is no birth permit",
+        name="without data, absence of the others is no bootstrap permit",
         answers=(blank("g1"),),
         absent=("g2", "g3"),
         verdict="park",

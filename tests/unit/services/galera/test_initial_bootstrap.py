@@ -143,7 +143,7 @@ class TestScripts:
             assert shell.run(script, stdin=text.replace("shop", name)) == ("yes" if creates else "no")
 
 
-class TestWhatIsSaid:
+class TestErrorMessages:
     @pytest.mark.parametrize(
         ("output", "shown"),
         [
@@ -171,7 +171,7 @@ class TestWhatIsSaid:
 
     def test_error_lines_are_preferred(self, shell: Shell) -> None:
         (shell.peers.root / "secrets" / "galera_root_password").write_text("geheim\n")
-        log = shell.data / "said"
+        log = shell.data / "log"
         log.write_text("a\nERROR 1046 (3D000) at line 16: No database selected\nb\n")
         assert shell.run(f"last_errors {log}") == "ERROR 1046 (3D000) at line 16: No database selected"
         log.write_text("one\n\n1.sh: line 4: nosuch: command not found\n")

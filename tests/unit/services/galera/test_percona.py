@@ -183,7 +183,7 @@ def test_data_of_mysql_is_not_touched_by_mariadb(shell: Shell) -> None:
     assert "the data belongs to MySQL 8" in shell.run(f'{FIND}; echo; echo "$why"')
 
 
-class TestBirth:
+class TestInitialBootstrap:
     def test_data_and_accounts_are_made(self, percona: Shell) -> None:
         client(percona, f"cat >>'{percona.run_dir}/sql'")
         percona.run('mkdir "$data_dir/new"; install_data "$data_dir/new"')

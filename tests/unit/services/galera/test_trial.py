@@ -12,9 +12,9 @@ STAMP = "2026-12-18 17:51:35 0"
 # that cures it, and its message.
 SERVER = """
 starts() {
-    local comes goes said
-    while IFS='|' read -r comes goes said; do
-        (($1 < comes || $1 >= goes)) || { echo "$said" >"$run_dir/errors" && return 1; }
+    local comes goes error
+    while IFS='|' read -r comes goes error; do
+        (($1 < comes || $1 >= goes)) || { echo "$error" >"$run_dir/errors" && return 1; }
     done <"$run_dir/faults"
 }
 """

@@ -136,7 +136,7 @@ TICKS = """
 server_pid=0 doubts=0 doubtful_since=0
 unset SECONDS
 SECONDS=100
-ask_all() {{ echo '{told}'; }}
+ask_all() {{ echo '{answers}'; }}
 kill() {{ echo "killed after $((SECONDS - 100)) s"; exit; }}
 for tick in {{1..18}}; do
     consider_giving_up
@@ -163,7 +163,7 @@ def test_a_joiner_gives_up_on_a_primary_that_is_gone(
     shell: Shell, log: str, peer_answer: str, ends: str
 ) -> None:
     shell.log.write_text(log)
-    assert shell.run(TICKS.format(told=peer_answer)).splitlines()[-1:] == ([ends] if ends else [])
+    assert shell.run(TICKS.format(answers=peer_answer)).splitlines()[-1:] == ([ends] if ends else [])
 
 
 @pytest.mark.parametrize(
@@ -182,7 +182,7 @@ def test_a_joiner_does_not_wait_for_a_primary_that_has_lost_a_member(
     (shell.run_dir / "answers").write_text(
         "answer member=galera-2 epoch=2a phase=primary \nanswer member=galera-3 epoch=3a phase=parked \n"
     )
-    assert shell.run(TICKS.format(told=f"answer {now} ")).splitlines()[-1:] == ([ends] if ends else [])
+    assert shell.run(TICKS.format(answers=f"answer {now} ")).splitlines()[-1:] == ([ends] if ends else [])
 
 
 VOID = LOST + "WSREP: Shifting OPEN -> PRIMARY (TO: 5)\n"
@@ -199,7 +199,7 @@ VOID = LOST + "WSREP: Shifting OPEN -> PRIMARY (TO: 5)\n"
 )
 def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str, ends: str) -> None:
     shell.log.write_text(log)
-    ticks = TICKS.format(told="").replace("consider_giving_up", "consider_joining_anew")
+    ticks = TICKS.format(answers="").replace("consider_giving_up", "consider_joining_anew")
     assert shell.run(f"void_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 

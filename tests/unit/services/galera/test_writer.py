@@ -72,9 +72,9 @@ def test_each_poll_is_recorded_with_its_status(shell: Shell) -> None:
     assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
     answer(shell, "/writer", writer="")
     assert shell.run("askers").split()[-1] == "200"
-    assert shell.run("all_told && echo told || echo not") == "not"
+    assert shell.run("all_told && echo all || echo not") == "not"
     answer(shell, "/writer", writer="", draining="leaving")
-    assert shell.run("all_told && echo told || echo not") == "told"
+    assert shell.run("all_told && echo all || echo not") == "all"
     for note in (shell.run_dir / "asked").iterdir():
         note.write_text("1 404\n")
     assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
@@ -122,10 +122,10 @@ def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(
         "full": "ERROR 1040 (08004): Too many connections\n",
         "synced": "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n",
     }
-    shell.peers.program("mariadb", 'cat "$run_dir/said"')
+    shell.peers.program("mariadb", 'cat "$run_dir/sql-output"')
     found = []
     for look in looks:
-        (shell.run_dir / "said").write_text(output[look])
+        (shell.run_dir / "sql-output").write_text(output[look])
         shell.run("trap '' PIPE; note_service")  # as keep_noting has it
         found.append((shell.run_dir / "serves").read_text().split()[1])
     assert found == words
@@ -135,13 +135,13 @@ _SESSION = """
 echo client >>"$run_dir/clients"
 while read -r line; do
     [[ $line != connect ]] || echo connect >>"$run_dir/clients"
-    [[ $line != *answered* ]] || { cat "$run_dir/said"; printf 'answered\\t\\n'; }
+    [[ $line != *answered* ]] || { cat "$run_dir/sql-output"; printf 'answered\\t\\n'; }
 done
 """
 
 
 def test_one_client_serves_ten_polls_and_a_closed_one_is_replaced_at_once(shell: Shell) -> None:
-    (shell.run_dir / "said").write_text(
+    (shell.run_dir / "sql-output").write_text(
         "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
     )
     shell.peers.program("mariadb", _SESSION)
@@ -157,14 +157,14 @@ def test_one_client_serves_ten_polls_and_a_closed_one_is_replaced_at_once(shell:
 
 def test_only_a_changed_poll_result_is_evaluated_again(shell: Shell) -> None:
     synced = "wsrep_cluster_status\tPrimary\nwsrep_ready\tON\nwsrep_local_state\t4\n"
-    (shell.run_dir / "said").write_text(synced)
+    (shell.run_dir / "sql-output").write_text(synced)
     shell.peers.program("mariadb", _SESSION)
     word = 'cut -d " " -f 2- "$serves_file"'
     output = shell.run(
-        f"trap '' PIPE; note_service; judge() {{ printf anew; return 1; }}; note_service; {word}; "
-        f"printf 'read_only\\tON\\n' >>$run_dir/said; note_service; {word}; end_looks"
+        f"trap '' PIPE; note_service; judge() {{ printf again; return 1; }}; note_service; {word}; "
+        f"printf 'read_only\\tON\\n' >>$run_dir/sql-output; note_service; {word}; end_looks"
     )
-    assert output.splitlines() == ["yes Synced", "no anew"]
+    assert output.splitlines() == ["yes Synced", "no again"]
 
 
 @pytest.mark.parametrize(
