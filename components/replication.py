@@ -23,7 +23,7 @@ from settings.model.replication import ReplicationSource
 from settings.renamed import renamed_keyword
 
 _SOURCES = Path(__file__).resolve().parents[1] / "services" / "replication"
-_INSIDE = PROGRAM.rpartition("/")[0]
+_CONTAINER_DIR = PROGRAM.rpartition("/")[0]
 _MEMORY_MB = 512
 
 
@@ -31,7 +31,7 @@ _MEMORY_MB = 512
 class ReplicationArgs:
     """hosts, members: the members' servers and names, in order. image: any with Python 3.11 and bash.
 
-    authority: verifies the members. declared: the accounts of `database.users`, as `user@host`.
+    authority: the CA certificate of the members. declared: the accounts of `database.users`, as `user@host`.
     domain: the GTID domain that the members are configured with. absent: permanently lost members.
     """
 
@@ -58,23 +58,23 @@ class Replication(pulumi.ComponentResource):
         child = pulumi.ResourceOptions(parent=self)
         salt = RandomPassword(f"{name}-file-salt", RandomPasswordArgs(), child).result
         present = [name for name in args.members if name not in args.absent]
-        login = pulumi.Output.all(args.root_password, args.authority).apply(
-            lambda member: agent_config(
-                args.source, *member, declared=args.declared, domain=args.domain, members=present
+        config = pulumi.Output.all(args.root_password, args.authority).apply(
+            lambda credentials: agent_config(
+                args.source, *credentials, declared=args.declared, domain=args.domain, members=present
             )
         )
-        described = {
-            "scripts": SwarmFileArgs(path=f"{_INSIDE}.sh", content=agent_bundle(), mode=0o555),
-            "config": SwarmFileArgs(path="/run/secrets/replication", content=login, mode=0o400, salt=salt),
+        file_args = {
+            "scripts": SwarmFileArgs(path=f"{_CONTAINER_DIR}.sh", content=agent_bundle(), mode=0o555),
+            "config": SwarmFileArgs(path="/run/secrets/replication", content=config, mode=0o400, salt=salt),
         }
-        files = [SwarmFile(f"{name}-{role}", one, child) for role, one in described.items()]
+        files = [SwarmFile(f"{name}-{role}", spec, child) for role, spec in file_args.items()]
         agents = [self._agent(index, args, files) for index in range(len(args.hosts))]
         ReplicationStarted(
             f"{name}-started",
             ReplicationStartedArgs(
                 ssh=[host.ssh for host in args.hosts],
                 members=args.members,
-                triggers=[one.spec_digest for one in agents],
+                triggers=[agent.spec_digest for agent in agents],
             ),
             pulumi.ResourceOptions(parent=self, depends_on=agents),
         )
@@ -87,13 +87,13 @@ class Replication(pulumi.ComponentResource):
             SwarmServiceArgs(
                 service_name=name,
                 image=args.image,
-                command=[f"{_INSIDE}.sh", "serve"],
+                command=[f"{_CONTAINER_DIR}.sh", "serve"],
                 env={"GALERA_MEMBER": args.members[index]},
                 server=host.hostname,
                 network_id=args.network_id,
                 search_domains=args.search_domains,
                 files=files,
-                volumes=[FIGURES] if args.has_metrics else [],
+                volumes=[FIGURES] if args.has_metrics else [],  # Where agents write their metrics.
                 health=NO_HEALTH_CHECK,
                 memory_mb=_MEMORY_MB,
                 proof=ReadinessCheck(managers=args.managers),
@@ -104,7 +104,7 @@ class Replication(pulumi.ComponentResource):
 
 def agent_bundle() -> str:
     """The script with which the agents' containers start."""
-    return python_bundle(_SOURCES, into=_INSIDE)
+    return python_bundle(_SOURCES, into=_CONTAINER_DIR)
 
 
 def agent_config(

@@ -33,11 +33,12 @@ def deployed_resources() -> list[dict[str, Any]]:
         raise pulumi.RunError(message) from fault
     state = getattr(answer, "return").fields["outputs"].struct_value.fields
     resources: list[dict[str, Any]] = []
-    for urn, held in state.items():
-        kind = held.struct_value.fields["type"].string_value
+    for urn, resource in state.items():
+        kind = resource.struct_value.fields["type"].string_value
+        # Each TELLING is the set of resource types that its module reads.
         if kind in running.TELLING | default_tls.TELLING | existing.TELLING:
             outputs, _ = deserialize_properties_unwrap_secrets(
-                held.struct_value.fields["outputs"].struct_value
+                resource.struct_value.fields["outputs"].struct_value
             )
             resources.append({"urn": urn, "type": kind, "outputs": outputs})
     return resources

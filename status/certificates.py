@@ -22,7 +22,7 @@ _DATABASE = "database"
 
 @dataclass(frozen=True, kw_only=True)
 class ShownNow:
-    """The certificate of a service on one server; `until` is None if it presents none."""
+    """The certificate of a service on one server; `until` is its expiry, or None if none is presented."""
 
     service: str
     server: str
@@ -33,8 +33,8 @@ class ShownNow:
 class CertificatesNow:
     """The certificates of one service, represented by the first to expire.
 
-    whose: which one that is. seen: how many are known, and from where. renew_days: how many days before
-    expiry `up` renews it.
+    whose: the server or client that has it. seen: the source, "2 of 3 servers" or "outputs". until: its
+    expiry. renew_days: how many days before expiry `up` renews it.
     """
 
     service: str
@@ -62,7 +62,7 @@ def tls_endpoints(outputs: Outputs) -> dict[str, list[TlsEndpoint]]:
     for view in VIEWS:
         for server, endpoint in view.tls_endpoints(outputs):
             endpoints.setdefault(server, []).append(endpoint)
-    if _is_ours(outputs):
+    if _members_use_stack_ca(outputs):
         hosts = outputs.get("access", {}).get("hosts", ())
         servers = {one["member"]: host["hostname"] for host in hosts for one in host.get("members", ())}
         for one in outputs["database"]["endpoints"]:
@@ -72,7 +72,7 @@ def tls_endpoints(outputs: Outputs) -> dict[str, list[TlsEndpoint]]:
     return endpoints
 
 
-def _is_ours(outputs: Outputs) -> bool:
+def _members_use_stack_ca(outputs: Outputs) -> bool:
     """Whether the members present a certificate that `up` renews."""
     database = outputs.get("database", {})
     return "authority" in database and not database.get("ownCertificate")
@@ -96,10 +96,10 @@ def certificates(outputs: Outputs, shown: Sequence[ShownNow]) -> list[Certificat
     """One entry for each service that presents a certificate, one for etcd's clients and one for the CA."""
     found = []
     for service in dict.fromkeys(one.service for one in shown):
-        all_of_it = [one for one in shown if one.service == service]
-        known = [(one.until, one.server) for one in all_of_it if one.until is not None]
+        of_service = [one for one in shown if one.service == service]
+        known = [(one.until, one.server) for one in of_service if one.until is not None]
         until, whose = min(known) if known else (None, "-")
-        seen = f"{len(known)} of {len(all_of_it)} servers"
+        seen = f"{len(known)} of {len(of_service)} servers"
         found.append(_entry(service, whose, seen, until, CertificateArgs.renew_days))
     clients = outputs.get("etcd", {}).get("clientCertificates") or {}
     recorded = [(datetime.fromisoformat(end), name) for name, end in clients.items()]
@@ -120,20 +120,22 @@ def _authority(outputs: Outputs) -> str:
     found = (
         one["authority"]
         for name, one in outputs.items()
-        if isinstance(one, Mapping) and one.get("authority") and (name != _DATABASE or _is_ours(outputs))
+        if isinstance(one, Mapping)
+        and one.get("authority")
+        and (name != _DATABASE or _members_use_stack_ca(outputs))
     )
     return str(next(found, ""))
 
 
 def succession(outputs: Outputs) -> Iterator[Text]:
     """During a CA rotation: what clients need before the next step."""
-    signs, beside = parted(_authority(outputs))
-    if not beside:
+    signing_ca, other_ca = parted(_authority(outputs))
+    if not other_ca:
         return
     # Lazy: the package is slow to load.
     from providers.pki.x509 import held
 
-    if held(signs) < held(beside):
+    if held(signing_ca) < held(other_ca):  # Compares validity periods: the older CA still signs.
         message = (
             "step 1 of 3 is done: give clients the `authority` from the outputs, which now contains both CAs"
         )
@@ -149,7 +151,7 @@ def _entry(service: str, whose: str, seen: str, until: datetime | None, days: in
 
 
 def certificate_table(found: Sequence[CertificatesNow]) -> Table:
-    """One line for each."""
+    """A table with one row for each entry of `certificates`."""
     table = Table(box=None, pad_edge=False, header_style="dim")
     for column in ("CERTIFICATES", "STATE", "DAYS LEFT", "FIRST TO EXPIRE", "EXPIRES", "SEEN"):
         table.add_column(column, no_wrap=True)

@@ -1,4 +1,4 @@
-"""What `database.queryStatistics` costs: the same work on a member with and without it, in turns."""
+"""The overhead of `database.queryStatistics`: alternating sysbench runs with the setting on and off."""
 
 import statistics
 import tempfile
@@ -25,24 +25,27 @@ IMAGE = "mariadb:11.8"
 
 
 def query_statistics(stage: Stage) -> None:
-    """Memory, throughput, and the server's CPU time per transaction, which a busy machine disturbs least.
+    """Record memory, throughput and CPU time per transaction; the last is least affected by other load.
 
-    One member is enough: appliers run no statements.
+    Single-member clusters are enough: other members would apply row changes and run no statements.
     """
     build()
     build_image(IMAGE)
     with _member(()) as off, _member(["GALERA_QUERY_STATISTICS=on"]) as on:
         stage.note("queries", "more memory for each member", _memory(on[0]) - _memory(off[0]), unit="MiB")
         for what, measure in (("reading", reading_transactions), ("writing", writing_transactions)):
-            rates, work = [], []
+            throughput_lost, cpu_added = [], []
             for turn in range(TURNS):
                 found = {}
                 for container, access in (off, on) if turn % 2 else (on, off):
                     before, rate = server_seconds(container), measure(access)
                     found[container] = (rate, (server_seconds(container) - before) / (rate * SECONDS))
-                rates.append(100 * (1 - found[on[0]][0] / found[off[0]][0]))
-                work.append(100 * (found[on[0]][1] / found[off[0]][1] - 1))
-            for title, each in (("throughput lost", rates), ("more CPU for each transaction", work)):
+                throughput_lost.append(100 * (1 - found[on[0]][0] / found[off[0]][0]))
+                cpu_added.append(100 * (found[on[0]][1] / found[off[0]][1] - 1))
+            for title, each in (
+                ("throughput lost", throughput_lost),
+                ("more CPU for each transaction", cpu_added),
+            ):
                 spread = f"{min(each):.0f} to {max(each):.0f} in {TURNS} turns"
                 stage.note("queries", f"{what}: {title}", statistics.median(each), unit="%", note=spread)
 
@@ -50,11 +53,11 @@ def query_statistics(stage: Stage) -> None:
 @contextmanager
 def _member(settings: Sequence[str]) -> Iterator[tuple[str, Access]]:
     """One member's container, and access to its tables."""
-    with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
-        members = Members(Path(room), image=IMAGE, settings=settings)
+    with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
+        members = Members(Path(directory), image=IMAGE, settings=settings)
         stack.callback(members.close)
-        (Path(room) / "user.cnf").write_text(BUFFER_POOL)
-        members.born(1)
+        (Path(directory) / "user.cnf").write_text(BUFFER_POOL)
+        members.born(1)  # Bootstraps a cluster of member 1.
         access = stack.enter_context(
             account(lambda statement: members.sql(1, statement), members.address(1), 3306)
         )
@@ -64,6 +67,6 @@ def _member(settings: Sequence[str]) -> Iterator[tuple[str, Access]]:
 
 
 def _memory(container: str) -> float:
-    """Resident memory of its database server, in MiB."""
+    """Resident memory of the container's database server, in MiB."""
     rows = [line.split() for line in docker("top", container, "-eo", "pid,rss,comm").splitlines()]
     return next(int(row[1]) for row in rows if row[2] == SERVER) / 1024

@@ -34,18 +34,18 @@ def declare_monitoring(
 ) -> Monitoring:
     """Declare monitoring for every enabled service, and export its outputs."""
     settings, section = infra.settings, infra.settings.monitoring
-    place = infra.hosts[monitoring_place(settings.config)]
+    monitoring_host = infra.hosts[monitoring_place(settings.config)]
     monitoring = Monitoring(
         "monitoring",
         MonitoringArgs(
             stack=settings.stack,
-            place=place,
-            fqdn=next(server.fqdn for server in settings.servers if server.name == place.hostname),
+            place=monitoring_host,
+            fqdn=next(server.fqdn for server in settings.servers if server.name == monitoring_host.hostname),
             hosts=[*infra.hosts.values()],
             managers=infra.managers,
             network_id=infra.network.network_id,
             search_domains=infra.search_domains,
-            image=trial.image,
+            image=trial.image,  # The Prometheus image with which the settings were validated.
             member_image=infra.pinned("monitoring-member", section.member_image),
             server_image=infra.pinned("monitoring-server", section.server_image),
             alert_image=infra.pinned("monitoring-alert", section.alert_image),
@@ -73,22 +73,22 @@ def declare_monitoring(
         ),
         pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
     )
-    engine.relay_engines(infra, galera.image, monitoring)
-    pulumi.export("monitoring", _output(section, place))
+    engine.relay_engines(infra, galera.image, monitoring)  # Exposes the Docker daemons' metrics.
+    pulumi.export("monitoring", _output(section, monitoring_host))
     pulumi.export("monitoringPassword", pulumi.Output.secret(monitoring.password))
     return monitoring
 
 
-def _output(section: MonitoringSection, place: ServiceHost) -> dict[str, pulumi.Input[str]]:
-    def page(port: int, path: str = "") -> pulumi.Output[str]:
-        return pulumi.Output.concat("http://", place.private_ip, f":{port}{path}")
+def _output(section: MonitoringSection, host: ServiceHost) -> dict[str, pulumi.Input[str]]:
+    def url(port: int, path: str = "") -> pulumi.Output[str]:
+        return pulumi.Output.concat("http://", host.private_ip, f":{port}{path}")
 
     return {
-        "server": place.hostname,
-        "url": page(section.port),
-        "overview": page(section.port, f"/{config.OVERVIEW}"),
-        "alerts": page(section.alerts.port),
-        **({"grafana": page(section.grafana.port)} if section.grafana.enabled else {}),
+        "server": host.hostname,
+        "url": url(section.port),
+        "overview": url(section.port, f"/{config.OVERVIEW}"),
+        "alerts": url(section.alerts.port),
+        **({"grafana": url(section.grafana.port)} if section.grafana.enabled else {}),
         "user": config.PAGE_USER,
     }
 
@@ -141,7 +141,7 @@ def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
         port = _EXTRA_PORT if settings.database.flavor == "mariadb" else 3306
         members = [f"{member.name}:{port}" for member in settings.members]
         return addresses.apply(lambda known: targets(members, known))
-    # Homogeneous members have no individual names on the overlay network.
+    # In homogeneous mode, members are tasks of one service, with no individual names on the overlay network.
     return pulumi.Output.all(galera.endpoints, addresses).apply(
         lambda known: targets([f"{one['host']}:{one['port']}" for one in known[0]], known[1])
     )

@@ -24,7 +24,10 @@ class Details:
 
 
 def endpoints(outputs: Outputs, *, reader: bool, host: str = "") -> list[tuple[str, int]]:
-    """The virtual IP and then every load balancer, or every member without those; or else only `host`."""
+    """The virtual IP, if any, then the load balancers, or the members if there are none.
+
+    `host`, if given, replaces all of these, and keeps their port.
+    """
     balancer = outputs.get("loadBalancer", {})
     ports = balancer.get("reader") if reader else balancer.get("writer")
     listed: Sequence[Address] = ports or outputs["database"]["endpoints"]
@@ -35,7 +38,7 @@ def endpoints(outputs: Outputs, *, reader: bool, host: str = "") -> list[tuple[s
 
 
 def declared_users(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
-    """The users of `database.users` in a state, each with its database if its grants name exactly one."""
+    """The `database.users` in a Pulumi state, each with its database if its grants name only one."""
     granted: dict[str, set[str]] = {}
     for user in (one["inputs"] for one in resources if one["type"] == _USER):
         names = (grant["on"].rpartition(".")[0].strip("`") for grant in user.get("grants") or ())

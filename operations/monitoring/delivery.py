@@ -24,10 +24,10 @@ from operations.errors import OperationError
 from providers.containers import require_container
 from tools.progress import say, step
 
-#: It has a route of its own, without the usual waiting times (components/monitoring/messages.py).
+#: This alert has its own route, without the usual delays (components/monitoring/messages.py).
 ALERT = "TestAlert"
 FIRING_SECONDS = 60
-#: Longer than that route lets a receiver take.
+#: Longer than the time that this route allows a receiver for a delivery.
 ANSWER_SECONDS = 45.0
 _NAMES = {
     "email": "mail",
@@ -45,7 +45,7 @@ NOT_DELIVERED = 2
 
 @dataclass(frozen=True, kw_only=True)
 class _Attempts:
-    """By integration, since Alertmanager started."""
+    """Delivery attempts by integration (email, slack, ...), counted since Alertmanager started."""
 
     accepted: Counter[str]
     failed: Counter[str]
@@ -84,7 +84,7 @@ def _integrations(manager: Alertmanager) -> list[str]:
 
 
 def _send(manager: Alertmanager, kinds: list[str]) -> dict[str, str]:
-    """Why integrations failed."""
+    """Fire the test alert, and return the reason for each integration that did not deliver it."""
     before, now = _attempts(manager), server_time(manager.server)
     alert = {
         "labels": {"alertname": ALERT, "test": secrets.token_hex(4)},
@@ -97,10 +97,10 @@ def _send(manager: Alertmanager, kinds: list[str]) -> dict[str, str]:
     while waiting - set(reasons) and time.monotonic() < deadline:
         time.sleep(0.5)
         last, seen = seen, _attempts(manager)
-        # A failure raises the two counters one after the other, so a success needs two readings.
+        # A failure increments the total before the failure counter, so a success must show in two readings.
         waiting -= set((seen.accepted & last.accepted) - before.accepted)
         if failed := waiting & set(seen.failed - before.failed):
-            reasons = {kind: why for kind, why in _logged(manager, now).items() if kind in failed}
+            reasons = {kind: why for kind, why in _logged_errors(manager, now).items() if kind in failed}
     is_silenced = any(
         one["labels"] == alert["labels"] and one["status"]["silencedBy"]
         for one in manager.api("GET", "alerts")
@@ -116,7 +116,7 @@ def _attempts(manager: Alertmanager) -> _Attempts:
     return _Attempts(accepted=every - failed, failed=failed)
 
 
-def _logged(manager: Alertmanager, since: int) -> Mapping[str, str]:
+def _logged_errors(manager: Alertmanager, since: int) -> Mapping[str, str]:
     command = f'{require_container(SERVICE)}; docker logs --since {since} "$c" 2>&1'
     return reasons_in(manager.server.must(command, doing="reading Alertmanager's log"))
 

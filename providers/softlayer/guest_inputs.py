@@ -1,4 +1,4 @@
-"""A guest's inputs: their canonical form, and the validation that needs no API call.
+"""The inputs of a guest (a SoftLayer virtual server): canonical form, and validation without API calls.
 
 The rules for names, memory and disks are the cloud's. Rules that depend on its catalogue (flavors, OS codes,
 datacenters) are left to the API, which checks them before anything is bought.
@@ -35,7 +35,10 @@ def has_local_disks(local_disk: bool, flavor: str | None) -> bool:
 
 @dataclass(frozen=True, kw_only=True)
 class GuestInputs:
-    """A declared guest. Memory in MB, disks in GB (boot disk first), speed in Mbps, timeout in minutes."""
+    """A declared guest. Memory in MB, disks in GB (boot disk first), speed in Mbps, timeout in minutes.
+
+    mark: the stack's ownership tag. spread_group: the placement group's name, if this stack creates it.
+    """
 
     endpoint: str
     hostname: str

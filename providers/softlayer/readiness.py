@@ -19,16 +19,16 @@ from providers.softlayer.progress import Progress
 _FIRST_POLL_SECONDS = 0.3
 _POLL_GROWTH = 1.3
 _LARGEST_POLL_SECONDS = 10.0
-# A cancelled guest leaves the account soon; one that does not is reported, not waited for all day.
+# The timeout for a cancellation to take effect.
 GONE_SECONDS = 1800.0
-# A cancelled guest may be reclaimed at once or stay listed for a day, so wait only this long.
+# A guest that shows as cancelled may disappear at once or stay listed for a day, so wait only this long.
 VANISH_SECONDS = 5.0
 
 
 def wait_until_seen(api: Api, guest_id: int) -> dict[str, Any]:
-    """Wait until a newly ordered guest can be read, which may be later than its receipt.
+    """Wait until a newly ordered guest can be read, which may be some time after the order is confirmed.
 
-    Raises OrderDoubtError if it does not appear.
+    Raises OrderDoubtError if it does not appear within `api.doubt_seconds`: the order's outcome is unknown.
     """
     progress = Progress(api.clock, api.subject)
     for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
@@ -72,7 +72,7 @@ def wait_until_ready(api: Api, guest_id: int, *, private_only: bool, timeout_min
 
 
 def wait_until_idle(api: Api, guest_id: int, *, timeout_minutes: int) -> dict[str, Any] | None:
-    """Wait until no transaction runs on the guest, and return it as read; None when it is gone or going.
+    """Wait until no transaction runs on the guest, and return it; None if it is removed or being removed.
 
     Raises TransactionTimeoutError with the transaction's name.
     """
@@ -96,7 +96,7 @@ def wait_until_idle(api: Api, guest_id: int, *, timeout_minutes: int) -> dict[st
 
 
 def wait_until_gone(api: Api, guest_id: int) -> None:
-    """Wait until a cancelled guest is gone, or surely going. Raises TransactionTimeoutError if it stays."""
+    """Wait until the guest is removed or shows as cancelled. Raises TransactionTimeoutError."""
     progress = Progress(api.clock, api.subject)
     for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
         guest = read_guest(api, guest_id)

@@ -1,7 +1,7 @@
-"""Which properties the API's types have: their local ones, and their relations with the type they lead to.
+"""The simulated SoftLayer API's types, without `SoftLayer_`: local properties first, then relations.
 
-A property that a mask names and that is not here is refused. `SCHEMA` is keyed by the
-name of the type without `SoftLayer_`.
+An object mask may name only these properties. A relation is written `name:Type`; `[]` means a list, `!` that
+it is returned even without a mask, and the type `*` accepts any property (notation.py).
 """
 
 from sandbox.api.notation import Type
@@ -229,7 +229,7 @@ SCHEMA: dict[str, Type] = {
         "id hostname domain fullyQualifiedDomainName",
         "datacenter:Location topLevelLocation:Location primaryIpAddress hardwareStatus:*",
     ),
-    # What getAvailableRouters gives, whose location the stock client reads without a mask.
+    # The result of getAvailableRouters. SoftLayer's own client reads its location without a mask.
     "Hardware": _type(
         "id accountId hostname domain fullyQualifiedDomainName",
         "topLevelLocation:Location! datacenter:Location",

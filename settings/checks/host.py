@@ -1,4 +1,4 @@
-"""Checks of section `host`."""
+"""Validates the `host` section of the stack's configuration."""
 
 import re
 from collections.abc import Iterator
@@ -33,8 +33,8 @@ def btrfs(context: Context) -> Iterator[Problem]:
     lacking = [server for server in context.config.servers.expanded if not has_btrfs(server.os)]
     if filesystem not in ("btrfs", "lvm-btrfs") or not lacking:
         return
-    final = [server for server in lacking if not (server.user_data or server.post_install_uri)]
-    server = (final or lacking)[0]
+    unscripted = [server for server in lacking if not (server.user_data or server.post_install_uri)]
+    server = (unscripted or lacking)[0]
     text = (
         f"needs btrfs, which {server.os} ({server.name}) does not support; choose ext4 or xfs, or leave the"
         " key out, which also keeps an existing disk as it is"
@@ -43,20 +43,20 @@ def btrfs(context: Context) -> Iterator[Problem]:
         key="host.dataDisk.filesystem",
         value=show(filesystem),
         text=text,
-        severity="error" if final else "warning",
+        severity="error" if unscripted else "warning",
     )
 
 
 def second_disk(context: Context) -> Iterator[Problem]:
-    """Require a second disk in the order, unless Docker's data stays on the system disk."""
+    """Require that servers are ordered with a second disk, unless Docker's data stays on the system disk."""
     servers = context.config.servers
     if context.config.host.data_disk.filesystem == "none":
         return
     reported: set[str] = set()
     for server in servers.expanded:
-        own = servers.overrides.get(server.name)
-        above = ("servers", "overrides", server.name) if own and own.disks else ("servers",)
-        key = join((*above, "disks"))
+        override = servers.overrides.get(server.name)
+        section = ("servers", "overrides", server.name) if override and override.disks else ("servers",)
+        key = join((*section, "disks"))
         if len(server.disks_gb) < 2 and key not in reported:
             reported.add(key)
             text = (

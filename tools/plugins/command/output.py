@@ -13,8 +13,8 @@ MASK = "[secret]"
 _SHORTEST_SECRET = 4
 _SECRETS_OF_A_CONNECTION = frozenset({"password", "privateKey", "privateKeyPassword"})
 _TAIL_CHARACTERS = 4000
-# Output is not a copy of the connection, so a secret connection does not make it a secret.
-_SHOWN_BY_OUTPUT = ("create", "update", "delete", "stdin", "environment", "interpreter", "dir")
+# The inputs that a command may print. `connection` is not among them, so it never makes the output secret.
+_PRINTABLE_INPUTS = ("create", "update", "delete", "stdin", "environment", "interpreter", "dir")
 
 
 class Redactor:
@@ -58,7 +58,7 @@ class Capture:
                 self._emit(line)
 
     def finish(self) -> None:
-        """Log what is left of a last line that has no end."""
+        """Log each stream's last line if it did not end in a newline."""
         with self._lock:
             for stream in ("stdout", "stderr"):
                 rest, self._partial[stream] = self._partial[stream], ""
@@ -69,7 +69,7 @@ class Capture:
         return "".join(self._chunks[stream]).removesuffix("\n")
 
     def tail(self) -> str:
-        """The end of both streams as they came, for an error message."""
+        """The end of both streams, interleaved in order of arrival, for an error message."""
         return "".join(self._both)[-_TAIL_CHARACTERS:].strip()
 
     def _emit(self, line: str) -> None:
@@ -83,9 +83,9 @@ def _secret_texts(properties: Properties) -> Iterator[str]:
             yield from secret_texts(value)
             continue
         connection = reveal(value)
-        for place in (connection, connection.get("proxy") or {}):
-            for key in _SECRETS_OF_A_CONNECTION & place.keys():
-                yield from secret_texts(secret(place[key]))
+        for login in (connection, connection.get("proxy") or {}):
+            for key in _SECRETS_OF_A_CONNECTION & login.keys():
+                yield from secret_texts(secret(login[key]))
 
 
 def logged_streams(properties: Properties) -> frozenset[Stream]:
@@ -101,5 +101,5 @@ def logged_streams(properties: Properties) -> frozenset[Stream]:
 def as_outputs(inputs: Properties, outputs: Properties) -> Properties:
     """The state to record: the inputs as they came, and the outputs, as secrets when a secret input may
     show in them."""
-    may_show = any(has_secret(inputs.get(name)) for name in _SHOWN_BY_OUTPUT)
+    may_show = any(has_secret(inputs.get(name)) for name in _PRINTABLE_INPUTS)
     return inputs | {key: secret(value) if may_show else value for key, value in outputs.items()}

@@ -11,6 +11,7 @@ from typing import Any
 
 from google.protobuf import json_format, struct_pb2  # type: ignore[import-untyped]
 
+# Constants of Pulumi's protocol: the key that holds a dict's tag, the tags, and the unknown-value marker.
 SIGNATURE = "4dabf18193072939515e22adb298388d"
 SECRET = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - the tag of a secret, not one
 OUTPUT = "d0e6a833031e9bbcd3f4e8bde6ca49a4"
@@ -35,7 +36,7 @@ def encode(properties: Mapping[str, Any]) -> struct_pb2.Struct:
 
 
 def secret(value: Any) -> Any:
-    """The value tagged as a secret, once."""
+    """The value tagged as a secret, unless it already is."""
     return value if is_secret(value) else {SIGNATURE: SECRET, "value": value}
 
 
@@ -71,7 +72,7 @@ def has_secret(value: Any) -> bool:
 
 
 def secret_texts(value: Any, inside: bool = False) -> Iterator[str]:
-    """Every text within a secret part of the value, and each longer line of such a text."""
+    """Every string within a secret part of the value, both whole and line by line."""
     if isinstance(value, Mapping):
         within = inside or is_secret(value)
         for key, item in value.items():
