@@ -19,13 +19,14 @@ from pymysql.constants import CLIENT, COMMAND
 
 from .errors import StopError
 from .server import Server
-from .stream import GTID, STATEMENTS, Rewriter
+from .stream import GTID, HEARTBEAT, STATEMENTS, Rewriter
 from .system import say
 
 #: The source sends a heartbeat every two seconds.
 SILENCE_SECONDS = 10
 _LOGIN_SECONDS = 30
 _FULL_PACKET, _END = 0xFFFFFF, 0xFE
+_REWRITTEN = frozenset((GTID, HEARTBEAT, *STATEMENTS))
 #: MySQL takes this flag for a request for its newer heartbeats, whose bytes MariaDB adds to its offset.
 _ANNOTATE_ROWS = 2
 #: What PyMySQL has agreed with the source, as far as it shapes the answers.
@@ -151,7 +152,7 @@ def pass_events(source: socket.socket, replica: socket.socket, rewriter: Rewrite
                 payload = bytes(buffer[at + 4 : end])
                 is_event = not is_continued and payload[0] == 0
                 is_over = not is_continued and payload[0] == _END
-                if is_event and (payload[5] == GTID or payload[5] in STATEMENTS or rewriter.is_holding):
+                if is_event and (payload[5] in _REWRITTEN or rewriter.is_holding):
                     payloads = _rewritten(payload, rewriter)
                 else:
                     payloads = [payload]

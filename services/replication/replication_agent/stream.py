@@ -16,7 +16,7 @@ from .exactness import Scope, judge, stop
 from .statements import decoded
 from .zones import ADOPT_ZONE, SYSTEM, Zones
 
-QUERY, LOAD_QUERY, GTID, QUERY_COMPRESSED = 2, 18, 162, 165
+QUERY, LOAD_QUERY, HEARTBEAT, GTID, QUERY_COMPRESSED = 2, 18, 27, 162, 165
 STATEMENTS = (QUERY, LOAD_QUERY, QUERY_COMPRESSED)
 #: The event header, then thread id, duration, length of the database's name, error, length of the variables.
 _HEADER = 19
@@ -49,6 +49,15 @@ def _regrouped(gtid: bytes, flags: int, domain: int | None = None) -> bytes:
     event[_HEADER + 12] = event[_HEADER + 12] & ~(_STANDALONE | _DDL) | flags
     if domain is not None:
         struct.pack_into("<QI", event, _HEADER, time.time_ns() // 1000, domain)
+    return _sealed(event, has_checksum)
+
+
+def _at_last_offset(heartbeat: bytes) -> bytes:
+    """A replica adds up the events' lengths, and stops at a heartbeat whose offset is below that sum."""
+    has_checksum = _has_checksum(heartbeat)
+    event = bytearray(heartbeat[: len(heartbeat) - 4 * has_checksum])
+    if any(event[13:17]):  # zero announces a longer offset in the body
+        event[13:17] = b"\xff" * 4
     return _sealed(event, has_checksum)
 
 
@@ -109,8 +118,9 @@ class Query:
 
 
 class Rewriter:
-    """Takes the GTID and statement events of one stream, in order. The source must not use spare_domain.
+    """Takes the GTID, statement and heartbeat events of one stream, in order.
 
+    spare_domain: a GTID domain that the source does not use.
     keeps_lengths: for MySQL, whose replica counts bytes.
     """
 
@@ -128,6 +138,8 @@ class Rewriter:
 
     def take(self, event: bytes) -> list[bytes]:
         """The events to send now. Raises StopError at a statement that must not be applied."""
+        if event[4] == HEARTBEAT:
+            return [event if self._keeps_lengths else _at_last_offset(event)]
         held, self._held = [self._held] if self._held else [], None
         if event[4] == GTID and event[_HEADER + 12] & (_STANDALONE | _DDL) == _DDL:
             self._held = event

@@ -52,6 +52,19 @@ def equal(target: Followers) -> None:
     assert (status, "on galera-1, galera-2" in said) == (0, True)
 
 
+def survives_heartbeats(target: Followers) -> None:
+    """The replica's connection lasts through two heartbeats of the idle source."""
+    counter = "SHOW GLOBAL STATUS LIKE 'Slave_received_heartbeats'"
+    n = int(target.report().server)
+
+    def received() -> int:
+        return int(str(target.members.sql(n, counter)[0][1]))
+
+    before = received()
+    eventually("two heartbeats arrive", lambda: received() >= before + 2)
+    assert "heartbeat is not compatible" not in target.members.log(n)
+
+
 def take_way_out(target: Followers, message: str) -> None:
     """Runs the command that the message names."""
     (command,) = re.findall(r"`galera-swarm (recopy[^`]*)`", message)
@@ -87,6 +100,7 @@ def test_ddl_runs_in_the_sources_time_zone_on_every_member(
         "ALTER TABLE shop.booking MODIFY starts TIMESTAMP NULL DEFAULT '2026-01-01 00:00:00'",
         "CREATE OR REPLACE EVENT shop.later ON SCHEDULE AT '2036-01-01 03:00:00' DO DO 1",
     )
+    survives_heartbeats(target)  # the zone makes these statements longer than they are in the source's log
     equal(target)
     for query in (
         "SELECT UNIX_TIMESTAMP(starts), created FROM shop.booking",

@@ -13,6 +13,7 @@ from services.replication.replication_agent.exactness import Scope, judge
 from services.replication.replication_agent.relay import pass_events
 from services.replication.replication_agent.stream import (
     GTID,
+    HEARTBEAT,
     QUERY,
     QUERY_COMPRESSED,
     Query,
@@ -181,6 +182,15 @@ GROUPS = st.sampled_from(
 def test_other_events_arrive_unchanged_however_they_are_cut(groups: list[list[bytes]], piece: int) -> None:
     sent, arrived = relayed([*(b"\0" + one for group in groups for one in group), b"\xfe\0\0\2\0"], piece)
     assert arrived == sent
+
+
+@pytest.mark.parametrize("checksum", [True, False])
+def test_a_heartbeat_is_never_behind_statements_that_have_grown(checksum: bool) -> None:
+    heartbeat = event(HEARTBEAT, b"log.000001", checksum=checksum)
+    arrived = relayed([b"\0" + heartbeat], 100)[1][5:]
+    body = heartbeat[:13] + b"\xff" * 4 + heartbeat[17 : 19 + 10]
+    assert arrived == body + zlib.crc32(body).to_bytes(4, "little") * checksum
+    assert Rewriter(Scope(), 9, keeps_lengths=True).take(heartbeat) == [heartbeat]
 
 
 def test_the_rest_of_a_large_event_is_not_taken_for_an_event() -> None:
