@@ -41,6 +41,16 @@ def cluster_domain(members: Iterable[str]) -> int:
     return next((int(one[1]) for one in reversed(found) if one), 0)
 
 
+def zone_environment(members: Iterable[str]) -> dict[str, str]:
+    """The members' TZ (settings/time_zone.py), since their logs name it only as `SYSTEM`."""
+    found = [re.fullmatch(r"--(?:loose.)?default.time.zone=(.+)", one, re.IGNORECASE) for one in members]
+    zone = next((one[1] for one in reversed(found) if one), "SYSTEM")
+    if offset := re.fullmatch(r"([+-])(\d\d?):(\d\d)", zone):
+        sign, hours, minutes = offset.groups()
+        zone = f"<{sign}{hours:0>2}{minutes}>{'-' if sign == '+' else '+'}{hours}:{minutes}"
+    return {} if zone.upper() in ("SYSTEM", "UTC", "<+0000>-00:00") else {"TZ": zone}
+
+
 def _quoted(value: str) -> str:
     return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
 

@@ -1,5 +1,6 @@
 """A private database server on restored data, without networking or a binary log."""
 
+import os
 import secrets
 import shutil
 import subprocess
@@ -9,7 +10,7 @@ from pathlib import Path
 
 from .config import Config
 from .errors import BackupError, last_errors
-from .options import buffer_pool_mb, cluster_domain, option_file
+from .options import buffer_pool_mb, cluster_domain, option_file, zone_environment
 from .sql import Client, SqlError
 from .system import as_member, killed_for_memory, output_of, remove, text_of, wait_for, write_private
 
@@ -53,7 +54,10 @@ class Server:
         write_private(self._run / "my.cnf", option_file(self._members, options))
         with (self._config.spool / "server.log").open("wb") as log:
             command = ["mariadbd", f"--defaults-file={self._run}/my.cnf", *words]
-            return subprocess.Popen(command, stdin=stdin or subprocess.DEVNULL, stdout=log, stderr=log)
+            environment = {**os.environ, **zone_environment(self._members)}
+            return subprocess.Popen(
+                command, stdin=stdin or subprocess.DEVNULL, stdout=log, stderr=log, env=environment
+            )
 
     def _fault(self, status: int) -> BackupError:
         if status == -9:

@@ -264,6 +264,7 @@ def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str =
     """Two members of the default image, after their first backup and restore test."""
     build_image(image := Database().effective_image)
     members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+    members.settings = [f"{name}={value}" for name, value in Database(myCnf=options).environment().items()]
     (scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))
     with contextlib.closing(members), contextlib.closing(Agents(members)) as agents:
         members.born(1, 2)

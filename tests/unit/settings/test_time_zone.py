@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+from services.backup.backup_agent.options import zone_environment
 from settings.model.database import Database
 
 
@@ -21,3 +22,9 @@ from settings.model.database import Database
 def test_the_c_library_finds_the_same_offset(line, offset):
     zone = Database(myCnf=f"[mysqld]\n{line}\n").environment().get("TZ")
     assert (zone and subprocess.check_output(["date", "+%z"], env={"TZ": zone}, text=True).strip()) == offset
+
+
+@pytest.mark.parametrize("zone", ["+02:00", "-3:30", "Asia/Tokyo", "SYSTEM", "utc", "+00:00"])
+def test_a_restore_replays_logs_in_the_members_system_zone(zone):
+    members = Database(myCnf=f"[mysqld]\ndefault_time_zone = {zone}\n").environment()
+    assert zone_environment(["--default_time_zone=-09:00", f"--loose-default-time-zone={zone}"]) == members
