@@ -7,11 +7,11 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from bench.stage import Stage, timed
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.exclusive import changing
+from operations.deploy.stack_config import effective_config
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import ROOT, EngineFailedError, Stack, dev_config
-from tools.driver.engine_run import EngineStack
-from tools.driver.exclusive import changing
-from tools.driver.stack_config import effective_config
 
 NAME = "bench-typed"
 PAIRS = 5

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, cast
 
 from client.outputs import Outputs
-from tools.driver.pulumi import pulumi
+from client.pulumi import pulumi
 from tools.errors import ToolError
 
 _NAMESPACE = "galera-swarm:"

@@ -11,7 +11,7 @@ from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
 
 
 def _up(options: Namespace) -> None:
-    from tools.driver.up import bring_up
+    from operations.deploy.up import bring_up
 
     confirm = partial(confirm_outside_sandbox, options) if would_ask(options) else None
     bring_up(options.stack, verbose=options.verbose, confirm=confirm)
@@ -19,28 +19,28 @@ def _up(options: Namespace) -> None:
 
 def _review(options: Namespace) -> None:
     """A rotation deploys the stack file, with whatever else has changed in it."""
-    from tools.driver.engine_run import EngineStack
-    from tools.driver.up import review
+    from operations.deploy.engine_run import EngineStack
+    from operations.deploy.up import review
 
     if would_ask(options) and (stack := EngineStack.open(options.stack)).exists():
         review(stack, partial(confirm_outside_sandbox, options))
 
 
 def _preview(options: Namespace) -> None:
-    from tools.driver.up import preview
+    from operations.deploy.up import preview
 
     preview(options.stack, raw=options.raw or options.verbose)
 
 
 def _refresh(options: Namespace) -> None:
-    from tools.driver.up import refresh
+    from operations.deploy.up import refresh
 
     refresh(options.stack, verbose=options.verbose)
 
 
 def _down(options: Namespace) -> None:
+    from operations.deploy.down import take_down
     from tools.checkout import stack_config
-    from tools.driver.down import take_down
     from tools.stack_endpoint import lists_servers
 
     def confirm() -> None:
@@ -93,7 +93,7 @@ def _setup(options: Namespace) -> int:
 
 
 def _sandbox(options: Namespace) -> NoReturn:
-    from tools.driver.processes import python
+    from operations.deploy.processes import python
     from tools.environment import for_the_sandbox, stack_environment
     from tools.install.steps import perform
     from tools.setup import chosen

@@ -40,7 +40,7 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
             _enter(options.stack, words)
         if not command.uses_ssh:
             return _run(command, options)
-        from tools.driver.ssh_agent import unlocked_keys
+        from operations.deploy.ssh_agent import unlocked_keys
 
         with unlocked_keys(options.stack), _lock(command, options):
             return _run(command, options)
@@ -58,8 +58,8 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
 
 def _enter(stack: str, words: Sequence[str]) -> None:
     """Replace this process with the project's Python, in the stack's environment."""
-    from tools.driver.engine_run import EngineStack
-    from tools.driver.processes import python
+    from operations.deploy.engine_run import EngineStack
+    from operations.deploy.processes import python
     from tools.install import python_packages
     from tools.install.steps import perform
 
@@ -74,8 +74,8 @@ def _enter(stack: str, words: Sequence[str]) -> None:
 def _lock(command: Command, options: Namespace) -> AbstractContextManager[object]:
     if command.name not in LOCKING:
         return nullcontext()
-    from tools.driver.engine_run import EngineStack
-    from tools.driver.exclusive import locked
+    from operations.deploy.engine_run import EngineStack
+    from operations.deploy.exclusive import locked
 
     return locked(EngineStack.open(options.stack), command.name)
 

@@ -11,13 +11,13 @@ def _patch(options: Namespace) -> None:
     from client.hosts import hosts
     from client.readiness import fragile
     from client.stack import DeployedStack
+    from operations.deploy.engine_run import EngineStack
+    from operations.deploy.exclusive import locked
     from operations.patch.rolling import Patching
     from operations.patch.server import Server
     from operations.patch.swarm import Swarm
     from operations.planned_work import planned_work
     from status.readiness import Watch
-    from tools.driver.engine_run import EngineStack
-    from tools.driver.exclusive import locked
 
     outputs = DeployedStack(options.stack).outputs()
     known = hosts(outputs)

@@ -1,1 +1,1 @@
-"""The work behind the operator's commands on a running stack; `commands/` parses their options."""
+"""The work behind the operator's commands on a stack; `commands/` parses their options."""

@@ -10,9 +10,9 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+from operations.deploy.recovery import recover
+from operations.deploy.stack_config import effective_config, project_directory
 from tools.checkout import DEV_STACK, VENV
-from tools.driver.recovery import recover
-from tools.driver.stack_config import effective_config, project_directory
 from tools.environment import (
     TAKING_ALL_AWAY,
     backend_url,

@@ -15,14 +15,14 @@ from typing import Any, cast
 
 from client.hosts import hosts
 from client.outputs import Outputs
+from client.pulumi import pulumi
 from client.stack import DeployedStack
 from operations.bug_report.redaction import Redactor, masked_config, secrets_of_state
 from operations.bug_report.server_facts import server_files
+from operations.deploy.processes import python
 from operations.errors import OperationError
 from settings.stack_file import encrypted_keys
 from tools.checkout import LOGS, ROOT, SOURCE, stack_config
-from tools.driver.processes import python
-from tools.driver.pulumi import pulumi
 from tools.progress import say, step
 
 _STATUS_SECONDS = 180
@@ -108,7 +108,7 @@ def _own_version() -> str:
 
 
 def _failed_runs(stack: str) -> dict[str, str]:
-    """The messages of the last failed run of each kind (tools/driver/display.py)."""
+    """The messages of the last failed run of each kind (operations/deploy/display.py)."""
     logs = {
         verb: LOGS / f"{verb}-{stack.replace('/', '-')}.log"
         for verb in ("up", "preview", "refresh", "destroy")

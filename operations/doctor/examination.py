@@ -7,10 +7,10 @@ from dataclasses import asdict
 from client.hosts import hosts
 from client.stack import DeployedStack
 from components.preflight import Survey, survey_existing, survey_ordered
+from operations.deploy.engine_run import EngineStack
 from settings import Settings
 from settings.validation import checked
 from tools.checkout import ROOT
-from tools.driver.engine_run import EngineStack
 
 INVALID, UNHEALTHY = 1, 2
 

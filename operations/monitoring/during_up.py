@@ -1,7 +1,7 @@
 """`python -m operations.monitoring.during_up STACK`: planned work for as long as stdin is open.
 
-`up` starts this (tools/driver/silence.py), since it cannot use the project's packages itself. A line on stdin
-says that it has succeeded.
+`up` starts this (operations/deploy/silence.py), since it cannot use the project's packages itself.
+A line on stdin says that it has succeeded.
 """
 
 import sys

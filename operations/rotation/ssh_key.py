@@ -16,8 +16,8 @@ from typing import Protocol
 
 from client.hosts import Host, hosts
 from client.stack import DeployedStack
+from operations.deploy.up import bring_up
 from tools.checkout import ROOT
-from tools.driver.up import bring_up
 from tools.errors import ToolError
 from tools.progress import say
 

@@ -2,9 +2,9 @@
 
 import io
 
+from operations.deploy.engine_run import EngineStack
 from settings.validation import validate
 from tools.checkout import ROOT
-from tools.driver.engine_run import EngineStack
 from tools.errors import ToolError
 
 

@@ -18,14 +18,14 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
+from client.pulumi import pulumi
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.stack_config import effective_config, save, without_unused_encryption
 from operations.errors import OperationError
 from settings import engine_yaml, schema, stack_file
 from settings.problems import NAMESPACE, covers, join
 from settings.shape import read_shape
 from tools.checkout import stack_config
-from tools.driver.engine_run import EngineStack
-from tools.driver.pulumi import pulumi
-from tools.driver.stack_config import effective_config, save, without_unused_encryption
 from tools.install.steps import perform
 from tools.setup import chosen
 

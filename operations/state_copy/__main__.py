@@ -1,4 +1,4 @@
-"""`python -m operations.state_copy store|listed STACK`, for the driver, which runs without our packages.
+"""`python -m operations.state_copy store|listed STACK`, for `up`, which runs without our packages.
 
 `store [--everywhere] [--keep-stack-file]` renews the copy.
 `listed` prints the existing servers of the stack file as JSON.

@@ -9,11 +9,11 @@ from typing import Any
 import yaml  # type: ignore[import-untyped]
 from cryptography.fernet import Fernet, InvalidToken
 
+from operations.deploy.lineage import Version, parse_version
+from operations.deploy.server_lock import COPY_DIRECTORY
 from operations.errors import OperationError
 from providers.ssh import Session
 from settings import engine_yaml
-from tools.driver.lineage import Version, parse_version
-from tools.driver.server_lock import COPY_DIRECTORY
 
 #: `cloud.apiKey` in a stack file. It opens the whole account, so it stays off the servers.
 API_KEY = re.compile(r"""(?<=apiKey:)(?:\s|#.*\n)*(?:\{[^}]*\}|secure:\s*\S+)|(?<=apiKey":)\s*\{[^}]*\}""")

@@ -5,10 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
+from operations.deploy.server_lock import AT_ONCE
+from operations.deploy.servers import Server
 from providers.ssh import AccessDeniedError, Login, Session, SshError, Target, connect
 from tools.checkout import ROOT
-from tools.driver.server_lock import AT_ONCE
-from tools.driver.servers import Server
 
 _SECONDS = 8.0
 

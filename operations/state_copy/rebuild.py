@@ -4,15 +4,15 @@ import json
 import time
 from pathlib import Path
 
+from client.pulumi import pulumi
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.exclusive import local_state
+from operations.deploy.lineage import LocalState
+from operations.deploy.stack_config import DIRECTORY, encryption_of, save, text_of, with_encryption_of
 from operations.errors import OperationError
 from operations.state_copy.bundle import API_KEY, NO_API_KEY, Bundle
 from operations.state_copy.store import generated_key
 from tools.checkout import ROOT, STATE, stack_config
-from tools.driver.engine_run import EngineStack
-from tools.driver.exclusive import local_state
-from tools.driver.lineage import LocalState
-from tools.driver.pulumi import pulumi
-from tools.driver.stack_config import DIRECTORY, encryption_of, save, text_of, with_encryption_of
 from tools.environment import passphrase_of, stack_passphrase_file
 
 

@@ -8,6 +8,11 @@ from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.exclusive import local_state, other_keys
+from operations.deploy.lineage import LocalState, Version, newest
+from operations.deploy.server_lock import ServerLock
+from operations.deploy.servers import servers_of
 from operations.errors import OperationError
 from operations.state_copy.bundle import Bundle, parse_bundle, read_bundle, read_version
 from operations.state_copy.first_contact import candidates
@@ -16,11 +21,6 @@ from operations.state_copy.rebuild import has_deployed_file, rebuild, restore_se
 from operations.state_copy.store import generated_key
 from providers.ssh import SshError, presented_host_key
 from tools.checkout import PROJECT
-from tools.driver.engine_run import EngineStack
-from tools.driver.exclusive import local_state, other_keys
-from tools.driver.lineage import LocalState, Version, newest
-from tools.driver.server_lock import ServerLock
-from tools.driver.servers import servers_of
 from tools.errors import ToolError
 
 

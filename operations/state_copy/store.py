@@ -8,6 +8,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from client.stack import DeployedStack
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.exclusive import other_keys, refuse_outdated
+from operations.deploy.lineage import REMEMBERED, LocalState, Version, after, newest
+from operations.deploy.server_lock import operator
+from operations.deploy.servers import servers_of, stack_outputs
+from operations.deploy.stack_config import effective_config, encryption_of, text_of
 from operations.errors import OperationError
 from operations.state_copy import account
 from operations.state_copy.bundle import (
@@ -23,12 +29,6 @@ from providers.backup_agent import NO_AGENT, ask_agent
 from providers.softlayer.errors import CloudError
 from providers.ssh import Session, SshError
 from tools.checkout import PROJECT, ROOT, stack_config
-from tools.driver.engine_run import EngineStack
-from tools.driver.exclusive import other_keys, refuse_outdated
-from tools.driver.lineage import REMEMBERED, LocalState, Version, after, newest
-from tools.driver.server_lock import operator
-from tools.driver.servers import servers_of, stack_outputs
-from tools.driver.stack_config import effective_config, encryption_of, text_of
 from tools.environment import passphrase_of
 from tools.errors import ToolError
 

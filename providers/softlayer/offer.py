@@ -46,7 +46,7 @@ def lines(api: Api, guests: Sequence[GuestInputs], moves: Moves, maximum: int | 
 
 
 def _line(cost: Cost) -> str:
-    """The line for one server; `tools/driver/changes.py` parses it."""
+    """The line for one server; `operations/deploy/changes.py` parses it."""
     is_difference = cost.deed in (RESIZED, CANCELLED)
     shown = cost.change if is_difference else cost.after
     price = "at an unknown price" if isinstance(shown, str) else _each(shown, "+" if is_difference else "")

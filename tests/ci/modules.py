@@ -73,7 +73,7 @@ _ALERTS = "services/monitoring/alerts.yml"
 _MONITORING = "components/monitoring/ providers/monitoring/ services/monitoring/"
 _DIAGNOSIS = (
     "operations/monitoring/ operations/bug_report/ operations/planned_work.py client/alertmanager.py"
-    " tools/driver/silence.py components/monitoring/messages.py providers/pki/pem.py"
+    " operations/deploy/silence.py components/monitoring/messages.py providers/pki/pem.py"
 )
 _BALANCER = "components/load_balancer/ providers/load_balancer/ services/load_balancer/"
 _CLIENT_ADDRESS = (
@@ -108,7 +108,7 @@ _FIRST_USE = (
     " components/host/shell/packages.sh components/host/shell/existing.sh"
 )
 _STATE_COPY = "operations/state_copy/ " + " ".join(
-    f"tools/driver/{name}" for name in ("exclusive", "lineage", "lock.sh", "server")
+    f"operations/deploy/{name}" for name in ("exclusive", "lineage", "lock.sh", "server")
 )
 _SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
 _CONSISTENCY = _members("consistency", "flavor", "voted_out", "write-set")
@@ -184,7 +184,9 @@ MODULES = (
     # Stacks with the database alone.
     Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
     Module("galera_stack/alone", 2, 1, _HOMOGENEOUS),
-    Module("galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth tools/driver/recovery", "spine"),
+    Module(
+        "galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth operations/deploy/recovery", "spine"
+    ),
     Module("galera_stack/certificates", 10, 1, _PKI, "spine"),
     Module("galera_stack/differences", 6, 2, "operations/consistency/ status/consistency.py", "spine"),
     Module("galera_stack/drift", 4, 2, "components/overlay_network.py providers/topology/", "spine"),
@@ -231,7 +233,9 @@ MODULES = (
     Module("address/patch", 5, 17, _PATCH, "address"),
     Module("address/virtual_ip", 4, 17, _VIRTUAL_IP, "address"),
     # The commands of the README.
-    Module("config", 1, 16, "commands/configuration.py operations/stack_file/ tools/driver/stack_config.py"),
+    Module(
+        "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
+    ),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
-    Module("make", 12, 16, "Makefile tools/ commands/ sandbox/cli/", alone=True),
+    Module("make", 12, 16, "Makefile tools/ operations/deploy/ commands/ sandbox/cli/", alone=True),
 )

@@ -6,9 +6,9 @@ import sys
 
 import pytest
 
+from operations.deploy.stack_config import DIRECTORY
 from settings import stack_file
 from tests.e2e.stack import ROOT
-from tools.driver.stack_config import DIRECTORY
 
 pytestmark = pytest.mark.e2e
 

@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 import yaml
 
+from operations.deploy.server_lock import COPY_DIRECTORY
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
@@ -25,7 +26,6 @@ from tests.e2e.full_stack import images_of
 from tests.e2e.galera_service.bucket import KEYS, s3_storage
 from tests.e2e.stack import ROOT, await_condition, dev_config
 from tests.e2e.workstation import Workstation
-from tools.driver.server_lock import COPY_DIRECTORY
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 

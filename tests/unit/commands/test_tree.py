@@ -127,7 +127,7 @@ def test_every_command_has_help(capsys, name):
 
 
 def test_the_tree_and_up_need_only_the_standard_library():
-    code = "import commands.main, tools.driver.up, tools.driver.down"
+    code = "import commands.main, operations.deploy.up, operations.deploy.down"
     subprocess.run([sys.executable, "-S", "-c", code], cwd=ROOT, check=True)
 
 

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from commands.main import main
+from operations.deploy.up import NotSyncedError
 from operations.rotation import authority as rotate_authority
 from operations.rotation.authority import STEP_VARIABLE, steps_left
-from tools.driver.up import NotSyncedError
 
 
 class FakeStack:

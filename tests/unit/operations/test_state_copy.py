@@ -11,6 +11,10 @@ from typing import Any
 import pytest
 import yaml
 
+from operations.deploy.deployment import renew_logins
+from operations.deploy.exclusive import _holds_a_personal_key, refuse_outdated
+from operations.deploy.lineage import LocalState, Version, parse_version
+from operations.deploy.servers import EXISTING
 from operations.errors import OperationError
 from operations.state_copy import bundle as bundles
 from operations.state_copy import first_contact, rebuild, recover
@@ -19,10 +23,6 @@ from operations.state_copy.store import _next_version, _with_deployed_file
 from providers.ssh import Login, Session, Target, connect
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
 from tools.checkout import ROOT
-from tools.driver.deployment import renew_logins
-from tools.driver.exclusive import _holds_a_personal_key, refuse_outdated
-from tools.driver.lineage import LocalState, Version, parse_version
-from tools.driver.servers import EXISTING
 from tools.errors import ToolError
 
 S3 = "s3://bucket/state"

@@ -1,1 +1,1 @@
-"""Tests of the workstation's setup and of the Pulumi driver."""
+"""Tests of the workstation's setup."""

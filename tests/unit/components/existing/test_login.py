@@ -12,12 +12,12 @@ import pytest
 
 from components.preflight.contact import ContactError, Dialer, examine
 from components.preflight.openssh import tried_with_openssh
+from operations.deploy import ssh_agent
 from providers.ssh import Completed, Login, Session, Target, connect
 from providers.ssh.key_server import serve_keys
 from settings.model.existing import ExistingServer
 from tests.e2e.stack import await_condition
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, ed25519_text, key_of, running, written
-from tools.driver import ssh_agent
 from tools.plugins.command import connection
 from tools.plugins.command.cancellation import Cancellation
 

@@ -1,0 +1,23 @@
+"""`pulumi new` with the path of a used checkout copies everything in it, including secrets and state."""
+
+import re
+from pathlib import Path
+
+from operations.deploy.recovery import stacks_with_resources
+from tools.checkout import PASSPHRASE_FILE, ROOT, STATE
+from tools.errors import ToolError
+
+#: `pulumi new` records the template's path.
+_TEMPLATE = re.compile(r"^\s*pulumi:template:\s*(\S.*?)\s*$", re.MULTILINE)
+
+
+def refuse(root: Path = ROOT, passphrase: Path = PASSPHRASE_FILE, state: Path = STATE) -> None:
+    """Raises ToolError while this project has the secrets of the checkout that it was copied from."""
+    found = _TEMPLATE.search((root / "Pulumi.yaml").read_text("utf-8-sig"))
+    if found is None or not passphrase.exists() or stacks_with_resources(state / ".pulumi"):
+        return
+    template = (root / found.group(1).strip("'\"")).resolve()
+    theirs = template / passphrase.relative_to(root)
+    if template != root and theirs.exists() and theirs.read_text() == passphrase.read_text():
+        message = f"`pulumi new` has copied the secrets and the state of {template} into this project"
+        raise ToolError(message, "rm -r .secrets .pulumi-state .sandbox")

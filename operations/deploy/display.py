@@ -1,0 +1,115 @@
+"""Shows a Pulumi run: a line for each phase and, on a terminal, a live line below them."""
+
+import shutil
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+from operations.deploy.events import RunEvents
+from operations.deploy.processes import supervise
+from tools.checkout import LOGS
+
+_TERMINAL_SECONDS = 0.25
+#: In a log, a line after this much silence shows that the run is alive, and what it waits for.
+_LOG_SECONDS = 30.0
+_CLEAR = "\r\033[K"
+
+
+def run_with_progress(command: list[str], environment: Mapping[str, str], events: RunEvents) -> int:
+    """Run a Pulumi command and show its phases; returns its exit status."""
+    display = Display(events)
+    with display.ticking():
+        return supervise([*command, "--json"], environment, display.read, with_stderr=True)
+
+
+def run_verbosely(command: list[str], environment: Mapping[str, str], events: RunEvents) -> int:
+    """Run a Pulumi command with Pulumi's own display, and read its events afterwards."""
+    with tempfile.TemporaryDirectory() as directory:
+        log = Path(directory) / "events"
+        log.touch()
+        # The variable makes Pulumi accept --event-log.
+        status = supervise([*command, "--event-log", str(log)], {**environment, "PULUMI_DEBUG_COMMANDS": "1"})
+        for line in log.read_text("utf-8").splitlines():
+            events.read(line)
+    return status
+
+
+def failure(verb: str, stack: str, events: RunEvents) -> str:
+    """The message for a failed run. The causes come last, and each of them names its own fix."""
+    LOGS.mkdir(parents=True, exist_ok=True)
+    log = LOGS / f"{verb}-{stack.replace('/', '-')}.log"
+    log.touch(mode=0o600)
+    log.write_text("".join(f"{line}\n" for line in events.log), "utf-8")
+    kept = "; finished steps are kept, and the next run continues from them" * bool(events.finished)
+    causes = "\n".join(events.causes()) or "Pulumi was stopped before it reported a cause."
+    return f"pulumi {verb} failed{kept} (all messages: {log})\n\n{causes}"
+
+
+class Display:
+    """Prints what `events` make of each line. Thread-safe."""
+
+    def __init__(self, events: RunEvents) -> None:
+        self._events = events
+        self._is_terminal = sys.stdout.isatty()
+        self._begun = self._printed = time.monotonic()
+        self._lock = threading.Lock()
+
+    def read(self, line: str) -> None:
+        """Take one line of Pulumi's output."""
+        with self._lock:
+            if text := self._events.read(line):
+                self._print(text)
+
+    def tick(self) -> None:
+        """Update the live line, or end a long silence in a log."""
+        with self._lock:
+            if self._is_terminal:
+                live = f"{self._clock()} {self._state()}"[: shutil.get_terminal_size().columns - 1]
+                _write(_CLEAR + live)
+            elif time.monotonic() - self._printed >= _LOG_SECONDS:
+                self._print(self._state())
+
+    @contextmanager
+    def ticking(self) -> Iterator[None]:
+        """Call `tick` regularly until the block ends."""
+        ended = threading.Event()
+
+        def run() -> None:
+            while not ended.wait(_TERMINAL_SECONDS):
+                self.tick()
+
+        thread = threading.Thread(target=run, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            ended.set()
+            thread.join()
+            _write(_CLEAR * self._is_terminal)
+
+    def _state(self) -> str:
+        events = self._events
+        names = list(events.running.values())
+        more = f" and {len(names) - 3} more" if len(names) > 3 else ""
+        doing = events.activity or (f"waiting for {', '.join(names[:3])}{more}" if names else "checking")
+        return f"{events.finished} resources done; {doing}" if events.finished else doing
+
+    def _print(self, text: str) -> None:
+        self._printed = time.monotonic()
+        _write(f"{_CLEAR * self._is_terminal}{self._clock()} {text}\n")
+
+    def _clock(self) -> str:
+        minutes, seconds = divmod(int(time.monotonic() - self._begun), 60)
+        return f"  [{minutes}:{seconds:02d}]"
+
+
+def _write(text: str) -> None:
+    try:
+        print(text, end="", flush=True)
+    except OSError:
+        # A closed pipe or terminal must not stop the reading of Pulumi's output, which would block Pulumi.
+        return

@@ -1,0 +1,175 @@
+"""`down`: destroys a stack, and with the last stack the sandbox."""
+
+import shutil
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from operations.deploy import kept_data, swarm_runs
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.exclusive import changing
+from operations.deploy.recovery import stacks_with_resources, state_directory
+from operations.deploy.sandbox import sandbox
+from operations.deploy.stack_config import DIRECTORY
+from tools.checkout import ROOT, VENV
+from tools.environment import checkout_backend, is_local
+from tools.errors import ToolError
+from tools.progress import say
+
+#: The Docker provider's error when a container needs its whole grace period. The service is gone by then.
+_SLOW_CONTAINER = "error on wait for container"
+
+Resources = Sequence[Mapping[str, Any]]
+
+
+def take_down(
+    name: str,
+    *,
+    confirm: Callable[[], None],
+    force: bool,
+    kept: bool,
+    verbose: bool,
+    delete_data: bool = False,
+) -> None:
+    """Destroy the stack, then the sandbox if no other stack uses it. Raises ToolError.
+
+    `confirm` is called when nothing else stands in the way, and raises ToolError to cancel. Existing servers
+    keep the stack's volumes unless `delete_data`.
+    """
+    stack = EngineStack.open(name)
+    if not (VENV / "bin" / "python").exists():
+        if not stack.local:
+            message = f"this project was never set up, and cannot tell whether servers of stack {name} are up"
+            raise ToolError(message, f"galera-swarm setup --stack {name}, then run down again")
+        say("nothing is up: this project was never set up")
+        return
+    if not _is_known(stack):
+        say(f"stack {name} was not up")
+    elif stack.local and force:
+        stack.recover()
+        if not kept:
+            _refuse_to_forget(name, stack.resources())
+        _remove(stack, "--force")
+        say(f"stack {name} is abandoned")
+    else:
+        with changing(stack, "down") as announce:
+            resources = stack.resources()
+            if not kept:
+                _refuse_to_forget(name, resources)
+            volumes = kept_data.volumes_of(resources)
+            stack.environment[kept_data.DELETE_VOLUMES] = " ".join(volumes if delete_data else ())
+            repository = kept_data.repository_of(resources) if delete_data else ""
+            stack.environment[kept_data.DELETE_REPOSITORY] = repository
+            keeps_data = bool(volumes) and not delete_data
+            _destroy(stack, resources, confirm, announce, keeps_data=keeps_data, verbose=verbose)
+            say(f"stack {name} is destroyed")
+            if volumes and not delete_data:
+                say(f"its data stays on the servers, in the Docker volumes {', '.join(volumes)}")
+            elif delete_data and not volumes and stack.has_existing_servers:
+                say("no data was deleted: the state names no volumes any more; use `docker volume rm` there")
+    if stack.local and (ROOT / ".sandbox").exists():
+        if others := _others_in_the_sandbox(name):
+            left = ", and still holds the abandoned servers" if force else ""
+            say(f"the sandbox stays up for {', '.join(others)}{left}")
+            say(f"it is removed with the last stack: galera-swarm down --stack {others[0]}")
+        else:
+            sandbox("down")
+
+
+def _is_known(stack: EngineStack) -> bool:
+    """Whether the backend knows the stack. Raises ToolError if not, unless its servers cost nothing."""
+    is_known = shutil.which("pulumi", path=stack.environment["PATH"]) is not None and stack.exists()
+    if not stack.local and not is_known:
+        backend = stack.environment.get("PULUMI_BACKEND_URL") or "the backend you are logged in to"
+        message = (
+            f"{backend} knows no stack {stack.name}; if it was created with another login or in another"
+            f" project, its servers are up{'' if stack.has_existing_servers else ' and billed'}"
+        )
+        raise ToolError(
+            message,
+            f"pulumi login to where it was created, or galera-swarm recover-state --stack {stack.name}",
+        )
+    return is_known
+
+
+def _refuse_to_forget(name: str, resources: Resources) -> None:
+    """Refuse if backups in a bucket would outlive the only copy of their generated password."""
+    root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
+    backup = (root.get("outputs") or {}).get("backup") or {}
+    if backup.get("kind") != "s3" or not backup.get("ownPassword", True):  # missing in older stacks
+        return
+    if backup.get("passwordStored"):
+        return
+    message = (
+        f"the backups in the bucket {backup['place']} stay, but the only password that decrypts them would be"
+        " destroyed with the stack; nothing was changed"
+    )
+    shown = f"galera-swarm output backupPassword --show-secrets --stack {name}"
+    raise ToolError(message, f"{shown}, and store it; then galera-swarm down --kept --stack {name}")
+
+
+def _others_in_the_sandbox(name: str) -> list[str]:
+    """The other stacks of this checkout whose servers are in the sandbox."""
+    directory = state_directory(checkout_backend())
+    found = stacks_with_resources(directory) if directory else []
+    return [other for other in found if other != name and is_local(other)]
+
+
+def _destroy(
+    stack: EngineStack,
+    resources: Resources,
+    confirm: Callable[[], None],
+    announce: Callable[[], None],
+    *,
+    keeps_data: bool,
+    verbose: bool,
+) -> None:
+    if protected := sorted({one["urn"].split("::")[-1] for one in resources if one.get("protect")}):
+        message = f"servers.protect keeps {', '.join(protected)} from being deleted; nothing was changed"
+        remedy = f"set servers.protect to false, run galera-swarm up --stack {stack.name}, then down again"
+        raise ToolError(message, remedy)
+    if resources:
+        if keeps_data and not kept_data.can_start_again(resources):
+            say(
+                "warning: servers were replaced or removed, so a later `up` may be unable to start from the"
+                " kept data; make a dump or a backup first (docs/how-to/existing-servers.md)"
+            )
+        confirm()
+        announce()
+        if keeps_data:
+            kept_data.keep_passwords(stack)
+        if stack.local:
+            # The servers must run to leave the swarm gracefully, and after a reboot they do not.
+            sandbox("up")
+        say(f"Destroying stack {stack.name}")
+        try:
+            swarm_runs.await_leader(resources)
+            _refresh_and_destroy(stack, resources, verbose=verbose)
+        except ToolError as exc:
+            if not stack.local:
+                raise
+            remedy = f"run down again, or abandon the stack: galera-swarm down --force --stack {stack.name}"
+            raise ToolError(exc.problem, remedy) from exc
+    if stack.local and stack.in_checkout:
+        _remove(stack)
+    elif not stack.local and not stack.has_existing_servers:
+        stack.refuse_leftovers()
+
+
+def _refresh_and_destroy(
+    stack: EngineStack, resources: Resources, *, verbose: bool, retries: int = 2
+) -> None:
+    try:
+        swarm_runs.refresh(stack, verbose=verbose)
+        stack.change("destroy", verbose=verbose)
+    except ToolError as exc:
+        if retries and _SLOW_CONTAINER in exc.problem:
+            say("a container was slow to stop; continuing")
+        elif not (retries and swarm_runs.await_leader(resources)):
+            raise
+        _refresh_and_destroy(stack, resources, verbose=verbose, retries=retries - 1)
+
+
+def _remove(stack: EngineStack, *words: str) -> None:
+    """Remove a sandbox stack from the backend, but keep its stack file."""
+    stack.ask("stack", "rm", stack.name, "--yes", "--preserve-config", *words)
+    (DIRECTORY / f"Pulumi.{stack.name}.yaml").unlink(missing_ok=True)

@@ -1,0 +1,265 @@
+"""Runs Pulumi on a stack: its backend, its config file, and the long-running commands."""
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from client.pulumi import pulumi
+from operations.deploy.deployment import latest
+from operations.deploy.display import failure, run_verbosely, run_with_progress
+from operations.deploy.events import RunEvents
+from operations.deploy.processes import python, supervise
+from operations.deploy.recovery import (
+    checkpoint_file,
+    recover,
+    stacks_with_resources,
+    state_directory,
+    take_back,
+)
+from operations.deploy.stack_config import effective_config, project_directory
+from tools.checkout import ROOT, stack_config
+from tools.environment import (
+    OVERRIDE,
+    TAKING_ALL_AWAY,
+    backend_url,
+    checkout_backend,
+    for_the_engine,
+    is_local,
+    stack_environment,
+)
+from tools.errors import ToolError, of_another_user
+from tools.progress import step
+from tools.stack_endpoint import lists_servers
+
+#: Set to a stack's name, allows a new state although the stack's servers exist, because the old is lost.
+NEW_STATE = "GALERA_SWARM_NEW_STATE"
+#: The exit status of `operations.guests` when it has found servers.
+_FOUND = 3
+#: The Docker provider opens an SSH connection for each parallel operation, and by default sshd drops some
+#: from the tenth on. Host preparation raises that limit only on servers that it has ordered.
+_PARALLEL = ("--parallel", "8")
+
+
+@dataclass(frozen=True, kw_only=True)
+class EngineStack:
+    """A stack with the environment that Pulumi needs for it. `local`: its cloud is this machine's sandbox."""
+
+    name: str
+    local: bool
+    in_checkout: bool
+    environment: dict[str, str]
+
+    @classmethod
+    def open(cls, name: str) -> "EngineStack":
+        """Find out where the stack's state and cloud are, without creating the stack.
+
+        Raises ToolError if the state is in the checkout but a later login points elsewhere, or if this user
+        may not read it.
+        """
+        _refuse_another_backend(name)
+        try:
+            environment = stack_environment(name)
+        except PermissionError as exc:
+            raise of_another_user(exc) from exc
+        return cls(
+            name=name,
+            local=is_local(name),
+            in_checkout=backend_url(name) == checkout_backend(),
+            environment=for_the_engine(environment),
+        )
+
+    @property
+    def has_existing_servers(self) -> bool:
+        """Whether its servers come from the list `servers.existing`, and no cloud knows of them."""
+        return lists_servers(stack_config(self.name))
+
+    def exists(self) -> bool:
+        """Whether the backend knows the stack."""
+        directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
+        if directory is not None:
+            return checkpoint_file(directory, self.name) is not None
+        known = json.loads(self.ask("stack", "ls", "--json"))
+        return any(entry["name"].split("/")[-1] == self.name.split("/")[-1] for entry in known)
+
+    def ensure(self) -> None:
+        """Create the stack if the backend does not know it.
+
+        Raises ToolError if the account has servers of it, or cannot be checked: its state is then elsewhere,
+        and a second state would adopt the servers, for the next `down` to cancel.
+        """
+        if self.exists():
+            return
+        if self.in_checkout:
+            effective_config(self.name)
+        if not self.local and not self.has_existing_servers and os.environ.get(NEW_STATE) != self.name:
+            self._refuse_a_second_state()
+        self.create()
+
+    def create(self) -> None:
+        """Create the stack, without any check."""
+        where = ("--cwd", str(project_directory())) if self.in_checkout else ()
+        self.ask("stack", "init", self.name, "--no-select", *where)
+
+    def resources(self) -> list[dict[str, Any]]:
+        """The resources of the state."""
+        exported = json.loads(self.ask("stack", "export", "--stack", self.name))
+        return list((exported.get("deployment") or {}).get("resources") or [])
+
+    def needs(self) -> list[str]:
+        """The stack's images and operating systems, as options for `python -m sandbox up`.
+
+        Raises ToolError when its configuration has problems.
+        """
+        done = subprocess.run(
+            python("settings", "needs", "--stack", self.name, "--running", "-"),
+            cwd=ROOT,
+            env=dict(self.environment),
+            input=self.state(),
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        if done.returncode != 0:
+            raise ToolError(done.stderr.strip())
+        return ["--{}={}".format(*line.split()) for line in done.stdout.splitlines()]
+
+    def recover(self) -> None:
+        """Clear what a killed run left behind."""
+        recover(self.name, self.environment)
+
+    def take_back(self) -> None:
+        """Prepare the state so that the next `up` can revert an unfinished change."""
+        take_back(self.name, self.environment, self.config_options(), self.deployment())
+
+    def refuse_leftovers(self) -> None:
+        """Check the account for servers that have the stack's ownership tag but are not in its state.
+
+        Raises ToolError after listing any, and if the account cannot be checked.
+        """
+        if supervise([*self._guests("left"), *self.config_options()], self.environment) != 0:
+            message = f"the state of stack {self.name} is empty, but some of its servers may still exist"
+            raise ToolError(message)
+
+    def _refuse_a_second_state(self) -> None:
+        status = supervise([*self._guests("begin"), *self.config_options()], self.environment)
+        if status == 0:
+            return
+        backend = self.environment.get("PULUMI_BACKEND_URL") or "the backend you are logged in to"
+        again = f"{NEW_STATE}={self.name} galera-swarm up --stack {self.name}"
+        if status == _FOUND:
+            message = (
+                f"{backend} knows no stack {self.name}, but its servers exist, so its state is in another"
+                " backend"
+            )
+            remedy = (
+                "pulumi login to that backend, or export PULUMI_BACKEND_URL; if it is lost: galera-swarm"
+                f" recover-state --stack {self.name}, or without any copy of it: {again}"
+            )
+        else:
+            message = (
+                f"{backend} knows no stack {self.name}, and the account cannot be checked for its servers"
+            )
+            remedy = (
+                f"export SL_USERNAME=… SL_API_KEY=…, or fix the error above; if it has no servers: {again}"
+            )
+        raise ToolError(message, remedy)
+
+    def change(
+        self, verb: str, *, verbose: bool = False, on_change: Callable[[], None] = lambda: None
+    ) -> Mapping[str, int]:
+        """Run `pulumi VERB` with progress; returns the changes by operation.
+
+        Raises ToolError with the causes when it fails. After Ctrl-C Pulumi finishes its running steps and
+        saves the state; a second Ctrl-C ends it at once. `on_change` is called when Pulumi begins a change.
+        """
+        command = ["pulumi", verb, "--stack", self.name, *self.config_options()]
+        command += ["--yes", "--skip-preview", "--suppress-outputs"] * (verb != "preview")
+        if verb in ("refresh", "destroy") or self.has_existing_servers:
+            command += _PARALLEL
+        environment = {**self.environment, **(TAKING_ALL_AWAY if verb == "destroy" else {})}
+        events = RunEvents(on_change=on_change)
+        if verbose:
+            on_change()  # the events of such a run are read only after its end
+            command += ["--non-interactive", "--suppress-progress"] * (not sys.stdout.isatty())
+            status = run_verbosely(command, environment, events)
+        else:
+            status = run_with_progress([*command, "--non-interactive"], environment, events)
+        if status != 0:
+            raise ToolError(failure(verb, self.name, events))
+        return events.changes
+
+    def plan(self) -> dict[str, Any]:
+        """What the next `up` would do, in the form of `pulumi preview --json`. Raises ToolError."""
+        command = [
+            "pulumi",
+            "preview",
+            "--json",
+            "--stack",
+            self.name,
+            "--non-interactive",
+            *self.config_options(),
+        ]
+        lines: list[str] = []
+        with step("Previewing", 10):
+            status = supervise(command, self.environment, lines.append)
+        try:
+            plan: dict[str, Any] = json.loads("".join(lines))
+        except json.JSONDecodeError:
+            plan = {}
+        if status != 0 or not plan:
+            events = RunEvents()
+            diagnostics = [json.dumps({"diagnosticEvent": one}) for one in plan.get("diagnostics", ())]
+            for line in diagnostics or lines:
+                events.read(line)
+            raise ToolError(failure("preview", self.name, events))
+        return plan
+
+    def ask(self, *words: str) -> str:
+        """The output of a short Pulumi command. Raises ToolError."""
+        return pulumi(self.environment, *words)
+
+    def state(self) -> str:
+        """The state as JSON text, read from its file if it has one; `{}` for a stack without a state."""
+        directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
+        file = checkpoint_file(directory, self.name) if directory else None
+        if file is not None:
+            return file.read_text("utf-8")
+        return self.ask("stack", "export", "--stack", self.name) if self.exists() else "{}"
+
+    def deployment(self) -> dict[str, Any]:
+        """The state's resources, pending operations and manifest; empty for a stack without a state."""
+        directory = state_directory(self.environment.get("PULUMI_BACKEND_URL"))
+        if directory is not None:
+            file = checkpoint_file(directory, self.name)
+            return latest(json.loads(file.read_bytes())) if file else {}
+        try:
+            return json.loads(self.ask("stack", "export", "--stack", self.name)).get("deployment") or {}
+        except ToolError as exc:
+            if "no stack named" in exc.problem:
+                return {}
+            raise
+
+    def _guests(self, operation: str) -> list[str]:
+        return python("operations.guests", operation, "--stack", self.name)
+
+    def config_options(self) -> list[str]:
+        """The options that tell Pulumi where the stack's config is."""
+        return ["--config-file", str(effective_config(self.name))] if self.in_checkout else []
+
+
+def _refuse_another_backend(name: str) -> None:
+    """Refuse a second, empty state for a deployed stack: it would forget the servers or order them again."""
+    backend = backend_url(name)
+    directory = state_directory(checkout_backend())
+    if backend == checkout_backend() or os.environ.get(OVERRIDE) or directory is None:
+        return
+    if name in stacks_with_resources(directory):
+        message = (
+            f"the state of stack {name} is in this checkout (.pulumi-state), but your Pulumi login points to"
+            f" {backend or 'the backend you are logged in to'} ({OVERRIDE}=login, if it moved there)"
+        )
+        raise ToolError(message, f"export {OVERRIDE}=file")

@@ -1,0 +1,184 @@
+"""What surrounds every command that changes a stack: the lock, the check of the state, and its copy."""
+
+import json
+import os
+import re
+import secrets
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+
+from client.pulumi import pulumi
+from operations.deploy.deployment import renew_logins
+from operations.deploy.engine_run import NEW_STATE, EngineStack
+from operations.deploy.lineage import LocalState, Version, after, newest, parse_version
+from operations.deploy.processes import python, supervise
+from operations.deploy.recovery import recover_shared
+from operations.deploy.server_lock import ServerLock, operator
+from operations.deploy.servers import EXISTING, Server, servers_of
+from tools.checkout import ROOT, stack_config
+from tools.environment import TAKING_ALL_AWAY
+from tools.errors import ToolError
+from tools.stack_endpoint import key_files_of, ssh_key_file_of
+
+_COPIER = "operations.state_copy"
+
+
+@dataclass
+class Locked:
+    """A stack whose lock this process holds. versions: of the copies on the servers that answered."""
+
+    lock: ServerLock
+    state: LocalState
+    versions: list[Version | None]
+    is_announced: bool = False
+
+
+#: A rotation holds the lock, and runs `up` under it.
+_locked: dict[str, Locked] = {}
+
+
+def local_state(stack: EngineStack) -> LocalState:
+    """The stack's state as it is now. Raises ToolError."""
+    return LocalState(stack.name, stack.deployment(), stack.environment)
+
+
+def other_keys(name: str) -> list[str]:
+    """The key files that the stack file names or implies."""
+    file, generated = stack_config(name), f".secrets/{name.rpartition('/')[2]}"
+    named = [*key_files_of(file), ssh_key_file_of(file), f"{generated}/ssh_ed25519", f"{generated}/ssh_rsa"]
+    return list(dict.fromkeys(filter(None, named)))
+
+
+@contextmanager
+def locked(stack: EngineStack, purpose: str) -> Iterator[Locked]:
+    """Hold the lock on the servers. Raises ToolError if somebody else does, or if the state is outdated."""
+    if stack.name in _locked:
+        yield _locked[stack.name]
+        return
+    state = local_state(stack)
+    known = servers_of(state.deployment)
+    servers = known or (_listed(stack) if purpose == "up" and stack.has_existing_servers else [])
+    with ServerLock(stack.name, purpose, servers, other_keys(stack.name)) as lock:
+        # A server that the state does not know may belong to another stack, which the preflight reports.
+        versions = [parse_version(one.text) for one in lock.held] if known else []
+        if known and not lock.held:
+            _refuse_without_access(stack.name, lock)
+            lock.late_check = lambda texts: refuse_outdated(state, newest(map(parse_version, texts)))
+        if state.is_outdated_by(latest := newest(versions)):
+            state = local_state(stack)  # the last holder may have ended just now
+            refuse_outdated(state, latest)
+        if latest:
+            state.remember(latest.fingerprint)
+        _locked[stack.name] = Locked(lock, state, versions)
+        try:
+            yield _locked[stack.name]
+        finally:
+            del _locked[stack.name]
+
+
+def refuse_outdated(state: LocalState, latest: Version | None) -> None:
+    """Raises ToolError if the servers have a copy with changes that the state lacks."""
+    if latest is None or not state.is_outdated_by(latest) or os.environ.get(NEW_STATE) == state.stack:
+        return
+    message = f"this state of stack {state.stack} is outdated: the stack was changed by {latest}"
+    remedy = f"galera-swarm recover-state --stack {state.stack}"
+    if latest.at != latest.copied:
+        message += ", in a run that was interrupted"
+        remedy = f"run it again there; if that workstation is lost: {remedy}"
+    elif latest.backend:
+        remedy = f"export GALERA_SWARM_BACKEND={latest.backend}, with your options for it; or {remedy}"
+    raise ToolError(message, remedy)
+
+
+@contextmanager
+def changing(stack: EngineStack, purpose: str) -> Iterator[Callable[[], None]]:
+    """Around Pulumi runs: locks, cleans up after a killed run, and renews the copy. Raises ToolError.
+
+    Yields a function to call before the first change.
+    """
+    with locked(stack, purpose) as held:
+        lock = held.lock
+        stack.recover()
+        if held.state.backend and held.state.deployment and lock.held:
+            is_abandoned = any(one.answer == "abandoned" for one in lock.held)
+            if is_abandoned or held.state.deployment.get("pending_operations"):
+                recover_shared(stack.name, stack.environment, release=is_abandoned)
+        lock.send("running")
+        try:
+            yield lambda: _announce(held)
+        except BaseException:
+            with suppress(ToolError):
+                _finish(stack, held, purpose, succeeded=False)
+            raise
+        _finish(stack, held, purpose, succeeded=True)
+
+
+def _announce(held: Locked) -> None:
+    """Make all other states outdated now, in case this run is killed before it stores its copy."""
+    latest = newest(held.versions)
+    if latest and not held.is_announced:
+        by, mark = operator(), secrets.token_hex(8)
+        begun = replace(latest, at=after(latest), fingerprint=mark, backend=held.state.backend, by=by)
+        held.state.remember(mark)
+        held.lock.send(f"version {begun.text}")
+        held.versions, held.is_announced = [begun], True
+
+
+def _finish(stack: EngineStack, held: Locked, purpose: str, *, succeeded: bool) -> None:
+    held.lock.send("ended")
+    if held.lock.is_lost:
+        return
+    state, is_deployed = local_state(stack), succeeded and purpose == "up"
+    if is_deployed and renew_logins(state.deployment):
+        exported = json.loads(stack.ask("stack", "export", "--stack", stack.name))
+        renew_logins(exported["deployment"])
+        pulumi(stack.environment, "stack", "import", "--stack", stack.name, stdin=json.dumps(exported))
+        state = local_state(stack)
+    has_moved = state.fingerprint != held.state.fingerprint
+    if is_deployed:
+        is_due = not held.versions or not all(map(state.is_copied_as, held.versions))
+    else:
+        is_due = (held.is_announced or has_moved) and (purpose == "up" or any(held.versions))
+    if not is_due or not servers_of(state.deployment) or _holds_a_personal_key(state):
+        return
+    # A stack file that was refused, or not used, must not replace the deployed one.
+    is_file_used = is_deployed or (purpose == "up" and has_moved)
+    options = ["--everywhere"] * succeeded + ["--keep-stack-file"] * (not is_file_used)
+    held.lock.late_check = None  # the copier checks for itself, and its version is no colleague's
+    status = supervise(python(_COPIER, "store", stack.name, *options), stack.environment)
+    held.state, held.versions = state, []  # for the next `up` of a rotation
+    if status != 0 and succeeded:
+        message = f"`{purpose}` has finished, but no server has a copy of the new state; the reason is above"
+        raise ToolError(message, f"galera-swarm up --stack {stack.name}")
+
+
+def _holds_a_personal_key(state: LocalState) -> bool:
+    """Until one complete `up`, a state of an earlier release has the user's key, which no server may get."""
+    is_existing = any(one["type"] == EXISTING for one in state.resources)
+    ours = [one for one in state.resources if one["type"].startswith("pulumi-python:dynamic/")]
+    return is_existing and bool(re.search(r'"privateKey": \{', json.dumps(ours)))
+
+
+def _refuse_without_access(name: str, lock: ServerLock) -> None:
+    """Lost servers block nothing. Servers that refuse the key may have a newer key, and a newer state."""
+    denied = [one for one in lock.sessions if one.is_denied]
+    if denied and not TAKING_ALL_AWAY.items() <= os.environ.items():
+        message = f"no server of stack {name} accepts your SSH key ({denied[0].text}); nothing was changed"
+        remedy = (
+            f"galera-swarm doctor --stack {name}; if somebody has run rotate-key: galera-swarm recover-state"
+        )
+        raise ToolError(message, f"{remedy} --stack {name}")
+    first = lock.sessions[0]
+    print(
+        f"warning: going on without the lock: no server answers ({first.name}: {first.text})", file=sys.stderr
+    )
+
+
+def _listed(stack: EngineStack) -> list[Server]:
+    """The existing servers of the stack file, for the first `up`. Its problems are reported later."""
+    command = python(_COPIER, "listed", stack.name)
+    done = subprocess.run(command, cwd=ROOT, env=stack.environment, capture_output=True, check=False)
+    return list(json.loads(done.stdout)) if done.returncode == 0 else []

@@ -1,0 +1,86 @@
+"""What stays on existing servers after `down`, and the passwords without which it could not be opened."""
+
+import json
+import re
+import subprocess
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.processes import python
+from tools.checkout import ROOT
+from tools.errors import ToolError
+from tools.progress import say
+
+#: Read by the provider that cleans up an existing server (providers/existing).
+DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
+DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
+_EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
+_MEMBERS_PASSWORD = re.compile(
+    r"::galera-swarm:galera:(?!SqlObjects)\w+\$[^$]+:RandomPassword::.+-(root|monitor)-password$"
+)
+_INITIAL_BOOTSTRAP = "pulumi-python:dynamic/galera:ClusterBirth"
+_SERVICE = "docker:index/service:Service"
+
+Resources = Sequence[Mapping[str, Any]]
+
+
+def volumes_of(resources: Resources) -> list[str]:
+    """The volumes that the stack's services mount; none where the servers are cancelled with them."""
+    if not any(one.get("type") == _EXISTING for one in resources):
+        return []
+    services = [one.get("inputs") or {} for one in resources if one.get("type") == _SERVICE]
+    specs = [(one.get("taskSpec") or {}).get("containerSpec") or {} for one in services]
+    mounts = [mount for spec in specs for mount in spec.get("mounts") or ()]
+    return sorted({one["source"] for one in mounts if one.get("type") == "volume" and one.get("source")})
+
+
+def repository_of(resources: Resources) -> str:
+    """SERVER:PATH of a backup repository on an existing server, also while backups are off; else empty."""
+    root = next((one for one in resources if one.get("type") == "pulumi:pulumi:Stack"), {})
+    backup = (root.get("outputs") or {}).get("backup") or {}
+    is_kept = backup.get("kind") == "directory" and any(one.get("type") == _EXISTING for one in resources)
+    return str(backup["place"]) if is_kept else ""
+
+
+def can_start_again(resources: Resources) -> bool:
+    """Whether a later `up` can use kept data: that needs the first member's machine and the same names."""
+    servers = [one["outputs"] for one in resources if one.get("type") == _EXISTING and one.get("outputs")]
+    firsts = [
+        one["outputs"]["ssh_of_members"][0] for one in resources if one.get("type") == _INITIAL_BOOTSTRAP
+    ]
+    has_first = {one["ssh"]["hostKey"] for one in firsts} <= {one["ssh"]["hostKey"] for one in servers}
+    return has_first and all(all(one["record"]["order"]) for one in servers if "record" in one)
+
+
+def keep_passwords(stack: EngineStack) -> None:
+    """Move generated passwords into the stack file, encrypted, before the state forgets them.
+
+    The next `up` then starts from the data as it is. Raises ToolError.
+    """
+    exported = json.loads(stack.ask("stack", "export", "--show-secrets", "--stack", stack.name))
+    for key, password in generated_passwords(exported["deployment"]["resources"]).items():
+        _store(stack, key, password)
+        say(f"stored {key} in Pulumi.{stack.name}.yaml, encrypted: the kept data needs it")
+
+
+def generated_passwords(resources: Resources) -> dict[str, str]:
+    """The generated passwords that the data needs, by config key, from a decrypted state."""
+    found = {}
+    for one in resources:
+        outputs = one.get("outputs") or {}
+        if one["type"] == "pulumi:pulumi:Stack" and (outputs.get("backup") or {}).get("ownPassword"):
+            found["backup.password"] = outputs["backupPassword"]
+        elif of_members := _MEMBERS_PASSWORD.search(one["urn"]):
+            found[f"database.{of_members[1]}Password"] = outputs["result"]
+    return {key: json.loads(secret["plaintext"]) for key, secret in found.items()}
+
+
+def _store(stack: EngineStack, key: str, password: str) -> None:
+    command = python("commands", "config", "set", key, "--secret", "--stack", stack.name)
+    done = subprocess.run(
+        command, cwd=ROOT, env=stack.environment, input=password, capture_output=True, text=True, check=False
+    )
+    if done.returncode != 0:
+        message = f"{key} could not be stored, so nothing was destroyed: {done.stderr.strip()}"
+        raise ToolError(message)

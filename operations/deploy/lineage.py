@@ -1,0 +1,177 @@
+"""Whether a local state is up to date with the copy on the servers, newer, or outdated.
+
+Each copy has a `Version`, with the fingerprint of its state. A state in a directory keeps a list of the
+fingerprints that it has had, and is up to date if the servers' is among them: it may have moved on since,
+through plain Pulumi or a killed run. A state in a shared backend is up to date if the copy came from there.
+"""
+
+import hashlib
+import json
+import re
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, fields
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from operations.deploy.recovery import state_directory
+from operations.deploy.servers import stack_outputs
+from tools.checkout import PROJECT, stack_config
+from tools.environment import backend_in_use
+from tools.errors import ToolError
+
+FORMAT = 1
+REMEMBERED = 50
+
+
+@dataclass(frozen=True, kw_only=True)
+class Version:
+    """The description of a copy. It holds no secret.
+
+    born: when the stack was created; after `down` and `up` it is another stack.
+    at: milliseconds since 1970, and above every earlier version's. copied: `at` of the copy itself, which is
+        earlier while a run has begun to change the stack and has not stored its result.
+    earlier: the fingerprints before this. written: when Pulumi last wrote that state.
+    backend: the shared backend that the state is in; empty for a directory.
+    stack_file: the digest of the stack file; empty until the copy is everywhere that it belongs.
+    """
+
+    born: str
+    at: int
+    copied: int
+    fingerprint: str
+    earlier: Sequence[str]
+    written: float
+    backend: str
+    stack_file: str
+    by: str
+
+    @property
+    def text(self) -> str:
+        return json.dumps({"format": FORMAT, **asdict(self)})
+
+    @property
+    def order(self) -> tuple[str, int]:
+        return self.born, self.at
+
+    def __str__(self) -> str:
+        return f"{self.by} at {time.strftime('%Y-%m-%d %H:%M:%S UTC', time.gmtime(self.at / 1000))}"
+
+
+def parse_version(text: str) -> Version | None:
+    """Parse a version; None if it is missing or damaged. Raises ToolError for a later release's format."""
+    try:
+        found = json.loads(text)
+        if found["format"] > FORMAT:
+            message = "a newer release of galera-swarm has deployed this stack"
+            raise ToolError(message, "git pull, or galera-swarm update")
+        return Version(**{one.name: found[one.name] for one in fields(Version)})
+    except (ValueError, KeyError, TypeError):
+        return None
+
+
+def newest(versions: Iterable[Version | None]) -> Version | None:
+    return max(filter(None, versions), key=lambda one: one.order, default=None)
+
+
+def after(version: Version | None) -> int:
+    """`at` of the next version, whatever this workstation's clock says."""
+    return max(time.time_ns() // 10**6, version.at + 1 if version else 0)
+
+
+@dataclass(frozen=True)
+class LocalState:
+    """A stack's state as `pulumi stack export` has it under `deployment`, and where it is kept."""
+
+    stack: str
+    deployment: Mapping[str, Any]
+    environment: Mapping[str, str]
+
+    @property
+    def resources(self) -> Sequence[Mapping[str, Any]]:
+        return self.deployment.get("resources") or ()
+
+    @property
+    def fingerprint(self) -> str:
+        """A digest that survives an unchanged `up`, and export and import, which may re-encrypt secrets."""
+        resources = sorted(
+            json.dumps([one["urn"], one.get("id"), one.get("modified"), bool(one.get("delete"))])
+            for one in self._managed
+        )
+        outputs = re.sub(
+            r'"ciphertext": "[^"]*"', "", json.dumps(stack_outputs(self.deployment), sort_keys=True)
+        )
+        rest = [
+            len(self.deployment.get("pending_operations") or ()),
+            self.deployment.get("secrets_providers"),
+        ]
+        return _digest(json.dumps([resources, outputs, rest], sort_keys=True).encode())
+
+    @property
+    def born(self) -> str:
+        return next(
+            (one.get("created", "") for one in self.resources if one["type"] == "pulumi:pulumi:Stack"), ""
+        )
+
+    @property
+    def written(self) -> float:
+        moment = (self.deployment.get("manifest") or {}).get("time")
+        return datetime.fromisoformat(moment).timestamp() if moment else 0.0
+
+    @property
+    def backend(self) -> str:
+        """As in `Version`, without the URL's options and credentials, which differ between users."""
+        url = "" if self._history else backend_in_use(self.environment).partition("?")[0].rstrip("/")
+        return re.sub(r"(?<=://)[^/]*@", "", url)
+
+    @property
+    def stack_file(self) -> str:
+        file = stack_config(self.stack)
+        return _digest(file.read_bytes() if file.exists() else b"")
+
+    def is_copied_as(self, version: Version | None) -> bool:
+        """Whether that copy needs no renewal."""
+        own = (self.fingerprint, self.backend, self.stack_file)
+        return version is not None and own == (version.fingerprint, version.backend, version.stack_file)
+
+    def is_outdated_by(self, version: Version | None) -> bool:
+        """Whether the copy has changes that this state lacks."""
+        if version is None or version.born < self.born or version.fingerprint == self.fingerprint:
+            return False
+        if version.born > self.born or (
+            self.fingerprint in version.earlier and self.written < version.written
+        ):
+            return True
+        if self.backend:
+            return version.backend != self.backend
+        return version.fingerprint not in self._remembered()
+
+    def is_included_in(self, version: Version) -> bool:
+        """Whether that copy descends from this state, or is of a stack that was created later."""
+        return self.born < version.born or self.fingerprint in version.earlier
+
+    def remember(self, fingerprint: str) -> None:
+        """Record that this state includes everything of that version."""
+        if self._history and fingerprint not in (known := self._remembered()):
+            self._history.parent.mkdir(parents=True, exist_ok=True)
+            unfinished = self._history.with_name(f"{self._history.name}.new")
+            unfinished.write_text("\n".join([*known[-REMEMBERED:], fingerprint]))
+            unfinished.replace(self._history)
+
+    def _remembered(self) -> list[str]:
+        return self._history.read_text().split() if self._history and self._history.exists() else []
+
+    @property
+    def _history(self) -> Path | None:
+        directory = state_directory(backend_in_use(self.environment))
+        return directory and directory.parent / "lineage" / PROJECT / self.stack.rpartition("/")[2]
+
+    @property
+    def _managed(self) -> list[Mapping[str, Any]]:
+        """The resources without the stack's reference to itself, which each run reads again."""
+        return [one for one in self.resources if not one["type"].startswith("pulumi:pulumi:")]
+
+
+def _digest(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()[:16]

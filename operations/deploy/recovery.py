@@ -1,0 +1,211 @@
+"""Cleans up after a killed Pulumi run: its lock, its orphaned helpers and its pending operations.
+
+In a shared backend that is safe only under the lock on the servers. As observed with the pinned Pulumi: the
+lock file stays and blocks until it is removed; dynamic providers keep running and would interfere with the
+next run; `stack export` and `import` clear pending operations. Our own creates simply run again, since those
+resources adopt what they find. The Docker provider's do not: a created object is looked up by name, added to
+the state and refreshed; a deleted one is removed by a refresh, since deleting it again would fail.
+"""
+
+import json
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from client.pulumi import pulumi
+from operations.deploy.deployment import (
+    adopt,
+    deleted_already,
+    latest,
+    pending_operations,
+    restore,
+    superseded,
+    wanted_names,
+)
+from operations.deploy.docker_objects import find_id, is_gone
+from tools.checkout import PROJECT, PULUMI_HOME
+from tools.errors import ToolError
+from tools.progress import say, step
+
+_HELPERS = (b"pulumi.dynamic", b"pulumi-resource-", b"pulumi-language-")
+_ENGINE = "pulumi"
+_ORPHAN_END_SECONDS = 5.0
+
+
+def recover(stack: str, environment: Mapping[str, str]) -> None:
+    """Clear whatever a killed run of this stack left behind. Raises ToolError if a live run holds it."""
+    directory = state_directory(environment.get("PULUMI_BACKEND_URL"))
+    if directory is None or not directory.is_dir():
+        return
+    release_lock(directory, stack)
+    end_orphans()
+    checkpoint = checkpoint_file(directory, stack)
+    if checkpoint is not None and pending_operations(json.loads(checkpoint.read_text())):
+        with step("cleaning up after an interrupted run", 5):
+            settle(stack, environment)
+
+
+def recover_shared(stack: str, environment: Mapping[str, str], *, release: bool) -> None:
+    """`recover` for a shared backend. release: Pulumi's own lock is known to belong to a dead run."""
+    with step("cleaning up after an interrupted run", 5):
+        if release:
+            with suppress(ToolError):  # Pulumi Cloud fails if no update is running
+                pulumi(environment, "cancel", "--yes", "--stack", stack)
+        end_orphans()
+        settle(stack, environment)
+
+
+def take_back(
+    stack: str, environment: Mapping[str, str], config: Sequence[str], deployment: Mapping[str, Any]
+) -> None:
+    """Put configs and secrets back into use that the last run superseded and the next run wants again.
+
+    An unfinished change keeps the old objects, which some services still use. If the change is reverted,
+    Pulumi would create them again, and Docker refuses a duplicate name. A preview shows what the next run
+    wants; if it fails, nothing is changed, and the run itself reports why.
+    """
+    if not superseded(deployment):
+        return
+    with step("checking whether an unfinished change was reverted", 10):
+        try:
+            preview = json.loads(pulumi(environment, "preview", "--json", "--stack", stack, *config))
+        except ToolError:
+            return
+        exported = json.loads(pulumi(environment, "stack", "export", "--stack", stack))
+        if restore(exported["deployment"], wanted_names(preview)):
+            pulumi(environment, "stack", "import", "--stack", stack, stdin=json.dumps(exported))
+
+
+def state_directory(backend: str | None) -> Path | None:
+    """The directory of a `file://` backend; none for any other."""
+    if backend is None or not backend.startswith("file://"):
+        return None
+    return Path(backend.removeprefix("file://").split("?")[0]).expanduser() / ".pulumi"
+
+
+def checkpoint_file(directory: Path, stack: str) -> Path | None:
+    """The file that holds a stack's state, if the stack exists."""
+    file = directory / "stacks" / PROJECT / f"{stack}.json"
+    return file if file.exists() else None
+
+
+def stacks_with_resources(directory: Path) -> list[str]:
+    """The stacks in a state directory that have resources or pending operations."""
+    return [file.stem for file in sorted((directory / "stacks" / PROJECT).glob("*.json")) if _holds(file)]
+
+
+def _holds(file: Path) -> bool:
+    try:
+        checkpoint = json.loads(file.read_text())
+    except FileNotFoundError:
+        return False
+    except json.JSONDecodeError:
+        # It may have held resources.
+        return True
+    return bool(latest(checkpoint).get("resources") or pending_operations(checkpoint))
+
+
+def release_lock(directory: Path, stack: str) -> None:
+    """Remove the locks of dead processes on this machine. Raises ToolError for a live one."""
+    for lock in (directory / "locks").glob(f"**/{stack}/*.json"):
+        try:
+            holder = json.loads(lock.read_text())
+        except (FileNotFoundError, json.JSONDecodeError):
+            continue
+        pid = int(holder.get("pid", 0))
+        if holder.get("hostname") != socket.gethostname():
+            continue
+        if _is_engine(pid):
+            message = f"stack {stack} is being changed by process {pid} since {holder.get('timestamp')}"
+            raise ToolError(message, f"wait for it, or stop it with: kill -INT {pid}")
+        lock.unlink(missing_ok=True)
+        say(f"released the lock that the killed process {pid} left on stack {stack}")
+
+
+def end_orphans() -> None:
+    """Stop the helper processes of this checkout's Pulumi that have outlived it."""
+    orphans = list(_orphans())
+    for pid in orphans:
+        _signal(pid, signal.SIGTERM)
+    deadline = time.monotonic() + _ORPHAN_END_SECONDS
+    pause = threading.Event()
+    while any(_alive(pid) for pid in orphans):
+        if time.monotonic() > deadline:
+            for pid in orphans:
+                _signal(pid, signal.SIGKILL)
+            break
+        pause.wait(0.05)
+    if orphans:
+        say(f"stopped {len(orphans)} helper process(es) left by a killed Pulumi run")
+
+
+def settle(stack: str, environment: Mapping[str, str]) -> None:
+    """Remove the pending operations from a stack's state, and adopt the Docker objects that they created."""
+    exported = json.loads(pulumi(environment, "stack", "export", "--stack", stack))
+    deployment = exported["deployment"]
+    deleted = deleted_already(deployment, is_gone)
+    moved = dict.fromkeys([*deleted, *adopt(deployment, find_id)])
+    pulumi(environment, "stack", "import", "--stack", stack, stdin=json.dumps(exported))
+    if moved:
+        targets = [word for urn in moved for word in ("--target", urn)]
+        pulumi(environment, "refresh", "--stack", stack, "--yes", "--skip-preview", *targets)
+
+
+def _orphans() -> Iterator[int]:
+    if not sys.platform.startswith("linux"):
+        return
+    home = f"PULUMI_HOME={PULUMI_HOME}".encode()
+    for entry in Path("/proc").iterdir():
+        if not entry.name.isdigit() or int(entry.name) == os.getpid():
+            continue
+        try:
+            command = (entry / "cmdline").read_bytes()
+            if not any(helper in command for helper in _HELPERS):
+                continue
+            if home not in (entry / "environ").read_bytes().split(b"\0"):
+                continue
+        except OSError:
+            continue
+        if not any(_is_engine(pid) for pid in _ancestors(int(entry.name))):
+            yield int(entry.name)
+
+
+def _ancestors(pid: int) -> Iterator[int]:
+    while pid > 1:
+        try:
+            status = Path(f"/proc/{pid}/stat").read_text()
+        except OSError:
+            return
+        pid = int(status.rsplit(")", 1)[1].split()[1])
+        yield pid
+
+
+def _is_engine(pid: int) -> bool:
+    comm = Path(f"/proc/{pid}/comm")
+    if comm.exists():
+        return comm.read_text().strip() == _ENGINE
+    return not sys.platform.startswith("linux") and _alive(pid)
+
+
+def _alive(pid: int) -> bool:
+    try:
+        os.kill(pid, 0)
+    except ProcessLookupError:
+        return False
+    except PermissionError:
+        return True
+    return True
+
+
+def _signal(pid: int, number: signal.Signals) -> None:
+    try:
+        os.kill(pid, number)
+    except ProcessLookupError:
+        return

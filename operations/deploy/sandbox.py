@@ -1,0 +1,58 @@
+"""Starts and stops the sandbox for the stacks that run in it."""
+
+import os
+import socket
+import subprocess
+from urllib.parse import urlsplit
+
+from operations.deploy.processes import python, supervise
+from tools.checkout import SOURCE, STAMPS, stack_config
+from tools.environment import for_the_sandbox, stack_environment
+from tools.errors import ToolError
+from tools.install.steps import fingerprint
+from tools.stack_endpoint import endpoint_of
+
+#: The sandbox labels its containers with this (sandbox/nodes/layout.py).
+LABEL = "galera-swarm.sandbox"
+
+
+def sandbox(*words: str) -> None:
+    """Run `python -m sandbox WORDS`. Raises ToolError when it fails."""
+    if supervise(python("sandbox", *words), for_the_sandbox(stack_environment("dev"))) != 0:
+        message = f"`galera-swarm sandbox {words[0]}` failed; its output above says why"
+        raise ToolError(message)
+
+
+def is_ready(stack: str) -> bool:
+    """Whether the sandbox is as it was after the stack's last successful `up`, so that it needs no start."""
+    stamp = STAMPS / f"sandbox-{stack}"
+    return stamp.exists() and _api_listens(stack) and stamp.read_text() == _situation(stack)
+
+
+def record_ready(stack: str) -> None:
+    """Remember the present situation for `is_ready`."""
+    STAMPS.mkdir(parents=True, exist_ok=True)
+    (STAMPS / f"sandbox-{stack}").write_text(_situation(stack))
+
+
+def _situation(stack: str) -> str:
+    """A hash of the running containers, and of all that decides which images the stack needs."""
+    listed = subprocess.run(
+        ["docker", "ps", "--quiet", "--filter", f"label={LABEL}"],
+        env=for_the_sandbox(os.environ),
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    files = (one for name in ("settings", "sandbox") for one in (SOURCE / name).rglob("*") if one.is_file())
+    code = sorted(f"{file} {file.stat().st_mtime_ns}" for file in files if file.suffix != ".pyc")
+    return fingerprint(listed.stdout, stack_config(stack), *code)
+
+
+def _api_listens(stack: str) -> bool:
+    try:
+        address = urlsplit(endpoint_of(stack_config(stack)) or "")
+        socket.create_connection((address.hostname or "localhost", address.port or 80), timeout=1).close()
+    except (OSError, ValueError):
+        return False
+    return True

@@ -1,0 +1,43 @@
+"""Silences the alerts that `up` causes, from its first change on. A run without changes starts nothing."""
+
+import subprocess
+from collections.abc import Mapping
+from contextlib import suppress
+
+from operations.deploy.processes import python
+from tools.checkout import ROOT
+
+#: If the monitoring server does not answer, `up` does not wait longer: the silence expires by itself.
+_END_SECONDS = 20
+
+
+class Silence:
+    """A context manager. The silence ends with it; after an exception at once, so that damage is reported."""
+
+    def __init__(self, stack: str, environment: Mapping[str, str]) -> None:
+        self._command = python("operations.monitoring.during_up", stack)
+        self._environment = environment
+        self._keeper: subprocess.Popen[bytes] | None = None
+
+    def __enter__(self) -> "Silence":
+        return self
+
+    def begin(self) -> None:
+        """Start it, without waiting. Further calls do nothing."""
+        # In a session of its own it survives Ctrl-C and a kill of `up`, and ends the silence then.
+        self._keeper = self._keeper or subprocess.Popen(
+            self._command,
+            cwd=ROOT,
+            env=dict(self._environment),
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+
+    def __exit__(self, failure: type[BaseException] | None, *_: object) -> None:
+        if self._keeper is None:
+            return
+        with self._keeper:
+            with suppress(subprocess.TimeoutExpired):
+                self._keeper.communicate(b"" if failure else b"succeeded\n", timeout=_END_SECONDS)
+            self._keeper.kill()

@@ -1,0 +1,54 @@
+"""Safeguards around `refresh` and `destroy`, since the Docker provider never retries."""
+
+import json
+import time
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from client.pulumi import pulumi
+from operations.deploy.deployment import forgotten
+from operations.deploy.docker_objects import has_no_leader, is_gone
+from operations.deploy.engine_run import EngineStack
+from tools.errors import ToolError
+from tools.progress import say
+
+LEADER_SECONDS = 180
+Resources = Sequence[Mapping[str, Any]]
+
+
+def refresh(stack: EngineStack, *, verbose: bool) -> Mapping[str, int]:
+    """`pulumi refresh`; returns the changes by operation. Raises ToolError.
+
+    The Docker provider mistakes a lost connection for a deleted config, secret or network. The next `up`
+    would try to create what exists, so such a refresh is undone.
+    """
+    before = stack.ask("stack", "export", "--stack", stack.name)
+    try:
+        return stack.change("refresh", verbose=verbose)
+    finally:
+        deployment = json.loads(before).get("deployment") or {}
+        if lost := forgotten(deployment, stack.resources(), is_gone):
+            pulumi(stack.environment, "stack", "import", "--stack", stack.name, stdin=before)
+            message = (
+                f"the connection to Docker broke during the refresh, which mistook {', '.join(lost)} for"
+                " deleted; the state is unchanged"
+            )
+            raise ToolError(message, "run the command again")
+
+
+def await_leader(resources: Resources) -> bool:
+    """Wait while the swarm has no leader; returns whether it had to. Raises ToolError."""
+    providers = [one.get("inputs") or {} for one in resources if one.get("type") == "pulumi:providers:docker"]
+    over_ssh = [inputs for inputs in providers if str(inputs.get("host")).startswith("ssh://")]
+    if not over_ssh or not has_no_leader(over_ssh[0]):
+        return False
+    say("waiting for the swarm's managers to elect a leader")
+    deadline = time.monotonic() + LEADER_SECONDS
+    while has_no_leader(over_ssh[0]):
+        if time.monotonic() > deadline:
+            message = f"the swarm has had no leader for {LEADER_SECONDS} s, so its services cannot be removed"
+            raise ToolError(
+                message, "start a majority of its managers (docs/runbooks/servers.md), then try again"
+            )
+        time.sleep(1)
+    return True

@@ -1,0 +1,117 @@
+"""A fake stack for `up` and `down`."""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from operations.deploy import down, exclusive, kept_data, up
+from tools import environment
+from tools.errors import ToolError
+
+
+class FakeStack:
+    """Records the calls that it receives."""
+
+    def __init__(self, log: list[str], **facts: Any) -> None:
+        self.log = log
+        self.name = "dev"
+        self.local = facts.get("local", True)
+        self.in_checkout = facts.get("in_checkout", True)
+        self.environment = {"PATH": "/bin:/usr/bin"}
+        self.has_existing_servers = facts.get("existing", False)
+        self.further = facts.get("further", [])
+        self.known = facts.get("known", True)
+        self.number = facts.get("number", 3)
+        self.changed = facts.get("changed", {})
+        self.failing = facts.get("failing")
+        self.errors = list(facts.get("errors", ()))
+        self.kept = facts.get("protected", [])
+        self.steps = facts.get("steps", [])
+        self.given = facts.get("outputs", {})
+
+    def exists(self) -> bool:
+        return bool(self.known)
+
+    def ensure(self) -> None:
+        self.log.append("ensure")
+
+    def recover(self) -> None:
+        self.log.append("recover")
+
+    def take_back(self) -> None:
+        self.log.append("take back")
+
+    def deployment(self) -> dict[str, Any]:
+        return {"resources": self.resources()}
+
+    def needs(self) -> list[str]:
+        return ["--image=mariadb:10.11", "--os=DEBIAN_12_64"]
+
+    def resources(self) -> list[dict[str, Any]]:
+        root = {"urn": "dev", "type": "pulumi:pulumi:Stack", "outputs": self.given}
+        protected = [{"urn": f"urn::{name}", "type": "a:b:C", "protect": True} for name in self.kept]
+        return [root, *protected, *self.further] if self.number else []
+
+    def refuse_leftovers(self) -> None:
+        self.log.append("look for leftovers")
+        if self.failing == "leftovers":
+            message = "not all is known to be gone"
+            raise ToolError(message)
+
+    def change(self, verb: str, *, verbose: bool = False, on_change: object = None) -> dict[str, int]:
+        self.log.append(verb)
+        if verb == "destroy" and self.errors:
+            raise ToolError(self.errors.pop(0))
+        if verb == "destroy" and (doomed := self.environment.get(kept_data.DELETE_VOLUMES)):
+            self.log.append(f"delete {doomed}")
+        if verb == self.failing:
+            message = f"pulumi {verb} failed"
+            raise ToolError(message)
+        return dict(self.changed)
+
+    def plan(self) -> dict[str, Any]:
+        self.log.append("plan")
+        return {"steps": self.steps}
+
+    def ask(self, *words: str) -> str:
+        if words[:2] == ("stack", "export"):
+            return json.dumps({"deployment": {"resources": self.resources()}})
+        self.log.append(" ".join(word for word in words if not word.startswith("-")))
+        return ""
+
+
+@contextmanager
+def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> Iterator[list[str]]:
+    log: list[str] = []
+    stack = FakeStack(log, **facts)
+
+    def show(*, is_outdated: bool) -> bool:
+        log.append("status")
+        return stack.failing != "status"
+
+    monkeypatch.setattr(up.EngineStack, "open", lambda _name: stack)
+    for module in (up.sandbox, down):
+        monkeypatch.setattr(module, "sandbox", lambda *words: log.append("sandbox " + " ".join(words)))
+    monkeypatch.setattr(up.sandbox, "is_ready", lambda _name: facts.get("ready", False))
+    monkeypatch.setattr(up.sandbox, "record_ready", lambda _name: None)
+    monkeypatch.setattr(up, "StatusCheck", lambda *_: nullcontext(SimpleNamespace(show=show)))
+    monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
+    monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
+    monkeypatch.delenv("STACK", raising=False)
+    monkeypatch.setattr(up, "chosen", lambda *_: [])
+    monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
+    monkeypatch.setattr(down, "ROOT", tmp_path)
+    monkeypatch.setattr(down, "VENV", tmp_path / ".venv")
+    monkeypatch.setattr(down, "DIRECTORY", tmp_path)
+    monkeypatch.setattr(down, "checkout_backend", lambda: f"file://{tmp_path}/state?metadata=skip")
+    monkeypatch.setattr(down, "is_local", lambda stack: stack != "prod")
+    monkeypatch.setattr(down.shutil, "which", lambda _name, path: "/x/pulumi")
+    (tmp_path / ".venv" / "bin").mkdir(parents=True)
+    (tmp_path / ".venv" / "bin" / "python").touch()
+    (tmp_path / ".sandbox").mkdir()
+    yield log

@@ -1,0 +1,209 @@
+"""A stack uses its existing state, and never silently starts a second one."""
+
+import errno
+import json
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from operations.deploy import engine_run
+from operations.deploy.engine_run import NEW_STATE, EngineStack
+from providers.swarm import silence
+from tools import environment, run_command
+from tools.errors import ToolError
+
+
+@pytest.fixture
+def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A checkout whose stack `prod` is on a real cloud, and a user who is logged in elsewhere."""
+    monkeypatch.setattr(environment, "STATE", tmp_path / ".pulumi-state")
+    monkeypatch.setattr(environment, "PASSPHRASE_FILE", tmp_path / ".secrets" / "passphrase")
+    monkeypatch.setattr(environment, "PULUMI_HOME", tmp_path / ".pulumi-home")
+    monkeypatch.setattr(environment, "stack_config", lambda stack: tmp_path / f"Pulumi.{stack}.yaml")
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "s3://bucket")
+    monkeypatch.delenv(environment.OVERRIDE, raising=False)
+    (tmp_path / "Pulumi.prod.yaml").write_text("config: {cloud: {endpoint: 'https://api.softlayer.com/x'}}")
+    return tmp_path
+
+
+def state(checkout: Path, resources: list[str]) -> None:
+    directory = checkout / ".pulumi-state" / ".pulumi" / "stacks" / "galera-swarm"
+    directory.mkdir(parents=True)
+    (directory / "prod.json").write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
+
+
+def test_a_later_login_does_not_start_a_second_state(checkout: Path) -> None:
+    state(checkout, ["a server"])
+    with pytest.raises(ToolError, match=r"state of stack prod is in this checkout .* s3://bucket"):
+        EngineStack.open("prod")
+
+
+@pytest.mark.parametrize(("override", "in_checkout"), [("file", True), ("login", False)])
+def test_an_explicit_backend_is_trusted(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch, override: str, in_checkout: bool
+) -> None:
+    state(checkout, ["a server"])
+    monkeypatch.setenv(environment.OVERRIDE, override)
+    assert EngineStack.open("prod").in_checkout is in_checkout
+
+
+def test_files_owned_by_root_are_explained_to_other_users(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def closed() -> Path:
+        raise PermissionError(errno.EACCES, "Permission denied", ".secrets/passphrase")
+
+    monkeypatch.setenv(environment.OVERRIDE, "file")
+    monkeypatch.setattr(environment, "passphrase_file", closed)
+    with pytest.raises(ToolError, match=r"\.secrets/passphrase belongs to another user"):
+        EngineStack.open("prod")
+    assert run_command.main(["true", "--stack", "prod"]) == 1
+    assert "run this as that user (with sudo, if it is root)" in capsys.readouterr().err
+
+
+def test_an_empty_state_does_not_pin_the_backend(checkout: Path) -> None:
+    assert not EngineStack.open("prod").in_checkout
+    state(checkout, [])
+    assert not EngineStack.open("prod").in_checkout
+
+
+@pytest.fixture
+def begun(checkout: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[str]]:
+    """What `ensure` does for a stack, depending on the backend and the cloud account."""
+    monkeypatch.setattr(engine_run, "effective_config", lambda stack: checkout / f"copy.{stack}.yaml")
+    monkeypatch.setattr(engine_run, "project_directory", lambda: checkout)
+
+    def run(name: str = "prod", *, known: tuple[str, ...] = (), answer: int = 0) -> list[str]:
+        done: list[str] = []
+
+        def ask(_stack: EngineStack, *words: str) -> str:
+            if words[:2] == ("stack", "ls"):
+                return json.dumps([{"name": one} for one in known])
+            done.append(" ".join(words[:3]))
+            return ""
+
+        def supervise(command: list[str], _environment: Any) -> int:
+            done.append(" ".join(command[2:]))
+            return answer
+
+        monkeypatch.setattr(EngineStack, "ask", ask)
+        monkeypatch.setattr(engine_run, "supervise", supervise)
+        EngineStack.open(name).ensure()
+        return done
+
+    return run
+
+
+ASKED = "operations.guests begin --stack prod"
+
+
+def test_a_stack_without_servers_is_created(begun: Callable[..., list[str]]) -> None:
+    assert begun() == [ASKED, "stack init prod"]
+
+
+def test_the_account_is_not_checked_for_a_stack_that_the_backend_knows(
+    begun: Callable[..., list[str]],
+) -> None:
+    """As after an interrupted first run, whose servers are up and in no state."""
+    assert begun(known=("prod",), answer=3) == []
+
+
+@pytest.mark.parametrize(
+    ("answer", "message"),
+    [
+        (3, r"s3://bucket knows no stack prod, but its servers exist, so its state is in another backend"),
+        (1, r"s3://bucket knows no stack prod, and the account cannot be checked for its servers"),
+        (-9, r"cannot be checked"),
+    ],
+)
+def test_no_second_state_begins_beside_servers_that_may_be_up(
+    begun: Callable[..., list[str]], answer: int, message: str
+) -> None:
+    with pytest.raises(ToolError, match=message) as refused:
+        begun(answer=answer)
+    assert f"{NEW_STATE}=prod galera-swarm up --stack prod" in str(refused.value)
+
+
+def test_after_a_logout_the_checkout_gets_no_second_state(
+    checkout: Path, begun: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("PULUMI_BACKEND_URL")
+    monkeypatch.delenv("PULUMI_ACCESS_TOKEN", raising=False)
+    monkeypatch.setenv("PULUMI_CREDENTIALS_PATH", str(checkout))
+    with pytest.raises(
+        ToolError, match=r"file://.*\.pulumi-state.* knows no stack prod, but its servers exist"
+    ):
+        begun(answer=3)
+    assert begun() == [f"{ASKED} --config-file {checkout}/copy.prod.yaml", "stack init prod"]
+
+
+@pytest.mark.parametrize(("stack", "is_asked"), [("prod", False), ("other", True), ("", True)])
+def test_a_lost_state_is_recreated_only_for_the_named_stack(
+    begun: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch, stack: str, is_asked: bool
+) -> None:
+    monkeypatch.setenv(NEW_STATE, stack)
+    assert begun() == ([ASKED] if is_asked else []) + ["stack init prod"]
+
+
+def test_the_sandbox_is_not_checked_for_servers(checkout: Path, begun: Callable[..., list[str]]) -> None:
+    (checkout / "Pulumi.mine.yaml").write_text("config: {cloud: {endpoint: 'http://127.0.0.1:8088/x'}}")
+    assert begun("mine", answer=3) == ["stack init mine"]
+
+
+@pytest.mark.parametrize(
+    ("verb", "message"), [("destroy", silence.SILENT_ARE_GONE), ("up", None), ("refresh", None)]
+)
+def test_only_destroy_treats_unreachable_servers_as_gone(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch, verb: str, message: str | None
+) -> None:
+    given: dict[str, str] = {}
+
+    def supervise(_command: list[str], environment: dict[str, str], _events: object) -> int:
+        given.update(environment)
+        return 0
+
+    monkeypatch.setattr(engine_run, "run_with_progress", supervise)
+    EngineStack.open("prod").change(verb)
+    assert given.get(silence.SILENT_VARIABLE) == message
+
+
+@pytest.mark.parametrize(
+    ("known", "exported", "state"),
+    [
+        (("prod",), '{"deployment": {}}', '{"deployment": {}}'),
+        ((), "never asked", "{}"),
+    ],
+    ids=["elsewhere", "none yet"],
+)
+def test_what_a_stack_needs_follows_from_what_it_runs(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch, known: tuple[str, ...], exported: str, state: str
+) -> None:
+    """The configuration is read with the state, and the state is where the backend has it."""
+    calls: list[tuple[list[str], str]] = []
+
+    def run(command: list[str], **how: Any) -> subprocess.CompletedProcess[str]:
+        calls.append((command[1:], how["input"]))
+        return subprocess.CompletedProcess(command, 0, stdout="image mariadb:10.11\nos DEBIAN_12_64\n")
+
+    def ask(_stack: EngineStack, *words: str) -> str:
+        listed = json.dumps([{"name": one} for one in known])
+        return listed if words[:2] == ("stack", "ls") else exported
+
+    monkeypatch.setattr(EngineStack, "ask", ask)
+    monkeypatch.setattr(engine_run.subprocess, "run", run)
+    assert EngineStack.open("prod").needs() == ["--image=mariadb:10.11", "--os=DEBIAN_12_64"]
+    command = ["-m", "settings", "needs", "--stack", "prod", "--running", "-"]
+    assert calls == [(command, state)]
+
+
+def test_a_state_of_the_checkout_is_read_from_its_file(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    state(checkout, ["a server"])
+    monkeypatch.setenv(environment.OVERRIDE, "file")
+    monkeypatch.setattr(EngineStack, "ask", lambda *_: pytest.fail("the engine is asked"))
+    file = checkout / ".pulumi-state" / ".pulumi" / "stacks" / "galera-swarm" / "prod.json"
+    assert EngineStack.open("prod").state() == file.read_text()
