@@ -13,7 +13,7 @@ from typing import Literal
 import pulumi
 
 from components.galera.ordered import volume_name
-from components.galera.script_bundle import bundle
+from components.galera.script_bundle import agents_shared_code, bundle
 from components.infrastructure import ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
@@ -150,7 +150,7 @@ class Backup(pulumi.ComponentResource):
     def _scripts(self) -> SwarmFile:
         paths = [*filter(Path.is_file, _SCRIPTS.iterdir()), *_SCRIPTS.glob("backup_agent/*.py")]
         texts = {path.relative_to(_SCRIPTS).as_posix(): path.read_text() for path in paths}
-        content = bundle(texts, into=_INSIDE, start="agent")
+        content = bundle(texts | agents_shared_code(), into=_INSIDE, start="agent")
         return SwarmFile(
             f"{self._name}-scripts",
             SwarmFileArgs(path=f"{_INSIDE}.sh", content=content, mode=0o555),

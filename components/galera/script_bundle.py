@@ -35,6 +35,13 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
     return "\n".join(lines) + "\n"
 
 
+def agents_shared_code() -> dict[str, str]:
+    """services/agent_common, by the paths under which an agent imports it."""
+    root = Path(__file__).resolve().parents[2]
+    paths = sorted((root / "services" / "agent_common").glob("*.py"))
+    return {path.relative_to(root).as_posix(): path.read_text() for path in paths}
+
+
 def python_bundle(sources: Path, *, into: str) -> str:
     """An agent's directory, started by its `do`. With PyMySQL, so that servers need no package index."""
     spec = find_spec("pymysql")
@@ -43,4 +50,4 @@ def python_bundle(sources: Path, *, into: str) -> str:
     texts = {path.relative_to(sources).as_posix(): path.read_text() for path in own}
     for path in library.rglob("*.py"):
         texts[path.relative_to(library.parent).as_posix()] = path.read_text().rstrip("\n") + "\n"
-    return bundle(texts, into=into, start="do")
+    return bundle(texts | agents_shared_code(), into=into, start="do")

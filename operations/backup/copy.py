@@ -33,8 +33,9 @@ from operations.backup.copy_source import Source
 from operations.backup.listing import moment, shown
 from operations.errors import OperationError
 from providers.ssh import SshError, connect
+from services.agent_common.masking import without_secrets
 from services.backup.backup_agent.catalogue import Keep
-from services.backup.backup_agent.errors import BackupError, without_secrets
+from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.restic import MISSING, WRONG_PASSWORD
 from services.backup.backup_agent.windows import reaches
 from settings.model.backup import Backup

@@ -47,17 +47,17 @@ def _members(*scripts: str) -> str:
     return " ".join(f"services/galera/{script}" for script in scripts)
 
 
-_AGENT = "services/backup/ tests/e2e/galera_service/backups.py"
+_AGENT = "services/backup/ services/agent_common/ tests/e2e/galera_service/backups.py"
 _BACKUP = "components/backup/ providers/backup operations/backup/"
 _PARTIAL = " ".join(
     f"{package}/{name}.py"
     for package, names in {
-        "services/backup/backup_agent": "definitions exact extract loader relocation search statements",
+        "services/backup/backup_agent": "definitions extract loader relocation search statements",
         "operations/backup": "extract search",
     }.items()
     for name in names.split()
 )
-_REPLICATION = "services/replication/ tests/e2e/galera_service/followers.py"
+_REPLICATION = "services/replication/ services/agent_common/ tests/e2e/galera_service/followers.py"
 _SOURCES = "tests/e2e/galera_service/sources.py " + " ".join(
     f"services/replication/replication_agent/{name}"
     for name in ("accounts", "checks", "grants", "mysql_position", "relay", "statements")

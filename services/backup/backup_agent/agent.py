@@ -4,13 +4,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 
+from services.agent_common.waiting import wait_for
+
 from .config import Config
 from .notebook import Notebook, is_claimed
 from .repository import Repository, SourceRepository
 from .restic import Restic, SourceRestic
 from .schedule import candidates
 from .sql import Cluster, SqlError
-from .system import wait_for
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -15,12 +15,13 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from services.agent_common.gtid import Gtid, number_in, parse_position, without
+
 from . import binlog, timeline
 from .agent import Agent
 from .catalogue import foreign_tags
 from .errors import BackupError
 from .gaps import Gap, LogFile, files_after, gaps, log_file, needs_backup, resumed_at
-from .gtid import Gtid, number_in, parse_position, without
 from .health import room_left
 from .notebook import is_claimed, replacing
 from .restic import LOCKED, ResticError

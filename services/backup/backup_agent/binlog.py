@@ -11,18 +11,19 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from services.agent_common.events import GTID, QUERY, QUERY_COMPRESSED, ROTATE, STANDALONE
+from services.agent_common.gtid import Gtid, Position, position_of
+
 from .errors import BackupError
-from .gtid import Gtid, Position, position_of
 
 MAGIC = b"\xfebin"
 HEADER = struct.Struct("<IBII6x")  # time, type, server id, size
 _GTID_BODY = struct.Struct("<QIB")  # sequence number, domain, flags
 _LISTED = struct.Struct("<IIQ")
 
-QUERY, STOP, ROTATE, FORMAT, XID, INCIDENT, XA_PREPARE = 2, 3, 4, 15, 16, 26, 38
-ANNOTATE, CHECKPOINT, GTID, GTID_LIST, START_ENCRYPTION, QUERY_COMPRESSED = 160, 161, 162, 163, 164, 165
+STOP, FORMAT, XID, INCIDENT, XA_PREPARE = 3, 15, 16, 26, 38
+ANNOTATE, CHECKPOINT, GTID_LIST, START_ENCRYPTION = 160, 161, 163, 164
 _BETWEEN_TRANSACTIONS = frozenset({STOP, ROTATE, FORMAT, CHECKPOINT, GTID_LIST})
-_STANDALONE = 1
 #: An annotation is the statement's text, as a comment. The server would read it into memory whole.
 _LONGEST_ANNOTATION = 65536
 _CHUNK = 1 << 20
@@ -158,7 +159,7 @@ def transactions(data: Bytes) -> Iterator[Transaction]:
 
 
 def _ends_transaction(data: Bytes, kind: int, start: int, end: int, flags: int) -> bool:
-    if kind in (QUERY, QUERY_COMPRESSED) and flags & _STANDALONE:
+    if kind in (QUERY, QUERY_COMPRESSED) and flags & STANDALONE:
         return True
     tail = data[max(start, end - 12) : end]  # the statement, and maybe a checksum
     return kind in (XID, XA_PREPARE) or (kind == QUERY and (b"COMMIT" in tail or b"ROLLBACK" in tail))

@@ -19,8 +19,9 @@ from datetime import datetime
 from typing import Any, NamedTuple
 from urllib.parse import unquote
 
+from services.agent_common.gtid import Gtid, parse_gtid, parse_gtids
+
 from .errors import BackupError
-from .gtid import Gtid, parse_gtid, parse_gtids
 
 STREAM = "galera.xbstream.zst"
 

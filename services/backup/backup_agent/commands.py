@@ -18,6 +18,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from services.agent_common.waiting import wait_for
+
 from . import daemon, jobs, keys, prover, restore, space, tables, windows
 from .agent import Agent, connect
 from .archive import ARCHIVED, WAKE
@@ -29,7 +31,7 @@ from .restore_test import run_test
 from .search import search
 from .sql import SqlError
 from .state_copy import keep_state
-from .system import note, now, say, text_of, wait_for
+from .system import note, now, say, text_of
 from .take import take_when_free
 
 

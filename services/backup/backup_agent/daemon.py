@@ -8,6 +8,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from services.agent_common.waiting import wait_for
+
 from . import health, plugins, prover, restore, space, tables, timeline
 from .agent import Agent
 from .archive import ARCHIVED, ERRORS, WAKE, Archiver
@@ -16,7 +18,7 @@ from .notebook import TakenError, is_claimed
 from .restic import last_retry
 from .schedule import Notes, failures, is_backup_due, is_test_due, latest_due, may_retry
 from .sql import SqlError
-from .system import note, now, remove, remove_if_empty, say, server_version, text_of, wait_for
+from .system import note, now, remove, remove_if_empty, say, server_version, text_of
 from .take import take
 from .tidy import UNTIDY, tidy
 

@@ -6,8 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from services.agent_common.exact import exact_defaults, exact_labels
+from services.agent_common.quoting import identifier, literal
+
 from .errors import BackupError
-from .exact import exact_defaults, exact_labels
 from .relocation import (
     Name,
     OutsideError,
@@ -17,7 +19,7 @@ from .relocation import (
     relocate_table,
     sequences_of,
 )
-from .sql import Client, Rows, identifier, literal
+from .sql import Client, Rows
 from .system import new_id
 
 _SYSTEM = ("mysql", "sys", "information_schema", "performance_schema")

@@ -11,18 +11,22 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from services.agent_common.masking import printable
+from services.agent_common.quoting import identifier, literal
+from services.agent_common.waiting import wait_for
+
 from . import prover, space, tables
 from .agent import Agent
 from .catalogue import Part
 from .definitions import Copy, Definition, Reader, Request, Table, names_in, read_request
-from .errors import BackupError, printable
+from .errors import BackupError
 from .loader import DifferenceError, Loader, script
 from .plan import NEWEST, parse_target, plan
 from .rebuild import rebuild
 from .relocation import Name
 from .repository import SourceRepository
-from .sql import Client, Rows, SqlError, identifier, literal
-from .system import say, wait_for
+from .sql import Client, Rows, SqlError
+from .system import say
 
 LEFT_OUT = "galera_swarm_left_out"
 _UNFINISHED, _FINISHED = "galera-swarm: unfinished restore", "galera-swarm: restored to "

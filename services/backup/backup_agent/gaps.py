@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from services.agent_common.gtid import Gtid, without
+
 from .binlog import Head
 from .catalogue import Catalogue
-from .gtid import Gtid, without
 
 _DAY = 86400
 

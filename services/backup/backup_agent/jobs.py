@@ -9,8 +9,10 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from services.agent_common.waiting import wait_for
+
 from .config import Config, read_config
-from .system import is_locked, locked, note, remove, text_of, wait_for
+from .system import is_locked, locked, note, remove, text_of
 
 _DO = Path(__file__).parents[1] / "do"
 

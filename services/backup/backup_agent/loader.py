@@ -10,12 +10,14 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
+from services.agent_common.exact import row_order
+from services.agent_common.quoting import identifier, literal
+
 from .definitions import Definition, Table, table_definitions
 from .errors import BackupError
-from .exact import row_order
 from .relocation import Name, tokens
 from .schedule import candidates
-from .sql import Client, Cluster, SqlError, identifier, literal
+from .sql import Client, Cluster, SqlError
 from .system import new_id
 
 #: Limits of one transaction, and of what is sent before waiting for the other members.

@@ -31,9 +31,12 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 
-from .errors import BackupError, without_secrets
+from services.agent_common.masking import without_secrets
+from services.agent_common.quoting import literal
+
+from .errors import BackupError
 from .schedule import Note, Notes
-from .sql import Cluster, SqlError, literal
+from .sql import Cluster, SqlError
 from .system import new_id, now
 
 TABLE = "mysql.galera_swarm_backup"

@@ -3,9 +3,10 @@
 import time
 from dataclasses import dataclass
 
+from services.agent_common.gtid import Gtid, Position, number_in, parse_gtid, position_of
+
 from .catalogue import Backup, Catalogue, Log
 from .errors import BackupError
-from .gtid import Gtid, Position, number_in, parse_gtid, position_of
 
 #: A member logs a peer's transaction when it applies it, which may be up to this many seconds later.
 APPLY_LAG = 60

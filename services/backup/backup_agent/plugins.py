@@ -4,7 +4,9 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from .sql import Client, SqlError, literal
+from services.agent_common.quoting import literal
+
+from .sql import Client, SqlError
 
 _AVAILABLE = (
     "SELECT plugin_name, plugin_library FROM information_schema.all_plugins"

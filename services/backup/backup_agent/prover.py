@@ -17,12 +17,14 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from services.agent_common.waiting import wait_for
+
 from .agent import Agent
 from .config import Config
 from .errors import BackupError
 from .space import SPARE_BYTES
 from .sql import SqlError
-from .system import is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of, wait_for
+from .system import is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of
 from .throttle import Throttle
 
 #: Space that a test leaves free in the volume. Tests are unattended, and a full disk stops the member.

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
-from .sql import identifier
+from services.agent_common.quoting import identifier
 
 #: Schemas that every account can read and none can write.
 _READ_ONLY = ("information_schema", "performance_schema")

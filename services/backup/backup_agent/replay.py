@@ -10,11 +10,13 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from services.agent_common.gtid import Gtid, Position, parse_position
+from services.agent_common.masking import without_secrets
+
 from . import binlog, plugins
 from .agent import Agent
 from .catalogue import Backup, Log
-from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, without_secrets
-from .gtid import Gtid, Position, parse_position
+from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError
 from .plan import Target, walk, when
 from .selection import Selection
 from .server import Server

@@ -9,8 +9,10 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import IO, Any
 
+from services.agent_common.masking import without_secrets
+
 from .config import Config
-from .errors import BackupError, last_errors, without_secrets
+from .errors import BackupError, last_errors
 from .system import bytes_read, cores, killed_for_memory, text_of
 
 #: restic's exit statuses ("Scripting" in its manual), and ours for one that was ended for taking too long.

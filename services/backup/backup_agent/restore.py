@@ -12,11 +12,12 @@ import os
 import shutil
 from contextlib import suppress
 
+from services.agent_common.gtid import without
+
 from . import prover, space
 from .agent import Agent
 from .config import Config
 from .errors import BackupError
-from .gtid import without
 from .health import Health
 from .notebook import after_restore
 from .plan import NEWEST, parse_target, plan, when

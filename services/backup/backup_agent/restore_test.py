@@ -11,12 +11,15 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import quote
 
+from services.agent_common.gtid import Gtid
+from services.agent_common.masking import without_secrets
+from services.agent_common.waiting import wait_for
+
 from . import space, tables, windows
 from .agent import Agent
 from .catalogue import Backup, Catalogue, series
-from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, without_secrets
+from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError
 from .gaps import gaps
-from .gtid import Gtid
 from .notebook import is_claimed
 from .plan import NEWEST, Target, plan, shortfall, walk, when
 from .prover import TEST_SPARE_BYTES
@@ -24,7 +27,7 @@ from .rebuild import Rebuilt, check_version, rebuild
 from .restic import ResticError
 from .schedule import Notes
 from .sql import SqlError
-from .system import now, remove, say, server_version, wait_for
+from .system import now, remove, say, server_version
 
 #: How long to wait until the checksums' transaction is archived and gaps are filled.
 _ARCHIVE_SECONDS = 180

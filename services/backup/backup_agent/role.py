@@ -8,8 +8,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from services.agent_common.gtid import Gtid
+
 from .agent import Agent
-from .gtid import Gtid
 from .sql import SqlError
 
 _READ_ONLY, _REPLICATION = "galera_swarm_read_only", "galera_swarm_replication"

@@ -6,11 +6,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from services.agent_common.gtid import Gtid
+
 from . import binlog, prover
 from .agent import Agent
 from .catalogue import Catalogue, Log
 from .errors import BackupError
-from .gtid import Gtid
 from .plan import PlanError, Target, is_per_member, plan, when
 from .statements import Statement, statements
 from .system import remove, say

@@ -9,9 +9,10 @@ One whose time cannot be true is placed by its neighbours, and by when its file 
 
 from collections.abc import Iterator, Sequence
 
+from services.agent_common.gtid import Gtid, number_in, position_of
+
 from . import binlog
 from .errors import BackupError, BrokenError
-from .gtid import Gtid, number_in, position_of
 from .plan import APPLY_LAG, NEWEST, Target, when
 
 #: Seconds by which the members' clocks may differ.

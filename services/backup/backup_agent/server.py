@@ -8,11 +8,13 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
+from services.agent_common.waiting import wait_for
+
 from .config import Config
 from .errors import BackupError, last_errors
 from .options import buffer_pool_mb, cluster_domain, option_file, zone_environment
 from .sql import Client, SqlError
-from .system import as_member, killed_for_memory, output_of, remove, text_of, wait_for, write_private
+from .system import as_member, killed_for_memory, output_of, remove, text_of, write_private
 
 #: The replayed log may change root's password. `account_statements` removes this account again.
 _ACCOUNT = "galera_swarm_restore"

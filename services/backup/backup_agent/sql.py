@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
+from services.agent_common.gtid import Gtid, parse_position
+
 from .config import Config
 from .errors import BackupError, last_errors
-from .gtid import Gtid, parse_position
 from .schedule import Standing
 from .system import as_member, text_of
 
@@ -40,16 +41,6 @@ _STANDING = """SELECT @@wsrep_node_name, MAX(IF(variable_name = 'WSREP_GCOMM_UUI
 
 class SqlError(BackupError):
     """A server did not answer, or refused a statement."""
-
-
-def literal(text: str) -> str:
-    """An SQL string literal in hex, which is safe against injection."""
-    return f"_utf8mb4 X'{text.encode(errors='replace').hex()}'"
-
-
-def identifier(name: str) -> str:
-    """A quoted name."""
-    return "`" + name.replace("`", "``") + "`"
 
 
 def read_rows(output: bytes) -> Rows:

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
+from services.agent_common.waiting import wait_for
+
 from .agent import Agent
 from .catalogue import STREAM, Backup
 from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, last_errors
@@ -16,7 +18,7 @@ from .frames import Compressor
 from .options import buffer_pool_mb
 from .restic import end
 from .sql import EXTRA_PORT
-from .system import bytes_read, killed_for_memory, remove, text_of, wait_for, widen
+from .system import bytes_read, killed_for_memory, remove, text_of, widen
 
 _REDO_OVERRUN = re.compile(r"overwritten|wrapped around|Was only able to copy log|innodb_log_file_size")
 

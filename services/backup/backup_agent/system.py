@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -31,16 +31,6 @@ def now() -> int:
 def new_id() -> str:
     """Eight random hex digits."""
     return secrets.token_hex(4)
-
-
-def wait_for(condition: Callable[[], object], seconds: float, every: float = 0.2) -> bool:
-    """Polls the condition, and returns whether it became true in time."""
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() >= deadline:
-            return False
-        time.sleep(every)
-    return True
 
 
 def text_of(path: Path) -> str:

@@ -7,9 +7,11 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from services.agent_common.gtid import Position, parse_position
+from services.agent_common.quoting import identifier, literal
+
 from .errors import BackupError, BrokenError
-from .gtid import Position, parse_position
-from .sql import Client, Rows, identifier, literal, read_rows
+from .sql import Client, Rows, read_rows
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 _OWN = f"FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"

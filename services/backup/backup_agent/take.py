@@ -7,17 +7,19 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from services.agent_common.gtid import Gtid, parse_gtids, position_of, without
+from services.agent_common.waiting import wait_for
+
 from . import binlog, stream, tables, timeline
 from .agent import Agent
 from .archive import WAKE, log_directory
 from .catalogue import foreign_tags, series
 from .errors import BackupError
-from .gtid import Gtid, parse_gtids, position_of, without
 from .health import room_left
 from .notebook import TakenError
 from .schedule import failures
 from .sql import SqlError
-from .system import new_id, note, now, say, server_version, wait_for
+from .system import new_id, note, now, say, server_version
 from .tidy import UNTIDY, tidy
 
 _DONOR_SECONDS = 120

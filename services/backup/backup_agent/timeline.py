@@ -15,6 +15,8 @@ import hashlib
 from contextlib import suppress
 from dataclasses import dataclass
 
+from services.agent_common.quoting import literal
+
 from .agent import Agent
 from .catalogue import Catalogue
 from .config import Config
@@ -22,7 +24,7 @@ from .errors import BackupError
 from .notebook import TABLE, replacing
 from .plan import shared, when
 from .schedule import Note, Notes
-from .sql import Client, SqlError, literal
+from .sql import Client, SqlError
 from .system import new_id, note, now, say, server_version, text_of
 
 #: The minimum age of a timeline before members are aligned again, in seconds; doubles each time.

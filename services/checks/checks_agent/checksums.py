@@ -8,7 +8,9 @@ from typing import Any, NamedTuple
 
 from pymysql import MySQLError
 
-from .sql import Connection, identifier, rows
+from services.agent_common.quoting import identifier
+
+from .sql import Connection, rows
 
 #: A checksum for each schema object and account. It leaves out what differs between healthy members:
 #: AUTO_INCREMENT counters, statistics, creation times, the status of events, grantors and salted hashes.

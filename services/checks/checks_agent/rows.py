@@ -11,11 +11,13 @@ from dataclasses import asdict, dataclass, field, replace
 
 from pymysql import MySQLError
 
+from services.agent_common.quoting import identifier
+
 from . import checksums
 from .checksums import Item, Reading, Table
 from .report import Compared, known
 from .schemas import minority
-from .sql import Connection, identifier, on_each, rows
+from .sql import Connection, on_each, rows
 from .verdict import Observation, Verdict
 
 #: The next pass begins after this many times the reading time of the last, within these limits in seconds.

@@ -4,10 +4,12 @@ import random
 import time
 from collections.abc import Mapping
 
+from services.agent_common.quoting import identifier
+
 from . import checksums
 from .checksums import ABSENT, Item, Reading, Table
 from .report import Compared
-from .sql import Connection, identifier, on_each, rows
+from .sql import Connection, on_each, rows
 from .verdict import Observation
 
 #: DDL between two readings looks like a difference, so a difference must be seen this many times.

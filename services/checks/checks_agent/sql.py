@@ -65,11 +65,6 @@ def rows(connection: Connection, statement: str, *values: object) -> list[tuple[
         return list(cursor.fetchall())
 
 
-def identifier(name: str) -> str:
-    """A name quoted for SQL."""
-    return "`" + name.replace("`", "``") + "`"
-
-
 def on_each(members: Mapping[str, S], work: Callable[[str, S], T]) -> dict[str, T]:
     """Do the work for all members at once."""
     pool = ThreadPoolExecutor(max_workers=len(members) or 1)

@@ -6,8 +6,9 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 
+from services.agent_common.quoting import identifier
+
 from .grants import ALL, GLOBAL, GRANT_OPTION, Grant, Name, Target
-from .server import identifier
 
 READ_ONLY_ADMIN = Grant(GLOBAL, "READ_ONLY ADMIN")
 LIMITS = {

@@ -1,9 +1,10 @@
 """What a cutover will leave read-only on the source, and who can still write there."""
 
+from services.agent_common.masking import presentable
+
 from .checks_facts import readable
 from .checks_settings import settings_findings
 from .config import Config
-from .errors import presentable
 from .server import Server, is_stack, user_databases
 
 _GRANTEES = "SELECT DISTINCT grantee AS name FROM information_schema.user_privileges WHERE privilege_type IN "

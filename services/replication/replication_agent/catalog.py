@@ -4,7 +4,9 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from .server import Server, identifier
+from services.agent_common.quoting import identifier
+
+from .server import Server
 
 #: The end of a current row in a system-versioned table, before MariaDB 11.5 and since.
 END_OF_TIME = ("2038-01-19 03:14:07.999999", "2106-02-07 06:28:15.999999")

@@ -6,10 +6,12 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
 
+from services.agent_common.quoting import identifier
+
 from .accounts import copyable
 from .checks_facts import TYPES, UNREADABLE, Cluster, readable
 from .errors import SqlError
-from .server import SYSTEM_DATABASES, Server, identifier, user_databases
+from .server import SYSTEM_DATABASES, Server, user_databases
 from .statements import words
 
 _CACHING = "SELECT 1 FROM {}.{} WHERE cache_size > 0 AND increment <> 0"

@@ -4,9 +4,10 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from services.agent_common.masking import presentable
+
 from . import checks_privileges as privileges
 from .checks_facts import Cluster, Source
-from .errors import presentable
 from .gtids import by_domain
 
 _NAMES_SHOWN = 5

@@ -7,12 +7,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from services.agent_common.quoting import identifier
+
 from .catalog import END_OF_TIME, Catalog, Column, Item, Name, Table, quoted_bytes, read_catalog
 from .definitions import Definitions, Part, read_parts
 from .errors import SqlError, excerpt
 from .position import Position
 from .schema_changes import changed_before, changes_between
-from .server import Server, identifier
+from .server import Server
 from .snapshot import allow_releasing, begin_reading, locate_snapshot, log_end, release_tables
 from .wire import interrupt
 

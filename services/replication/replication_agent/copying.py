@@ -16,13 +16,15 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from services.agent_common.quoting import identifier
+
 from .catalog import Catalog, Name, Table, narrowed, read_catalog
 from .copying_rows import Batch, Loader, batches, check_table, needs_order, select_rows
 from .copying_schema import Builder, read_definitions
 from .errors import ReplicationError, SqlError, excerpt
 from .position import Position
 from .schema_changes import Changes, Statement, changed_before, changes_between
-from .server import Connect, Server, identifier
+from .server import Connect, Server
 from .snapshot import Coordinates, allow_releasing, locate_snapshot, log_end, release_tables
 from .statements import decoded
 from .wire import interrupt, keep_alive, raw_rows

@@ -9,10 +9,13 @@ from dataclasses import dataclass
 
 from pymysql.constants import ER
 
+from services.agent_common.exact import row_order
+from services.agent_common.masking import presentable
+from services.agent_common.quoting import identifier
+
 from .catalog import END_OF_TIME, Column, Table
-from .errors import ReplicationError, SqlError, presentable
-from .exact import row_order
-from .server import Server, identifier
+from .errors import ReplicationError, SqlError
+from .server import Server
 from .wire import fields, warning_count
 
 #: Limits of one transaction. Flow control counts transactions, so they also bound a member's lag.

@@ -4,10 +4,12 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
+from services.agent_common.exact import exact_defaults
+from services.agent_common.quoting import identifier
+
 from .catalog import Catalog, Item, Name, read_catalog
 from .errors import ReplicationError, SqlError
-from .exact import exact_defaults
-from .server import Server, identifier
+from .server import Server
 from .zones import ADOPT_ZONE, Zones
 
 _NO_SUCH_TABLE, _UNKNOWN_COLLATION, _EVENT_IN_THE_PAST = 1146, 1273, 1588

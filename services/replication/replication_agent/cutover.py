@@ -10,6 +10,8 @@ from dataclasses import replace
 from functools import partial
 from threading import Thread
 
+from services.agent_common.waiting import wait_for
+
 from .briefing import privileged_accounts
 from .checks import examine
 from .config import Config
@@ -23,7 +25,7 @@ from .replica import Replica
 from .server import Login, Server, is_stack
 from .snapshot import current_position
 from .state import State, is_writable, make_writable
-from .system import say, wait_for
+from .system import say
 from .upkeep import history_of, mirror_source
 from .verification import Verification, way_out
 
@@ -183,7 +185,8 @@ def _approach(source: Server, replica: Replica) -> None:
 
 def _reach(replica: Replica, target: Position, deadline: float) -> None:
     if replica.is_configured:
-        wait_for(lambda: replica.has_reached(target) or not replica.is_applying, deadline - time.monotonic())
+        seconds = deadline - time.monotonic()
+        wait_for(lambda: replica.has_reached(target) or not replica.is_applying, seconds, 0.05)
     if not replica.is_configured or time.monotonic() > deadline or not replica.has_reached(target):
         why = replica.error or f"it is {replica.lag or 0} s behind"
         message = f"the cluster did not reach the source's position {target} in time: {why}"
@@ -233,7 +236,7 @@ def _decide(member: Server, state: State, last: Position, token: str, *, left_op
 def finish(member: Server, state: State) -> None:
     """Completes a cutover from the phase `opening`; safe to repeat."""
     make_writable(member)
-    if not wait_for(partial(is_writable, member), _OPEN_SECONDS):
+    if not wait_for(partial(is_writable, member), _OPEN_SECONDS, 0.05):
         message = "the cutover is decided, but this member is still read-only; its log says why"
         raise ReplicationError(message)
     events = state.get("events") or {}

@@ -5,8 +5,10 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from services.agent_common.quoting import identifier
+
 from .catalog import Catalog, Item, Name, rows_of
-from .server import Server, identifier
+from .server import Server
 
 
 class Part(NamedTuple):

@@ -1,15 +1,10 @@
 """The agent's errors."""
 
-import re
 import shlex
 from collections.abc import Sequence
 
-#: From the first credential on: a clause of an account, or any value or connection string that may hold one.
-_CREDENTIALS = re.compile(
-    r"""(\bIDENTIFIED\b(?:\s+(?:BY|VIA|WITH)\b)?|\bSET\s+PASSWORD\b|\bPWD\s*=|://(?=\S*@)"""
-    r"""|\bCONNECTION(?=[\s=]*['"])|PASSW(?:OR)?D(?!: (?:YES|NO)\)|' )(?=\s*=|\b.*['"])).*""",
-    re.IGNORECASE | re.DOTALL,
-)
+from services.agent_common.masking import presentable
+
 _EXCERPT = 300
 
 
@@ -59,9 +54,3 @@ def excerpt(statement: str) -> str:
     """The beginning of a statement, for a message."""
     text = presentable(statement[: 100 * _EXCERPT])
     return text if len(text) <= _EXCERPT else f"{text[:_EXCERPT]}…"
-
-
-def presentable(text: str) -> str:
-    """A server's message on one line, without passwords and control characters."""
-    text = " ".join(_CREDENTIALS.sub(r"\1 ***", text).split())
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)

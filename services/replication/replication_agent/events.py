@@ -3,7 +3,9 @@
 from collections.abc import Sequence
 from typing import TypedDict
 
-from .server import Server, identifier
+from services.agent_common.quoting import identifier
+
+from .server import Server
 
 
 class Events(TypedDict):

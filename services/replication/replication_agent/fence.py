@@ -4,6 +4,8 @@ import secrets
 from contextlib import ExitStack, suppress
 from typing import NotRequired, TypedDict
 
+from services.agent_common.waiting import wait_for
+
 from .checks_facts import readable, upstreams
 from .checks_privileges import grant_statement, missing, to_cut_over
 from .errors import ReplicationError, SqlError
@@ -11,7 +13,7 @@ from .grants import read_grants
 from .server import Login, Server, is_stack
 from .snapshot import DENIED
 from .state import READ_ONLY, is_read_only, is_writable, make_read_only, make_writable, read_pairs
-from .system import say, wait_for
+from .system import say
 
 #: Seconds for one statement. Each may hold up the source's clients.
 _SECONDS = 4
@@ -160,7 +162,7 @@ def _fence_stack(token: str, login: Login, seconds: float) -> None:
             failure = str(exc)
             return False
 
-    if not wait_for(is_done, seconds):
+    if not wait_for(is_done, seconds, 0.05):
         message = f"the source did not become read-only in time: {failure}"
         raise ReplicationError(message)
 

@@ -4,8 +4,9 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from services.agent_common.quoting import identifier
+
 from .errors import ReplicationError
-from .server import identifier
 
 ALL = "ALL PRIVILEGES"
 GRANT_OPTION = "GRANT OPTION"

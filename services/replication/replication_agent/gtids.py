@@ -1,14 +1,13 @@
 """From where a member resumes a MariaDB source, whichever member replicated before."""
 
-import re
 from collections.abc import Collection
 
-_GTID = re.compile(r"(\d+)-\d+-\d+")
+from services.agent_common.gtid import parse_gtids
 
 
 def by_domain(position: str) -> dict[int, str]:
     """The GTIDs of a list such as `0-1-4711,5-2-3`."""
-    return {int(match[1]): match[0] for match in _GTID.finditer(position)}
+    return {one.domain: str(one) for one in parse_gtids(position)}
 
 
 def _number(gtid: str) -> int:
@@ -55,9 +54,7 @@ def as_logged_by_member(
             gtids[other] = gtid
     if domain in gtids:
         number = _number(gtids[domain])
-        ends = [
-            one[0] for one in _GTID.finditer(state) if int(one[1]) == domain and _number(one[0]) >= number
-        ]
+        ends = [str(one) for one in parse_gtids(state) if one.domain == domain and one.number >= number]
         if ends:
             gtids[domain] = f"{min(ends, key=_number).rpartition('-')[0]}-{number}"
     return as_list(gtids)

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
+from services.agent_common.waiting import wait_for
+
 from . import cutover
 from .beginning import after_cutover, begin, databases_to_copy, is_done
 from .catalog import Name
@@ -22,7 +24,7 @@ from .replica import DISCONNECTED, Replica
 from .report import LagTrend, Report
 from .server import Server
 from .state import State, is_read_only, make_read_only
-from .system import Timer, say, wait_for
+from .system import Timer, say
 from .upkeep import begin_following, checkpoint, history_of, mirror_source, start_replica
 
 #: Seconds for one answer of the source.

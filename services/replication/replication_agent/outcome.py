@@ -3,6 +3,8 @@
 from dataclasses import replace
 from functools import partial
 
+from services.agent_common.waiting import wait_for
+
 from .briefing import privileged_accounts
 from .config import Config
 from .errors import ReplicationError
@@ -10,7 +12,7 @@ from .fence import Fence, persist_fence, require_fenced
 from .position import Position
 from .snapshot import current_position
 from .state import State, is_writable
-from .system import say, wait_for
+from .system import say
 from .verification import member_sessions
 
 _SECONDS, _OPEN_SECONDS = 5, 30

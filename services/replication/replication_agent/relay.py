@@ -17,9 +17,11 @@ from contextlib import suppress
 
 from pymysql.constants import CLIENT, COMMAND
 
+from services.agent_common.events import GTID, HEARTBEAT
+
 from .errors import StopError
 from .server import Server
-from .stream import GTID, HEARTBEAT, STATEMENTS, Rewriter
+from .stream import STATEMENTS, Rewriter
 from .system import say
 
 #: The source sends a heartbeat every two seconds.

@@ -5,9 +5,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+from services.agent_common.masking import presentable
+
 from .catalog import Name
 from .ddl import parse
-from .errors import presentable
 from .exactness import Scope
 from .gtids import as_list, as_logged_by_member, by_domain, has_reached
 from .position import Position

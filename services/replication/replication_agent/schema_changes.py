@@ -6,11 +6,19 @@ their names, or a partition that is exchanged, look the same afterwards. The bin
 
 import re
 import struct
-import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+
+from services.agent_common.events import (
+    HEADER_BYTES,
+    QUERY,
+    QUERY_COMPRESSED,
+    ROTATE,
+    has_checksum,
+    read_query,
+)
 
 from .catalog import Name
 from .ddl import Ddl, parse
@@ -20,9 +28,8 @@ from .snapshot import Coordinates
 from .statements import decoded, is_administration
 from .wire import log_events, reconnect
 
-_QUERY, _ROTATE, _COMPRESSED_QUERY = 2, 4, 165
-#: Of an event after its zero byte: the type, the end of the common header and that of a query's header.
-_TYPE, _BODY, _QUERY_BODY = 5, 20, 33
+#: In a packet, which is a zero byte and an event: the event's type, and its body.
+_TYPE, _BODY = 5, 1 + HEADER_BYTES
 _DDL = re.compile(rb"(?!\s*(GRANT|REVOKE)\b).*?\b(ALTER|CREATE|DROP|RENAME|TRUNCATE)\b", re.I | re.S)
 _QUOTES = str.maketrans("", "", '`"')
 
@@ -99,9 +106,9 @@ def ddl_in(
     file = start
     for event in events:
         kind = event[_TYPE]
-        if kind == _ROTATE:
+        if kind == ROTATE:
             file = Coordinates.of(_next_file(event), 0)
-        elif kind in (_QUERY, _COMPRESSED_QUERY):
+        elif kind in (QUERY, QUERY_COMPRESSED):
             at = Coordinates(file.number, struct.unpack_from("<I", event, 14)[0], file.file)
             if at > end:
                 return
@@ -111,14 +118,9 @@ def ddl_in(
 
 def _next_file(event: bytes) -> bytes:
     """Whether this event has a checksum depends on the file before it, so the checksum itself decides."""
-    has_checksum = zlib.crc32(event[1:-4]) == int.from_bytes(event[-4:], "little")
-    return event[_BODY + 8 : -4 if has_checksum else None]
+    return event[_BODY + 8 : -4 if has_checksum(event[1:]) else None]
 
 
 def _statement(event: bytes, trailer: int) -> Statement:
-    name_size, _, status_size = struct.unpack_from("<BHH", event, _BODY + 8)
-    name_at = _QUERY_BODY + status_size
-    text = bytes(event[name_at + name_size + 1 : len(event) - trailer])
-    if event[_TYPE] == _COMPRESSED_QUERY:
-        text = zlib.decompress(text[1 + (text[0] & 7) :])
-    return Statement(event[name_at : name_at + name_size].decode(errors="replace"), text)
+    query = read_query(bytes(event[1 : len(event) - trailer]))
+    return Statement(query.database.decode(errors="replace"), query.text)

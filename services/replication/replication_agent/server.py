@@ -10,7 +10,9 @@ from typing import Any, Self
 
 import pymysql
 
-from .errors import SqlError, presentable
+from services.agent_common.masking import presentable
+
+from .errors import SqlError
 
 #: Never replicated or copied.
 SYSTEM_DATABASES = ("mysql", "information_schema", "performance_schema", "sys")
@@ -21,11 +23,6 @@ _SESSION = (
     "SET SESSION sql_mode = '', time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1,"
     " sql_select_limit = 18446744073709551615, completion_type = 0, wait_timeout = 86400"
 )
-
-
-def identifier(name: str) -> str:
-    """A quoted name."""
-    return "`" + name.replace("`", "``") + "`"
 
 
 def _forget_tls_errors() -> None:

@@ -6,9 +6,11 @@ from typing import NamedTuple
 
 from pymysql.constants import ER
 
+from services.agent_common.quoting import identifier
+
 from .errors import ReplicationError, SqlError
 from .position import Position
-from .server import Server, identifier, user_databases
+from .server import Server, user_databases
 
 #: A snapshot lasts as long as a copy, whatever limits the server has for other clients.
 _UNLIMITED = {

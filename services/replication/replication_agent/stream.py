@@ -11,69 +11,69 @@ import struct
 import time
 import zlib
 
+from services.agent_common.events import (
+    DDL,
+    GTID,
+    HEADER_BYTES,
+    HEARTBEAT,
+    LOAD_HEAD_BYTES,
+    LOAD_QUERY,
+    QUERY,
+    QUERY_COMPRESSED,
+    QUERY_HEAD,
+    STANDALONE,
+    has_checksum,
+    read_query,
+)
+
 from .ddl import Ddl
 from .exactness import Scope, judge, stop
 from .statements import decoded
 from .zones import ADOPT_ZONE, SYSTEM, Zones
 
-QUERY, LOAD_QUERY, HEARTBEAT, GTID, QUERY_COMPRESSED = 2, 18, 27, 162, 165
 STATEMENTS = (QUERY, LOAD_QUERY, QUERY_COMPRESSED)
-#: The event header, then thread id, duration, length of the database's name, error, length of the variables.
-_HEADER = 19
-_QUERY_HEAD = struct.Struct("<8xBHH")
-#: What a LOAD DATA event has between those and its variables.
-_LOAD_HEAD = 13
-_STANDALONE, _DDL = 1, 32
 #: The status variables begin with the session's flags, and then with this code and its sql_mode.
-_SQL_MODE_AT, _SQL_MODE_CODE, _IGNORE_BAD_TABLE_OPTIONS = _HEADER + _QUERY_HEAD.size + 5, 1, 16
+_SQL_MODE_AT, _SQL_MODE_CODE, _IGNORE_BAD_TABLE_OPTIONS = HEADER_BYTES + QUERY_HEAD.size + 5, 1, 16
 #: The sizes of the status variables that are written before the time zone. The catalog has a length byte.
 _BEFORE_ZONE, _CATALOG_CODE, _ZONE_CODE = {0: 4, 1: 8, 3: 4, 4: 6}, 6, 5
 _CREATE_TABLE = re.compile(rb"CREATE (?:OR REPLACE )?TABLE (?:IF NOT EXISTS )?")
 _ZONE_NAME = re.compile(r"[\w/+:-]+")
 
 
-def _has_checksum(event: bytes) -> bool:
-    return zlib.crc32(event[:-4]).to_bytes(4, "little") == event[-4:]
-
-
-def _sealed(event: bytearray, has_checksum: bool) -> bytes:
+def _sealed(event: bytearray, with_checksum: bool) -> bytes:
     """The event with its length and checksum updated."""
-    struct.pack_into("<I", event, 9, len(event) + 4 * has_checksum)
-    return bytes(event) + zlib.crc32(event).to_bytes(4, "little") * has_checksum
+    struct.pack_into("<I", event, 9, len(event) + 4 * with_checksum)
+    return bytes(event) + zlib.crc32(event).to_bytes(4, "little") * with_checksum
 
 
 def _regrouped(gtid: bytes, flags: int, domain: int | None = None) -> bytes:
     """A GTID event of another kind. With a domain it is a new GTID, whose number is the time."""
-    has_checksum = _has_checksum(gtid)
-    event = bytearray(gtid[: len(gtid) - 4 * has_checksum])
-    event[_HEADER + 12] = event[_HEADER + 12] & ~(_STANDALONE | _DDL) | flags
+    with_checksum = has_checksum(gtid)
+    event = bytearray(gtid[: len(gtid) - 4 * with_checksum])
+    event[HEADER_BYTES + 12] = event[HEADER_BYTES + 12] & ~(STANDALONE | DDL) | flags
     if domain is not None:
-        struct.pack_into("<QI", event, _HEADER, time.time_ns() // 1000, domain)
-    return _sealed(event, has_checksum)
+        struct.pack_into("<QI", event, HEADER_BYTES, time.time_ns() // 1000, domain)
+    return _sealed(event, with_checksum)
 
 
 def _at_last_offset(heartbeat: bytes) -> bytes:
     """A replica adds up the events' lengths, and stops at a heartbeat whose offset is below that sum."""
-    has_checksum = _has_checksum(heartbeat)
-    event = bytearray(heartbeat[: len(heartbeat) - 4 * has_checksum])
+    with_checksum = has_checksum(heartbeat)
+    event = bytearray(heartbeat[: len(heartbeat) - 4 * with_checksum])
     if any(event[13:17]):  # zero announces a longer offset in the body
         event[13:17] = b"\xff" * 4
-    return _sealed(event, has_checksum)
+    return _sealed(event, with_checksum)
 
 
 class Query:
     """An event with a statement."""
 
     def __init__(self, event: bytes) -> None:
-        self._has_checksum = _has_checksum(event)
-        name_length, self.error, size = _QUERY_HEAD.unpack_from(event, _HEADER)
-        variables = _HEADER + _QUERY_HEAD.size + _LOAD_HEAD * (event[4] == LOAD_QUERY)
-        start = variables + size + name_length + 1
-        self.database = event[variables + size : start - 1].decode(errors="replace")
-        self._head, self._raw = event[:start], event[start : len(event) - 4 * self._has_checksum]
-        is_compressed = event[4] == QUERY_COMPRESSED  # its first byte tells in how many the length follows
-        self.text = zlib.decompress(self._raw[1 + (self._raw[0] & 7) :]) if is_compressed else self._raw
-        self._variables = range(variables, variables + size)
+        self._has_checksum = has_checksum(event)
+        body = event[: len(event) - 4 * self._has_checksum]
+        database, self.text, self.error, self._variables, start = read_query(body)
+        self.database = database.decode(errors="replace")
+        self._head, self._raw = body[:start], body[start:]
 
     @property
     def zone(self) -> str:
@@ -92,17 +92,17 @@ class Query:
         at, head = self._zone_at(), bytearray(self._head)
         head[at : at + 1 + head[at]] = bytes([len(zone)]) + zone.encode()
         self._variables = range(self._variables.start, self._variables.stop + len(head) - len(self._head))
-        struct.pack_into("<H", head, _HEADER + 11, len(self._variables))
+        struct.pack_into("<H", head, HEADER_BYTES + 11, len(self._variables))
         self._head = bytes(head)
 
     def saying(self, text: bytes) -> bytes:
         """The event with another statement, which is expected to succeed."""
         event = bytearray(self._head + text)
         if event[4] == LOAD_QUERY:
-            del event[self._variables.start - _LOAD_HEAD : self._variables.start]
-            event += b" " * _LOAD_HEAD
+            del event[self._variables.start - LOAD_HEAD_BYTES : self._variables.start]
+            event += b" " * LOAD_HEAD_BYTES
         event[4] = QUERY
-        struct.pack_into("<H", event, _HEADER + 9, 0)
+        struct.pack_into("<H", event, HEADER_BYTES + 9, 0)
         return _sealed(event, self._has_checksum)
 
     def tolerate_options(self) -> None:
@@ -141,7 +141,7 @@ class Rewriter:
         if event[4] == HEARTBEAT:
             return [event if self._keeps_lengths else _at_last_offset(event)]
         held, self._held = [self._held] if self._held else [], None
-        if event[4] == GTID and event[_HEADER + 12] & (_STANDALONE | _DDL) == _DDL:
+        if event[4] == GTID and event[HEADER_BYTES + 12] & (STANDALONE | DDL) == DDL:
             self._held = event
             return held
         if event[4] not in STATEMENTS or (query := Query(event)).text in (b"BEGIN", b"COMMIT"):
@@ -160,7 +160,7 @@ class Rewriter:
             # A statement of its own, which is run again if its rows have not been committed.
             repeatable = query.saying(prefix + b"CREATE OR REPLACE TABLE " + query.text[create.end() :])
             return [
-                _regrouped(held[0], _STANDALONE | _DDL, self._spare_domain),
+                _regrouped(held[0], STANDALONE | DDL, self._spare_domain),
                 repeatable,
                 _regrouped(held[0], 0),
             ]

@@ -2,7 +2,7 @@
 
 import fcntl
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from .config import Config
@@ -12,16 +12,6 @@ def say(text: str) -> None:
     """One line of the log, or of a command's output. A command goes on when its operator has disconnected."""
     with suppress(OSError):
         print(text, flush=True)
-
-
-def wait_for(condition: Callable[[], object], seconds: float) -> bool:
-    """Polls the condition, and returns whether it became true in time."""
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() >= deadline:
-            return False
-        time.sleep(0.05)
-    return True
 
 
 @contextmanager

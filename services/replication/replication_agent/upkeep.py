@@ -3,6 +3,8 @@
 from contextlib import ExitStack, suppress
 from dataclasses import asdict
 
+from services.agent_common.waiting import wait_for
+
 from .accounts import sync_accounts
 from .config import Config
 from .continuity import LogFile, require_continuity, require_same_log
@@ -17,7 +19,6 @@ from .replica import Replica, own_domains
 from .server import Server, is_stack, user_databases
 from .snapshot import current_position
 from .state import CHECKPOINT, State, despite_conflicts
-from .system import wait_for
 
 #: A comparison or a repair gives up when the replica has applied nothing for this long.
 _STALLED_SECONDS = 600
@@ -150,8 +151,9 @@ def catch_up(
         return replica.has_reached(target) or bool(replica.error and not replica.has_backlog)
 
     before = None
-    while before != (before := replica.refresh().applied) and not wait_for(has_ended, _STALLED_SECONDS):
-        pass
+    while before != (before := replica.refresh().applied):
+        if wait_for(has_ended, _STALLED_SECONDS, 0.05):
+            break
     replica.pause()
     record(member, state, replica.applied)
     if replica.has_reached(target):

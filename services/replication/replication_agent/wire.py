@@ -13,7 +13,9 @@ from typing import Any
 import pymysql
 from pymysql.constants import COMMAND, CR
 
-from .errors import SqlError, presentable
+from services.agent_common.masking import presentable
+
+from .errors import SqlError
 from .server import Server, as_error
 
 #: A packet of this size is continued in the next one.

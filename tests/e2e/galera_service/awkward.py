@@ -3,7 +3,8 @@
 import random
 import struct
 
-from services.replication.replication_agent.server import Server, identifier
+from services.agent_common.quoting import identifier
+from services.replication.replication_agent.server import Server
 
 ODD = "ödd `d%b"
 DATABASES = ("shop", ODD)

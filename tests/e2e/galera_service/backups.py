@@ -117,6 +117,10 @@ class Agents:
                 f"--volume={self.services}/backup:/opt/galera-swarm-backup:ro",
                 f"--volume={of.prefix}-tools:/opt/restic",
             ),
+            *(
+                f"--volume={SERVICE.parent}/agent_common:/opt/services/agent_common:ro",
+                "--env=PYTHONPATH=/opt",
+            ),
             *(f"--volume={of.scratch}/secrets:/run/secrets:ro", f"--volume={of.scratch}/store:/store"),
             f"--volume={of.scratch}/user.cnf:/etc/mysql/conf.d/50-user.cnf:ro",
             *(f"--env=GALERA_MEMBER=galera-{n}", f"--env=GALERA_PEERS={of.prefix}-peers"),
@@ -264,7 +268,8 @@ def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str =
     """Two members of the default image, after their first backup and restore test."""
     build_image(image := Database().effective_image)
     members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
-    members.settings = [f"{name}={value}" for name, value in Database(myCnf=options).environment().items()]
+    environment = Database.model_validate({"myCnf": options}).environment()
+    members.settings = [f"{name}={value}" for name, value in environment.items()]
     (scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))
     with contextlib.closing(members), contextlib.closing(Agents(members)) as agents:
         members.born(1, 2)

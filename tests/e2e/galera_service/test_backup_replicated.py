@@ -13,7 +13,7 @@ import pytest
 
 from operations.backup.extract import extract, read_request
 from operations.backup.search import search
-from services.backup.backup_agent.gtid import Gtid, parse_position
+from services.agent_common.gtid import Gtid, parse_position
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents, restored

@@ -9,12 +9,13 @@ from typing import Any
 
 import pytest
 
+from services.agent_common.quoting import identifier
 from services.replication.replication_agent import copying_schema
 from services.replication.replication_agent.compare import Comparison, compare
 from services.replication.replication_agent.copying import Progress, copy_databases
 from services.replication.replication_agent.errors import ReplicationError, SqlError
 from services.replication.replication_agent.position import Position
-from services.replication.replication_agent.server import Login, Server, identifier
+from services.replication.replication_agent.server import Login, Server
 from services.replication.replication_agent.snapshot import allow_releasing, begin_snapshot, current_position
 from settings.model.backup import Backup
 from tests.e2e.cloud import build_image

@@ -12,11 +12,11 @@ from typing import Any, cast
 
 import pytest
 
+from services.agent_common.gtid import Gtid
 from services.backup.backup_agent import system
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.catalogue import Catalogue, read_catalogue
 from services.backup.backup_agent.config import Config
-from services.backup.backup_agent.gtid import Gtid
 from services.backup.backup_agent.notebook import TakenError
 from services.backup.backup_agent.schedule import Note, Notes, Standing
 from services.backup.backup_agent.sql import SqlError

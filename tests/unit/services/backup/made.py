@@ -6,9 +6,10 @@ from collections.abc import Iterable
 
 from hypothesis import strategies as st
 
+from services.agent_common.events import GTID, QUERY, ROTATE
+from services.agent_common.gtid import Gtid, parse_gtids
 from services.backup.backup_agent import binlog
 from services.backup.backup_agent.catalogue import STREAM, Backup, Catalogue, Log, read_catalogue
-from services.backup.backup_agent.gtid import Gtid, parse_gtids
 
 DAY = 86400
 
@@ -62,8 +63,8 @@ def event(kind: int, body: bytes = b"", time: int = 0, server: int = 1) -> bytes
 def transaction(gtid: str, rows: bytes = b"rows", *, time: int = 0, is_ddl: bool = False) -> bytes:
     """A transaction as a member logs it."""
     ((domain, server, number),) = parse_gtids(gtid)
-    start = event(binlog.GTID, struct.pack("<QIB6x", number, domain, is_ddl), time, server)
-    return start + (event(binlog.QUERY, rows) if is_ddl else event(23, rows) + event(binlog.XID, bytes(8)))
+    start = event(GTID, struct.pack("<QIB6x", number, domain, is_ddl), time, server)
+    return start + (event(QUERY, rows) if is_ddl else event(23, rows) + event(binlog.XID, bytes(8)))
 
 
 DESCRIPTION = binlog.MAGIC + event(binlog.FORMAT, b"format")
@@ -74,4 +75,4 @@ def log(before: str, transactions: Iterable[bytes] = (), *, is_closed: bool = Tr
     listed = parse_gtids(before)
     body = struct.pack("<I", len(listed)) + b"".join(struct.pack("<IIQ", *one) for one in listed)
     start = DESCRIPTION + event(binlog.GTID_LIST, body) + event(binlog.CHECKPOINT, b"log.000001")
-    return start + b"".join(transactions) + (event(binlog.ROTATE, b"next") if is_closed else b"")
+    return start + b"".join(transactions) + (event(ROTATE, b"next") if is_closed else b"")

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import given
 
+from services.agent_common.gtid import Gtid
 from services.backup.backup_agent import binlog, timeline
 from services.backup.backup_agent.archive import ARCHIVED, Archiver
 from services.backup.backup_agent.catalogue import Catalogue
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.gaps import LogFile, files_after, gaps, log_file
-from services.backup.backup_agent.gtid import Gtid
 from services.backup.backup_agent.plan import walk
 from services.backup.backup_agent.schedule import Note
 from tests.unit.services.backup import made

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.agent_common.gtid import Gtid, parse_position, without
 from services.backup.backup_agent import binlog
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.gtid import Gtid, parse_position, without
 from services.backup.backup_agent.plan import Target
 from services.backup.backup_agent.selection import Selection
 from tests.unit.services.backup.made import DESCRIPTION, event, log, transaction

@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import pytest
 
+from services.agent_common.gtid import Gtid
+from services.agent_common.waiting import wait_for
 from services.backup.backup_agent import daemon, prover, stream, tables, take, timeline
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.gtid import Gtid
 from services.backup.backup_agent.notebook import TakenError, after_restore
 from services.backup.backup_agent.schedule import Note
-from services.backup.backup_agent.system import wait_for
 from tests.unit.services.backup.fakes import FakeClock, World
 
 

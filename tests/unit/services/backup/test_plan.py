@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.agent_common.gtid import Gtid
 from services.backup.backup_agent.catalogue import Catalogue, read_catalogue
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.gtid import Gtid
 from services.backup.backup_agent.plan import PlanError, Target, described, parse_target, plan
 from services.backup.backup_agent.rebuild import alternative
 from tests.unit.services.backup.made import catalogue, histories, snapshot

@@ -11,15 +11,15 @@ from typing import Any, cast
 
 import pytest
 
+from services.agent_common.gtid import Gtid
+from services.agent_common.waiting import wait_for
 from services.backup.backup_agent import jobs, repository, stream
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.catalogue import Backup
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.gtid import Gtid
 from services.backup.backup_agent.repository import Repository
 from services.backup.backup_agent.restic import Restic
 from services.backup.backup_agent.schedule import Note, Notes
-from services.backup.backup_agent.system import wait_for
 from tests.unit.services.backup.fakes import FakeNotebook, config
 
 Program = Callable[[str, str], None]

@@ -4,6 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.agent_common.quoting import identifier
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.loader import inserts
 from services.backup.backup_agent.relocation import (
@@ -16,7 +17,6 @@ from services.backup.backup_agent.relocation import (
     sequences_of,
     tokens,
 )
-from services.backup.backup_agent.sql import identifier
 
 SCOPE = Scope(
     target="copy",

@@ -7,10 +7,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from services.agent_common.gtid import Gtid, parse_gtids, without
 from services.backup.backup_agent import archive, binlog, role, timeline
 from services.backup.backup_agent.catalogue import foreign_tags
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.gtid import Gtid, parse_gtids, without
 from services.backup.backup_agent.options import cluster_domain
 from services.backup.backup_agent.plan import PlanError, Target, plan
 from services.backup.backup_agent.schedule import Note

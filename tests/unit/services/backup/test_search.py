@@ -5,8 +5,9 @@ import zlib
 
 import pytest
 
+from services.agent_common.events import GTID, QUERY, QUERY_COMPRESSED
+from services.agent_common.gtid import Gtid
 from services.backup.backup_agent import binlog
-from services.backup.backup_agent.gtid import Gtid
 from services.backup.backup_agent.search import before
 from services.backup.backup_agent.statements import Statement, statements
 from tests.unit.services.backup import made
@@ -18,8 +19,8 @@ def logged(text: bytes, *, is_compressed: bool = False) -> list[Statement]:
     events = [
         made.event(binlog.FORMAT, b"format\x01"),
         made.transaction("1-1-6", b"DROP TABLE in_a_row"),
-        made.event(binlog.GTID, struct.pack("<QIB6x", 7, 1, 33), 500),
-        made.event(binlog.QUERY_COMPRESSED if is_compressed else binlog.QUERY, query),
+        made.event(GTID, struct.pack("<QIB6x", 7, 1, 33), 500),
+        made.event(QUERY_COMPRESSED if is_compressed else QUERY, query),
     ]
     return list(statements([binlog.MAGIC + b"".join(events)], lambda _: True))
 

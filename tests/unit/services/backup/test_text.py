@@ -4,7 +4,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.backup.backup_agent.errors import without_secrets
 from services.backup.backup_agent.options import buffer_pool_mb, option_file
 from services.backup.backup_agent.sql import read_rows
 from services.backup.backup_agent.tables import damage
@@ -61,33 +60,3 @@ def test_damage_is_what_is_wrong_with_a_table() -> None:
         ["a.gone", "check", "status", "Operation failed"],
     ]
     assert damage(checked) == ["a.bad: Corrupt", "a.gone: Operation failed"]
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "CREATE USER a IDENTIFIED BY 'hush''hush'",
-        'SET PASSWORD = PASSWORD("hush\\"hush")',
-        "IDENTIFIED BY 'hush",
-        "CREATE USER a IDENTIFIED\tBY\n'hush'",
-        "CREATE USER a IDENTIFIED /* x */ BY -- y\n 'hush'",
-        "SET PASSWORD FOR 'app'@'%'='*hush'",
-        "CREATE TABLE t CONNECTION='DSN=x;UID=u;PWD=hush'",
-        "CREATE TABLE t CONNECTION='mysql://u:a@hush/hush@host/db'",
-        "CREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (PASSWORD\n'hush')",
-    ],
-)
-def test_a_statement_in_an_error_loses_its_password(text: str) -> None:
-    assert "hush" not in without_secrets(text)
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "CREATE TABLE u (password TEXT, identified BOOL)",
-        "set backup.password to that one",
-        "http://s3:80/a: 'x@y'",
-    ],
-)
-def test_other_text_stays(text: str) -> None:
-    assert without_secrets(text) == text

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.agent_common.quoting import identifier
 from services.replication.replication_agent.accounts import by_writer_role, divide, select
 from services.replication.replication_agent.accounts_model import (
     READ_ONLY_ADMIN,
@@ -18,7 +19,6 @@ from services.replication.replication_agent.accounts_model import (
 from services.replication.replication_agent.accounts_reading import Listing, is_system
 from services.replication.replication_agent.errors import ReplicationError
 from services.replication.replication_agent.grants import GLOBAL, Grant, Grants, Target, read_grants
-from services.replication.replication_agent.server import identifier
 
 NATIVE = ("mysql_native_password", "*HASH")
 APP = Account(user="app", host="%", credentials=Credentials(methods=(NATIVE,)))

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.replication.replication_agent.catalog import Name
-from services.replication.replication_agent.errors import StopError, presentable
+from services.replication.replication_agent.errors import StopError
 from services.replication.replication_agent.exactness import Scope, judge
 
 SHOP = Scope(["shop", "blog"])
@@ -147,31 +147,3 @@ def test_statements_while_a_table_is_copied_again(statement: str, further: str |
 def test_any_text_is_judged_without_a_crash(parts: list[str]) -> None:
     with suppress(StopError):
         assert judge(" ".join(["ALTER", *parts]), "shop", SHOP) is not None
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "CREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (USER 'u', PASSWORD 'secret')",
-        "ALTER SERVER s OPTIONS (password\n\"se'cret\", HOST 'secret')",
-        "OPTIONS (PASSWORD/* why */_utf8'secret')",
-        "CREATE USER a IDENTIFIED\n\tBY 'secret', b IDENTIFIED BY 'secret'",
-        "GRANT ALL ON *.* TO a IDENTIFIED/**/VIA ed25519 USING PASSWORD('secret')",
-        "SET PASSWORD FOR a = '*secret'",
-        "CHANGE MASTER TO MASTER_PASSWORD='secret'",
-        "CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD = 'secret'",
-        "CREATE TABLE t (a INT) ENGINE=FEDERATED CONNECTION='mysql://u:secret@h/d/t'",
-        "CREATE TABLE t (a INT) OPTION_LIST='user=u,password=secret'",
-        'CREATE TABLE t (a INT) COMMENT=\'wrapper "mysql", password "secret"\'',
-        "UPDATE users SET `password` = 'secret'",
-        "INSERT INTO users (name, password) VALUES ('a', 'secret')",
-    ],
-)
-def test_no_credential_is_shown(text: str) -> None:
-    shown = presentable(text)
-    assert ("cret" in shown, shown.endswith(" ***")) == (False, True)
-
-
-def test_a_refused_login_stays_readable() -> None:
-    text = "Access denied for user 'a'@'10.0.0.1' (using password: YES)"
-    assert presentable(text) == text

@@ -1,4 +1,4 @@
-"""What an exact copy of a table needs beyond SHOW CREATE TABLE. The replication agent has this file too.
+"""What an exact copy of a table needs beyond SHOW CREATE TABLE.
 
 MariaDB shows a default or a label of an ENUM or SET with `?` for what utf8mb3 lacks, such as an emoji or a
 byte that is no character, and a FLOAT's default with six digits.

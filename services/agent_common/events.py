@@ -1,0 +1,42 @@
+"""The binary log events that both agents read, as in MariaDB's "Replication Protocol" reference."""
+
+import struct
+import zlib
+from typing import NamedTuple
+
+QUERY, ROTATE, LOAD_QUERY, HEARTBEAT, GTID, QUERY_COMPRESSED = 2, 4, 18, 27, 162, 165
+#: Flags of a GTID event: its statement is not in a transaction; it is DDL.
+STANDALONE, DDL = 1, 32
+HEADER_BYTES = 19
+#: After the header: thread id, duration, length of the database's name, error, length of the variables.
+QUERY_HEAD = struct.Struct("<8xBHH")
+#: What a LOAD DATA event has between those and its status variables.
+LOAD_HEAD_BYTES = 13
+
+
+class QueryEvent(NamedTuple):
+    """variables: the place of the status variables. start: the place of the statement, maybe compressed."""
+
+    database: bytes
+    text: bytes
+    error: int
+    variables: range
+    start: int
+
+
+def has_checksum(event: bytes) -> bool:
+    """Whether the event ends in its own checksum."""
+    return zlib.crc32(event[:-4]).to_bytes(4, "little") == event[-4:]
+
+
+def read_query(event: bytes) -> QueryEvent:
+    """Decodes an event with a statement. Its checksum has to be cut off."""
+    name_length, error, size = QUERY_HEAD.unpack_from(event, HEADER_BYTES)
+    variables = HEADER_BYTES + QUERY_HEAD.size + LOAD_HEAD_BYTES * (event[4] == LOAD_QUERY)
+    start = variables + size + name_length + 1
+    text = event[start:]
+    if event[4] == QUERY_COMPRESSED:  # the first byte has the size of the length field
+        text = zlib.decompress(text[1 + (text[0] & 7) :])
+    return QueryEvent(
+        event[variables + size : start - 1], text, error, range(variables, variables + size), start
+    )

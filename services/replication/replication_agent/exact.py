@@ -1,1 +1,0 @@
-../../backup/backup_agent/exact.py
