@@ -19,6 +19,12 @@ _DEFAULT = re.compile(
     rf"[^'(\n]*? DEFAULT (?P<value>{_STRING}|-?\d[\d.e+-]*+)",
     re.MULTILINE,
 )
+#: The times that a definition shows in its session's zone.
+_TIME = re.compile(
+    rf"(?:{_COLUMN}timestamp\b[^'\n]*? DEFAULT |^ PARTITION BY SYSTEM_TIME [^\n]*? STARTS TIMESTAMP)"
+    r"(?P<value>'[12]\d{3}-[\d :.-]++')",
+    re.MULTILINE,
+)
 _DOUBTFUL = re.compile(r"[^ ->@-~]")
 
 
@@ -61,3 +67,22 @@ def exact_labels(definition: str, table: str, ask: Ask) -> str:
         return _with(column, ",".join(f"X'{label}'" for label in labels))
 
     return _LABELS.sub(exact, definition)
+
+
+def in_cluster_zone(definition: str, ask: Ask, *settings: str) -> str:
+    """The statement that creates a table, which was read in UTC, equally on all members of a cluster.
+
+    Galera does not replicate a session's time zone, so the statement has to set it. That must be the
+    cluster's own zone, because an applier keeps it for everybody's later DDL.
+    """
+    (zone,) = ask("SELECT QUOTE(@@global.time_zone)")
+    local = {}
+    for time in _TIME.finditer(definition):
+        there = f"CONVERT_TZ({time['value']}, '+00:00', {zone})"
+        is_unique = f"CONVERT_TZ({there}, {zone}, '+00:00') = {time['value']}"
+        (local[time["value"]],) = ask(f"SELECT IF({is_unique}, QUOTE({there}), '')")
+    if all(local.values()):
+        definition = _TIME.sub(lambda time: _with(time, local[time["value"]]), definition)
+    else:  # only UTC can name a time in the hour that repeats when daylight saving time ends
+        zone = "'+00:00'"
+    return f"SET STATEMENT {', '.join([f'time_zone = {zone}', *settings])} FOR {definition}"

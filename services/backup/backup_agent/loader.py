@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from services.agent_common.exact import row_order
+from services.agent_common.exact import in_cluster_zone, row_order
 from services.agent_common.quoting import identifier, literal
 
 from .definitions import Definition, Table, table_definitions
@@ -148,12 +148,13 @@ class Loader:
         self.run(script(program.text, program.settings))
 
     def create_table(self, table: Table) -> None:
-        """Creates a table. Raises BackupError unless every Synced member then has the same definition.
+        """Creates a table. Raises BackupError unless every Synced member then has the same definition."""
 
-        Galera does not replicate this session's time zone, so the statement itself has to set it.
-        """
+        def ask(statement: str) -> list[str]:
+            return [self.writer.value(statement)]
+
         copy = Name(self._database, table.name.name)
-        self.run(f"SET STATEMENT time_zone = '+00:00', explicit_defaults_for_timestamp = 1 FOR {table.text}")
+        self.run(in_cluster_zone(table.text, ask, "explicit_defaults_for_timestamp = 1"))
         for member in () if table.is_sequence else (self.writer, *self._others):
             if member is self.writer or member.is_synced():
                 found = table_definitions(member, [copy])[copy]

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from services.agent_common.exact import exact_defaults
+from services.agent_common.exact import exact_defaults, in_cluster_zone
 from services.agent_common.quoting import identifier
 
 from .catalog import Catalog, Item, Name, read_catalog
@@ -30,8 +30,6 @@ _CREATING = {
     "explicit_defaults_for_timestamp": "1",
     "character_set_collations": "''",
 }
-#: The other members would read the default of a TIMESTAMP column in a time zone of their own.
-_IN_UTC = b"SET STATEMENT time_zone = '+00:00' FOR "
 _DEFINER = re.compile(rb"""\A(CREATE (?:ALGORITHM=\w+ )?)DEFINER=(?:`[^`]*`|"[^"]*"|@)+ """)
 _EVENT_STATUS = re.compile(
     rb"""((?:`[^`]*`|"[^"]*"|'[^']*'|[^`"'])*? ON COMPLETION )"""
@@ -223,12 +221,16 @@ class Builder:
     def _execute(self, one: Definition) -> list[int]:
         try:
             self._set(_PLAIN | one.settings)
-            has_times = one.item.kind == "TABLE" and b"timestamp" in one.text
-            self._member.rows(_IN_UTC * has_times + one.text)
+            has_times = one.item.kind == "TABLE" and b"timestamp" in one.text.lower()
+            self._member.rows(self._in_cluster_zone(one.text) if has_times else one.text)
             return [code for _, code, _ in self._member.rows("SHOW WARNINGS")]
         finally:
             if self._member.connection.open:
                 self._set(_PLAIN)
+
+    def _in_cluster_zone(self, table: bytes) -> bytes:
+        text = in_cluster_zone(table.decode(errors="surrogateescape"), lambda one: [self._member.value(one)])
+        return text.encode(errors="surrogateescape")
 
     def _set(self, settings: dict[str, str]) -> None:
         # MySQL's name for what MariaDB does by default.

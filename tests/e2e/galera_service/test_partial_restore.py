@@ -193,6 +193,9 @@ def test_a_dropped_database_of_random_objects_comes_back_under_its_name(
         for _ in range(120):
             dice.roll()
         then, gtid = everything(connection), last_gtid(pair)
+    with pair.connection(2, 120) as connection:
+        rows(connection, "SET wsrep_sync_wait = 15")
+        assert everything(connection) == then, "the earlier restores have changed how an applier runs DDL"
     pair.sql(1, "DROP DATABASE dice")
     restore(agents, "dice", gtid, database="dice")
     for n in (1, 2):
@@ -209,6 +212,7 @@ def test_a_restore_whose_agent_is_killed_is_run_again_under_a_writing_client(
     with ThreadPoolExecutor() as pool:
         killed = pool.submit(restore, agents, "again", gtid, tables=["audit.many"])
         eventually("the copy is begun", lambda: killed.done() or comment(pair, "again") == UNFINISHED, 600)
+        assert not killed.done(), killed.exception()
         docker("kill", agents.name(2))
         with pytest.raises(OperationError):
             killed.result()
