@@ -209,6 +209,7 @@ def test_a_restore_whose_agent_is_killed_is_run_again_under_a_writing_client(
     pair.sql(1, "CREATE TABLE audit.many (id INT PRIMARY KEY, hash CHAR(32), INDEX (hash))")
     pair.sql(1, "INSERT INTO audit.many SELECT seq, MD5(seq) FROM audit.seq_1_to_150000", 300)
     gtid = last_gtid(pair)
+    agents.archived()  # a restore waits only 20 s for that
     with ThreadPoolExecutor() as pool:
         killed = pool.submit(restore, agents, "again", gtid, tables=["audit.many"])
         eventually("the copy is begun", lambda: killed.done() or comment(pair, "again") == UNFINISHED, 600)
