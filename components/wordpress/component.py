@@ -117,7 +117,7 @@ class WordPressSite(pulumi.ComponentResource):
             files,
             server=self._args.files_server,
             volumes=[Volume(name=f"{self._name}-uploads", target=_UPLOADS)],
-            proof=ReadinessCheck(managers=self._args.managers),
+            readiness=ReadinessCheck(managers=self._args.managers),
         )
         no_uploads = self._files.must_use("uploads-elsewhere.php")
         others = self._service(
@@ -139,7 +139,7 @@ class WordPressSite(pulumi.ComponentResource):
         avoids: str | None = None,
         volumes: Sequence[Volume] = (),
         after: Sequence[pulumi.Resource] = (),
-        proof: ReadinessCheck | None = None,
+        readiness: ReadinessCheck | None = None,
     ) -> SwarmService:
         args = self._args
         return SwarmService(
@@ -159,7 +159,7 @@ class WordPressSite(pulumi.ComponentResource):
                 volumes=volumes,
                 health=Health(command=[f"{INSIDE}/health"], start_period="30s"),
                 memory_mb=args.site.memory_mb,
-                proof=proof,
+                proof=readiness,
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(after)),
         )
