@@ -76,7 +76,7 @@ def _backed_up() -> Iterator[tuple[Members, Agents, str]]:
         agents = Agents(members)
         stack.callback(agents.close)
         store = stack.enter_context(_store(members))
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         agents.secret("repository", f"rest:http://{store}:8000/first/")
         agents.start(1, 2, 3, more=SETTINGS)
         agents.await_first_test()

@@ -87,7 +87,7 @@ def _cluster(number: int) -> Iterator[Members]:
         closing(Members(Path(room), image=Database().effective_image)) as members,
     ):
         (members.scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))
-        members.born(*MEMBERS)
+        members.bootstrap(*MEMBERS)
         yield members
 
 

@@ -23,7 +23,7 @@ from bench.stage import Stage, timed
 from bench.typed import typed
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images
-from tests.e2e.doors import doors, writers
+from tests.e2e.doors import balancer_ports, writers
 from tests.e2e.ledger import Ledger
 from tests.e2e.stack import ROOT, EngineFailedError
 from tests.e2e.witness import witnessed
@@ -139,7 +139,7 @@ def load_balancer(stage: Stage) -> None:
     stage.stack.set("loadBalancer.enabled", True)
     stage.note("balancer", "added to the running cluster", timed(stage.stack.up))
     outputs, cluster = stage.stack.outputs(), stage.cluster
-    entrances = doors(outputs, "writer")
+    entrances = balancer_ports(outputs, "writer")
     with witnessed(cluster, entrances) as witness:
         (writer,) = writers(outputs)
         cluster.kill(next(member for member in cluster.members if member.name == writer))

@@ -246,12 +246,12 @@ def our_cluster(image: str, options: str = "", settings: Sequence[str] = ()) -> 
         members = Members(Path(room), image=image, settings=settings)
         stack.callback(members.close)
         (Path(room) / "user.cnf").write_text(BUFFER_POOL + options)
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         balancers = Balancers(members, Path(room))
         stack.callback(balancers.close)
         balancers.start(1)
         balancers.agreed()
-        (front,) = balancers.doors
+        (front,) = balancers.endpoints
         made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
         make_tables(made)
         names = [members.name(n) for n in (1, 2, 3)]

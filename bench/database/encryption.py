@@ -69,12 +69,12 @@ def _cluster(*, encrypted: bool) -> Iterator[Access]:
         stack.callback(members.close)
         (place / "user.cnf").write_text(BUFFER_POOL)
         certificates = _with_tls(members, place) if encrypted else None
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         balancers = Balancers(members, place)
         stack.callback(balancers.close)
         balancers.start(1)
         balancers.agreed()
-        (front,) = balancers.doors
+        (front,) = balancers.endpoints
         made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
         prepare(made)
         yield replace(made, certificates=certificates)

@@ -34,7 +34,7 @@ def _series(detection: str) -> list[tuple[str, float, str]]:
         tempfile.TemporaryDirectory() as room,
         closing(Members(Path(room), IMAGE, settings=settings)) as members,
     ):
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         with Ledger(members, (1,)) as ledger:
             for who, numbers in FROZEN.items():
                 for seconds in SECONDS:

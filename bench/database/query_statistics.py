@@ -57,7 +57,7 @@ def _member(settings: Sequence[str]) -> Iterator[tuple[str, Access]]:
         members = Members(Path(directory), image=IMAGE, settings=settings)
         stack.callback(members.close)
         (Path(directory) / "user.cnf").write_text(BUFFER_POOL)
-        members.born(1)  # Bootstraps a cluster of member 1.
+        members.bootstrap(1)  # Bootstraps a cluster of member 1.
         access = stack.enter_context(
             account(lambda statement: members.sql(1, statement), members.address(1), 3306)
         )

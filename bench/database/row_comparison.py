@@ -33,7 +33,7 @@ def row_comparison(stage: Stage) -> None:
         members = Members(Path(room), image=IMAGE)
         stack.callback(members.close)
         (Path(room) / "user.cnf").write_text(BUFFER_POOL)
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         access = stack.enter_context(
             account(lambda statement: members.sql(1, statement), members.address(1), 3306)
         )

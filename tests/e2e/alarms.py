@@ -59,7 +59,11 @@ FIRED = {
         "test_status_and_an_alert_name_a_statement_that_blocks_writes",
     ),
     "NoWriter": ("two of three members killed", _MEMBERS, "test_members_are_lost_and_come_back"),
-    "BackupOverdue": ("the last backup and its proof are 400 days old", _STACK, "test_services_that_fail"),
+    "BackupOverdue": (
+        "the last backup and its restore test are 400 days old",
+        _STACK,
+        "test_services_that_fail",
+    ),
     "RestoreTestFailed": ("a failed restore test is noted", _STACK, "test_services_that_fail"),
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
@@ -103,11 +107,11 @@ class Alarms:
         )
         with _PLAINLY.open(asked, timeout=10) as answer:
             found = json.load(answer)
-        told: dict[str, bool] = {}
+        notified: dict[str, bool] = {}
         for one in found:
             name = one["labels"]["alertname"]
-            told[name] = told.get(name, False) or one["status"]["state"] != "suppressed"
-        return told
+            notified[name] = notified.get(name, False) or one["status"]["state"] != "suppressed"
+        return notified
 
 
 @dataclass
@@ -153,10 +157,10 @@ class Diary:
     def look(self) -> dict[str, bool]:
         """Records the active alerts."""
         there, now = self.alarms.there(), time.monotonic()
-        for alert, is_told in there.items():
+        for alert, is_notified in there.items():
             course = self.courses.get(alert)
             if course is None or course.went is not None:
-                self.strangers |= {alert} if is_told else set()
+                self.strangers |= {alert} if is_notified else set()
             elif course.came is None:
                 course.came = now
         for alert, course in self.courses.items():
@@ -164,9 +168,9 @@ class Diary:
                 course.went = now
         return there
 
-    def told(self) -> set[str]:
+    def notified(self) -> set[str]:
         """The alerts that are being sent to receivers now."""
-        return {alert for alert, is_told in self.look().items() if is_told}
+        return {alert for alert, is_notified in self.look().items() if is_notified}
 
     def await_came(self, *alerts: str, seconds: float = 180) -> None:
         """Waits until these alerts are active."""

@@ -88,8 +88,8 @@ def browser(profile: Path) -> Iterator[Browser]:
     program = shutil.which("chromium") or shutil.which("chromium-browser")
     driver_program = shutil.which("chromedriver")
     if not program or not driver_program:
-        said = "this machine has no browser; to fix it:  apt-get install chromium chromium-driver"
-        raise NoBrowserError(said)
+        message = "this machine has no browser; to fix it:  apt-get install chromium chromium-driver"
+        raise NoBrowserError(message)
     options = webdriver.ChromeOptions()
     options.binary_location = program
     for word in (

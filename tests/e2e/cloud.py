@@ -63,8 +63,8 @@ def sandbox_up() -> Iterator[None]:
             if not answers():
                 images = (Database().effective_image, Backup().agent_image)
                 started = sandbox("up", *(f"--image={image}" for image in images), "--os", DEFAULT_OS)
-                said = f"the sandbox does not start:\n{started.stdout}\n{started.stderr}"
-                assert started.returncode == 0, said
+                output = f"the sandbox does not start:\n{started.stdout}\n{started.stderr}"
+                assert started.returncode == 0, output
                 _BROUGHT_UP.touch()
         try:
             yield
@@ -167,7 +167,7 @@ def seen_on(hostname: str) -> str:
     )
 
 
-def members_said(hostname: str) -> str:
+def member_logs(hostname: str) -> str:
     """The last log lines of a server's members and load balancers, also exited ones, for a failed test."""
     return on_node(
         hostname,

@@ -109,8 +109,8 @@ class Cluster:
         try:
             return await_condition("all members Synced", are_synced, timeout, every=0.1)
         except AssertionError as exc:
-            said = "\n".join(f"{member.name}:\n{self.evidence(member)}" for member in self.members)
-            message = f"{exc}; the members say:\n{said}"
+            states = "\n".join(f"{member.name}:\n{self.evidence(member)}" for member in self.members)
+            message = f"{exc}; the members say:\n{states}"
             raise AssertionError(message) from exc
 
     def await_fallen(self) -> None:
@@ -163,16 +163,16 @@ class Cluster:
             " docker service ps $(docker service ls -q) --filter desired-state=running"
             " --format 'task {{.CurrentState}}' || true"
         )
-        said: list[str] = []
+        states: list[str] = []
 
         def is_whole() -> bool:
-            said[:] = self.on(self.members[0], look).splitlines()
-            return _is_whole(said)
+            states[:] = self.on(self.members[0], look).splitlines()
+            return _is_whole(states)
 
         try:
             return await_condition("a swarm that misses nothing", is_whole, timeout=180)
         except AssertionError as exc:
-            message = f"{exc}; it says:\n" + "\n".join(said)
+            message = f"{exc}; it says:\n" + "\n".join(states)
             raise AssertionError(message) from exc
 
     def _is_gone(self, member: Member) -> bool:
@@ -217,13 +217,13 @@ def _of_service(member: Member) -> str:
     return f"label=com.docker.swarm.service.name={member.service}"
 
 
-def _is_whole(said: Sequence[str]) -> bool:
+def _is_whole(states: Sequence[str]) -> bool:
     """Whether all nodes are ready and all tasks run.
 
     Of lines such as `node Ready`, `wanted 3/3 (max 1 per node)`, `task Running 5 seconds ago`.
     """
     found: dict[str, list[str]] = {"node": [], "wanted": [], "task": []}
-    for line in said:
+    for line in states:
         kind, state, *_ = line.split()
         found[kind].append(state)
     wanted = sum(int(count.partition("/")[2]) for count in found["wanted"])

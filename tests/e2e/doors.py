@@ -10,9 +10,9 @@ REFUSED_LIMIT_SECONDS = 20.0
 """Longest time without an acknowledged write on a busy machine; 3 s are for a quiet one (`make bench`)."""
 
 
-def doors(outputs: dict[str, Any], door: str) -> list[Endpoint]:
+def balancer_ports(outputs: dict[str, Any], port: str) -> list[Endpoint]:
     """One port of the load balancers on all servers: "writer", "reader" or "stats"."""
-    return [Endpoint(one["server"], one["host"], int(one["port"])) for one in outputs["loadBalancer"][door]]
+    return [Endpoint(one["server"], one["host"], int(one["port"])) for one in outputs["loadBalancer"][port]]
 
 
 def behind(endpoint: Endpoint, password: str) -> str:
@@ -22,14 +22,16 @@ def behind(endpoint: Endpoint, password: str) -> str:
 
 def writers(outputs: dict[str, Any]) -> set[str]:
     """The members that the load balancers of all servers send writes to."""
-    return {behind(door, outputs["databaseRootPassword"]) for door in doors(outputs, "writer")}
+    return {
+        behind(endpoint, outputs["databaseRootPassword"]) for endpoint in balancer_ports(outputs, "writer")
+    }
 
 
 def lose_the_writer(outputs: dict[str, Any]) -> None:
     """Kill the member that takes the writes, under a client: another one takes them, and keeps them."""
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
     (old,) = writers(outputs)
-    with Ledger(doors(outputs, "writer"), password, name="killed") as ledger:
+    with Ledger(balancer_ports(outputs, "writer"), password, name="killed") as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         cluster.kill(next(member for member in cluster.members if member.name == old))
         cluster.await_fallen()

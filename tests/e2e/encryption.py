@@ -11,7 +11,7 @@ from tests.e2e.stack import Stack
 from tests.e2e.witness import sizes_seen_during_up, witnessed
 
 #: The statement itself does not contain the marker word.
-_SAID = f"INSERT INTO overheard.words VALUES (NULL, REPEAT(REVERSE('{WORD[::-1]}'), 99))"
+_INSERT = f"INSERT INTO overheard.words VALUES (NULL, REPEAT(REVERSE('{WORD[::-1]}'), 99))"
 
 
 def believes(cluster: Cluster, authority: str) -> bool:
@@ -53,11 +53,11 @@ def _is_heard(cluster: Cluster, way: str) -> bool:
     heard = bytearray()
     if way == "replication":
         with hearing(PRIVATE_NETWORK, heard):
-            cluster.ask(first, _SAID)
+            cluster.ask(first, _INSERT)
             cluster.ask(last, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) FROM overheard.words")
     else:
         cluster.stop(last)
-        cluster.ask(first, _SAID)
+        cluster.ask(first, _INSERT)
         if way == "SST":
             cluster.wipe(last)
         with hearing(PRIVATE_NETWORK, heard):

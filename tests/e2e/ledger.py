@@ -109,7 +109,7 @@ class Ledger:
     password: root's, to begin with.
     pings: before each write, as pools of connections do (`pre_ping`): a connection that was ended between two
         transactions is replaced, and that is no refusal.
-    finds_another_door: a connection that one endpoint refuses is asked of the next one, as by a client that
+    tries_next_endpoint: a connection that one endpoint refuses is asked of the next one, as by a client that
         was given several addresses; it is a refusal only when all of them refuse.
     refusals: connections and writes that failed, each with the seconds since the beginning.
     """
@@ -118,7 +118,7 @@ class Ledger:
     password: str
     name: str = "ledger"
     pings: bool = False
-    finds_another_door: bool = False
+    tries_next_endpoint: bool = False
     refusals: list[str] = field(default_factory=list)
     acknowledged: list[int] = field(default_factory=list)
     longest_pause_seconds: float = 0.0
@@ -173,7 +173,7 @@ class Ledger:
 
     def _connect(self, turn: int) -> "pymysql.Connection[Any]":
         count = len(self.endpoints)
-        last = turn + (count - 1 if self.finds_another_door else 0)
+        last = turn + (count - 1 if self.tries_next_endpoint else 0)
         for attempt in range(turn, last):
             with contextlib.suppress(pymysql.err.MySQLError, OSError):
                 return self._through(self.endpoints[attempt % count])

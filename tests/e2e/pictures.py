@@ -104,15 +104,16 @@ def _backup(stack: Stack) -> None:
 @contextmanager
 def _clients(outputs: Mapping[str, Any]) -> Iterator[None]:
     """Some that read and some that write, more of it and less as the minutes go."""
-    doors = outputs["loadBalancer"]
+    endpoints = outputs["loadBalancer"]
     password, over = outputs["databaseRootPassword"], threading.Event()
     writer, *readers = (
-        Endpoint("shop", one["host"], int(one["port"])) for one in [doors["writer"][0], *doors["reader"]]
+        Endpoint("shop", one["host"], int(one["port"]))
+        for one in [endpoints["writer"][0], *endpoints["reader"]]
     )
     ask(writer, password, "CREATE TABLE demo.orders (id INT AUTO_INCREMENT PRIMARY KEY, customer INT)")
     threads = [
-        threading.Thread(target=_work, args=(door, password, sql, pause, over), daemon=True)
-        for door, sql, pause in [(writer, _WRITE, 0.06), *((one, _READ, 0.03) for one in readers)]
+        threading.Thread(target=_work, args=(endpoint, password, sql, pause, over), daemon=True)
+        for endpoint, sql, pause in [(writer, _WRITE, 0.06), *((one, _READ, 0.03) for one in readers)]
     ]
     for thread in threads:
         thread.start()
@@ -124,12 +125,12 @@ def _clients(outputs: Mapping[str, Any]) -> Iterator[None]:
             thread.join()
 
 
-def _work(door: Endpoint, password: str, sql: str, pause: float, over: threading.Event) -> None:
+def _work(endpoint: Endpoint, password: str, sql: str, pause: float, over: threading.Event) -> None:
     """Run a statement until the end, reconnecting if the connection is lost."""
     number = 0
     while not over.is_set():
         with contextlib.suppress(pymysql.err.MySQLError, OSError):
-            connection = connect(door, password, "demo", seconds=PATIENCE_SECONDS)
+            connection = connect(endpoint, password, "demo", seconds=PATIENCE_SECONDS)
             while not over.wait(pause * (1.5 + math.sin(time.monotonic() / 40))):
                 number += 1
                 with connection.cursor() as cursor:

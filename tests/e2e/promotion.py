@@ -60,13 +60,13 @@ def _allow_discard(cluster: Cluster, thawed: Sequence[Member], allowed: set[str]
     the writes that were in flight when they froze, until they learn of the promotion.
     """
     for member in thawed:
-        said = cluster.evidence(member)
-        if member.name in allowed or "but the Primary component diverged" not in said:
+        evidence = cluster.evidence(member)
+        if member.name in allowed or "but the Primary component diverged" not in evidence:
             continue
         operator = f"{VOLUME}/.galera-swarm/operator"
         cluster.on(member, f"mkdir -p {operator} && echo {cluster.uuid} >{operator}/discard")
         allowed.add(member.name)
-        print(f"{member.name} was left behind:\n{said}")
+        print(f"{member.name} was left behind:\n{evidence}")
 
 
 def _is(cluster: Cluster, member: Member, component: str) -> bool:

@@ -9,12 +9,12 @@ PREFIX = "/galera/galera/"
 
 def registry(cluster: Cluster) -> dict[str, str]:
     """Everything that etcd has of the cluster, without the prefix."""
-    said = cluster.on(
+    output = cluster.on(
         cluster.members[0],
         "docker exec $(docker ps -q --filter label=com.docker.swarm.service.name=etcd-1)"
         f" etcdctl get --prefix {PREFIX}",
     )
-    lines = said.splitlines()
+    lines = output.splitlines()
     return dict(zip((key.removeprefix(PREFIX) for key in lines[::2]), lines[1::2], strict=True))
 
 

@@ -158,7 +158,7 @@ class EngineRun:
             message = f"the run ended before {what}:\n" + "\n".join(self.lines)
             raise EngineFailedError(message)
 
-    def said(self, *words: str) -> bool:
+    def has_printed(self, *words: str) -> bool:
         """Whether one line of the output holds all these words."""
         return any(all(word in line for word in words) for line in list(self.lines))
 

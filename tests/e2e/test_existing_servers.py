@@ -179,14 +179,14 @@ def test_bad_input_is_reported_at_once_and_changes_nothing(site: Site) -> None:
         first | {"dataDisk": "/dev/sdz"}, second | {"keyFile": str(site.keys / "wrong")}, third, twice
     )
     site.file.set("database.port", 8080)
-    told, refused = site.run("doctor", status=2), site.run("up", status=1)
+    diagnosis, refused = site.run("doctor", status=2), site.run("up", status=1)
     for words in (
         "dataDisk /dev/sdz is not a disk there",
         "8080/tcp is used by the container owners-app",
         f"does not accept {site.keys / 'wrong'}",
         "it is the same machine as db-3",
     ):
-        assert told.count(words) == refused.count(words) == 1, f"{told}\n{refused}"
+        assert diagnosis.count(words) == refused.count(words) == 1, f"{diagnosis}\n{refused}"
     assert "Traceback" not in refused
     assert site.views() == site.before
 

@@ -117,8 +117,8 @@ def test_the_preflight_asks_apt_whether_docker_can_be_installed(site: Site) -> N
 
     fresh = facts_after(f"apt-get clean; rm -r /var/lib/apt/lists/*; {CONFLICT}")
     assert re.fullmatch(r"\d+\.\d+\.\d+", fresh.one("offered"))
-    told = [fresh.one(key) for key in ("conflict", "no-source", "kernel-lacks", "counted")]
-    assert told == ["containerd.io", "", "", ""]
+    obstacles = [fresh.one(key) for key in ("conflict", "no-source", "kernel-lacks", "counted")]
+    assert obstacles == ["containerd.io", "", "", ""]
     assert site.on("jump", "ls /var/lib/apt/lists") == ""
     assert "no-such-source" in facts_after(DEAD_SOURCE).one("no-source")
 

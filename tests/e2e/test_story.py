@@ -18,7 +18,7 @@ from sandbox.nodes.image_sources import FORKY
 from tests.e2e import migrations
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import doors, lose_the_writer, writers
+from tests.e2e.doors import balancer_ports, lose_the_writer, writers
 from tests.e2e.encryption import believes
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.ledger import ask
@@ -86,9 +86,9 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
 @pytest.fixture(scope="module")
 def outputs(configured: None) -> dict[str, Any]:
     """The outputs after the first `up`. If that fails, the other tests fail at once."""
-    said = galera_swarm("up")
-    assert "3 of 3 members Synced" in said
-    assert PASSWORD not in said
+    output = galera_swarm("up")
+    assert "3 of 3 members Synced" in output
+    assert PASSWORD not in output
     return dict(json.loads(galera_swarm("output", "--json", "--show-secrets")))
 
 
@@ -163,7 +163,12 @@ def test_a_dropped_table_comes_back_as_of_a_point_in_time(outputs: dict[str, Any
     galera_swarm("backup")
     galera_swarm("sql", "demo", stdin=migrations.AFTER)
     for statement in migrations.BY_THE_APPLICATION:
-        ask(doors(outputs, "writer")[0], outputs["databaseUserPasswords"]["demo@%"], statement, user="demo")
+        ask(
+            balancer_ports(outputs, "writer")[0],
+            outputs["databaseUserPasswords"]["demo@%"],
+            statement,
+            user="demo",
+        )
     migrated = galera_swarm("sql", "demo", stdin=migrations.RESULT)
     assert [word for word in ("CHF", "1\t30000", "Dear Ada\t119", "tidy") if word not in migrated] == []
     sql("INSERT INTO demo.orders VALUES (2, 'only in the binary log')")
@@ -178,7 +183,7 @@ def test_a_dropped_table_comes_back_as_of_a_point_in_time(outputs: dict[str, Any
         assert rows == [(1, "größer"), (2, "only in the binary log")]
     assert galera_swarm("sql", "demo", stdin=migrations.RESULT) == migrated
     cluster.await_synced()
-    with witnessed(cluster, doors(outputs, "writer")):
+    with witnessed(cluster, balancer_ports(outputs, "writer")):
         assert galera_swarm("check-consistency").endswith("These members are equal.")
         galera_swarm("refresh")
         assert "would change nothing" in galera_swarm("preview")

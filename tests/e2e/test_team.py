@@ -185,7 +185,7 @@ def test_a_running_up_locks_the_other_out_and_a_killed_up_is_continued(team: Tea
     shutil.copy(alice.stack_file, bob.stack_file)
     run = alice.start("up")
     try:
-        run.wait_for("the first restart", lambda: run.said("is Synced"), 600)
+        run.wait_for("the first restart", lambda: run.has_printed("is Synced"), 600)
         refusal = bob.run("patch", status=1)
         assert "is locked by alice@" in refusal
         assert "for `galera-swarm up` since 20" in refusal
@@ -194,9 +194,9 @@ def test_a_running_up_locks_the_other_out_and_a_killed_up_is_continued(team: Tea
     finally:
         if run.process.poll() is None:
             os.killpg(run.process.pid, signal.SIGKILL)
-    said = bob.run("up")
-    assert "cleaning up after an interrupted run" in said
-    assert "3 of 3 members Synced" in said
+    output = bob.run("up")
+    assert "cleaning up after an interrupted run" in output
+    assert "3 of 3 members Synced" in output
     for member in ("galera-1", "galera-2", "galera-3"):
         assert bob.run("sql", "--member", member, "-e", "SELECT @@max_connections").split()[-1] == "222"
     assert UNCHANGED in alice.run("preview")
@@ -215,8 +215,8 @@ def test_the_other_restores_and_destroys_after_the_first_key_is_gone(team: Team)
     shutil.rmtree(bob.project / ".secrets")
     job = {**bob.environment, "PULUMI_CONFIG_PASSPHRASE": "a new passphrase", "STACK": NAME}
     for target, expected in (("preview", UNCHANGED), ("up", "no changes")):  # as in CI
-        said = subprocess.check_output(["make", target], cwd=bob.project, env=job, input="", text=True)
-        assert expected in said
+        output = subprocess.check_output(["make", target], cwd=bob.project, env=job, input="", text=True)
+        assert expected in output
     bob.run("recover-state", "--yes")
     await_condition(
         "a backup", lambda: bool(json.loads(bob.run("backups", "--json"))["backups"]), 400, every=3

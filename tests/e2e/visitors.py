@@ -13,9 +13,9 @@ from tests.e2e.ledger import Endpoint, ask
 _PORT_CLOSED = 2003
 
 
-def seen_as(door: Endpoint, password: str) -> str:
+def seen_as(endpoint: Endpoint, password: str) -> str:
     """The client address that the member sees."""
-    return str(ask(door, password, "SELECT SUBSTRING_INDEX(USER(), '@', -1)")[0][0])
+    return str(ask(endpoint, password, "SELECT SUBSTRING_INDEX(USER(), '@', -1)")[0][0])
 
 
 @contextmanager
@@ -27,13 +27,13 @@ def reconnecting(writers: Sequence[Endpoint], password: str) -> Iterator[None]:
         logins = 0
         while not stop.wait(0.05):
             before = logins
-            for door in list(writers):
+            for endpoint in list(writers):
                 try:
-                    seen_as(replace(door, port=port), password)
+                    seen_as(replace(endpoint, port=port), password)
                     logins += 1
                 except pymysql.OperationalError as error:
                     if error.args[0] != _PORT_CLOSED:
-                        failures.append(f"{door.member}:{port}: {error}")
+                        failures.append(f"{endpoint.member}:{port}: {error}")
             if logins == before:
                 failures.append(f"no port {port} is open")
         return logins

@@ -32,12 +32,12 @@ class Witness:
 
 
 @contextmanager
-def witnessed(cluster: Cluster, doors: list[Endpoint] | None = None) -> Iterator[Witness]:
+def witnessed(cluster: Cluster, endpoints: list[Endpoint] | None = None) -> Iterator[Witness]:
     """Rows are written meanwhile, through `doors` in their order (all members, if none are given).
 
     At the end a write is awaited, and AssertionError raised if an acknowledged row is missing anywhere.
     """
-    with Ledger(doors or cluster.endpoints, cluster.password) as ledger:
+    with Ledger(endpoints or cluster.endpoints, cluster.password) as ledger:
         witness = Witness(ledger)
         await_condition(
             "the first rows", lambda: len(ledger.acknowledged) >= ROWS_BEFORE, timeout=60, every=0.02
@@ -89,7 +89,7 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
     def looking() -> None:
         try:
             look()
-        except Exception as exc:  # noqa: BLE001 - told to the test, which runs in another thread
+        except Exception as exc:  # noqa: BLE001 - passed to the test, which runs in another thread
             watch.failure = exc
 
     watcher = threading.Thread(target=looking)
@@ -111,9 +111,9 @@ def sizes_seen_during_up(stack: Stack, cluster: Cluster) -> set[str]:
 
     def over() -> bool:
         for member in cluster.members:
-            said = cluster.status(member)
-            if said.get("wsrep_cluster_status") == "Primary":
-                sizes.add(said["wsrep_cluster_size"])
+            status = cluster.status(member)
+            if status.get("wsrep_cluster_status") == "Primary":
+                sizes.add(status["wsrep_cluster_size"])
         return run.process.poll() is not None
 
     await_condition("the end of the change", over, timeout=1800, every=0.1)

@@ -109,8 +109,8 @@ def test_a_side_of_an_sst_killed(cluster: Cluster, measured: list[Figure], victi
 def test_a_server_powered_off_and_on(cluster: Cluster, measured: list[Figure]) -> None:
     """The first server: it carries a manager, and the member that the client writes to."""
     victim, manager = cluster.members[0], cluster.members[1]
-    doors = [member.endpoint for member in cluster.members]
-    with witnessed(cluster, doors) as witness:
+    endpoints = [member.endpoint for member in cluster.members]
+    with witnessed(cluster, endpoints) as witness:
         _sandbox("fault", "node", victim.hostname, "crash")
         witness.await_writes()
         assert cluster.status(manager)["wsrep_cluster_size"] == "2"

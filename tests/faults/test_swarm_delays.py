@@ -21,14 +21,14 @@ FLAPS = [(11, 12, 13), (14, 9, 9, 9, 9), (16, 12, 18), (12, 12, 12, 12)]
 SECONDS_BETWEEN_CUTS = 2
 
 
-def killed_together(cluster: Cluster, doors: list[Endpoint]) -> tuple[float, float]:
+def killed_together(cluster: Cluster, endpoints: list[Endpoint]) -> tuple[float, float]:
     """Kills all members' containers; the seconds without a write, and until all are Synced."""
 
     def kill(member: Member) -> None:
         label = f"com.docker.swarm.service.name={member.service}"
         cluster.on(member, f"docker kill $(docker ps -q --filter label={label})")
 
-    with witnessed(cluster, doors) as witness, ThreadPoolExecutor(len(cluster.members)) as pool:
+    with witnessed(cluster, endpoints) as witness, ThreadPoolExecutor(len(cluster.members)) as pool:
         begun = time.monotonic()
         list(pool.map(kill, cluster.members))
         cluster.await_synced()
@@ -41,10 +41,10 @@ def killed_together(cluster: Cluster, doors: list[Endpoint]) -> tuple[float, flo
 def test_twenty_rounds_of_all_members_killed(
     cluster: Cluster, measured: list[Figure], request: pytest.FixtureRequest
 ) -> None:
-    doors = cluster.endpoints
+    endpoints = cluster.endpoints
     if request.node.callspec.params["cluster"] == "balanced":
-        doors = [Endpoint(door.member, door.host, WRITER_PORT) for door in doors]
-    pauses, synced = zip(*(killed_together(cluster, doors) for _ in range(ROUNDS)), strict=True)
+        endpoints = [Endpoint(endpoint.member, endpoint.host, WRITER_PORT) for endpoint in endpoints]
+    pauses, synced = zip(*(killed_together(cluster, endpoints) for _ in range(ROUNDS)), strict=True)
     step = f"all containers killed, {ROUNDS} rounds"
     measured += [
         Figure(step=step, what="no write acknowledged, median", value=statistics.median(pauses), target=7.0),

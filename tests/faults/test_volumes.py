@@ -50,10 +50,10 @@ def test_two_volumes_wiped_and_the_third_member_away(cluster: Cluster, measured:
                 assert not cluster.has_data(member), f"{member.name} made data: {cluster.evidence(member)}"
             time.sleep(0.5)
         for member in wiped:
-            said = cluster.evidence(member)
-            assert "parked" in said, said
-            assert "no data" in said, said
-            assert "ends when" in said, said
+            evidence = cluster.evidence(member)
+            assert "parked" in evidence, evidence
+            assert "no data" in evidence, evidence
+            assert "ends when" in evidence, evidence
         begun = time.monotonic()
         cluster.start(keeper)
         cluster.await_synced()

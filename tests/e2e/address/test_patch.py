@@ -43,18 +43,18 @@ def test_patch_stops_at_a_failure_continues_after_a_kill_and_reboots_only_where_
     assert site.run("patch", "--dry-run").count("1 update (sample)") == 3
 
     with site.writing("patch"):
-        said = site.run("patch", status=1)
-        assert f"{first.hostname}: installing the updates failed" in said
+        output = site.run("patch", status=1)
+        assert f"{first.hostname}: installing the updates failed" in output
         assert [installed(site, one, "sample") for one in (second, writer)] == 2 * ["1 installed"]
 
         cluster.on(first, "rm /root/broken")
         run = EngineRun(site.command("patch"))
-        run.wait_for("the reboot", lambda: run.said(f"{writer.hostname}: rebooting"), timeout=1500)
+        run.wait_for("the reboot", lambda: run.has_printed(f"{writer.hostname}: rebooting"), timeout=1500)
         run.kill(signal.SIGKILL)
         assert re.findall(r"(\S+): draining …", "\n".join(run.lines)) == [
             one.hostname for one in (first, second, writer)
         ]
-        assert run.said("replaced files are in use by sample")
+        assert run.has_printed("replaced files are in use by sample")
 
         assert "1 of 3 servers patched" in site.run("patch")
 
@@ -72,9 +72,9 @@ def test_a_reboot_is_refused_while_another_member_is_down(site: Site) -> None:
     cluster.on(chosen, "touch /run/same-boot")
     cluster.stop(down)
     try:
-        said = site.run("patch", "--reboot", "--server", chosen.hostname, status=1)
-        assert f"{down.name} is not running" in said
-        assert "draining" not in said
+        output = site.run("patch", "--reboot", "--server", chosen.hostname, status=1)
+        assert f"{down.name} is not running" in output
+        assert "draining" not in output
     finally:
         cluster.start(down)
         cluster.await_recovered()

@@ -70,14 +70,14 @@ def test_the_address_leaves_a_load_balancer_that_dies(site: Site) -> None:
 
 
 @pytest.mark.parametrize(
-    ("rule", "said"),
+    ("rule", "problem"),
     [
         ("INPUT -p 112 -j DROP", "allow VRRP (IP protocol 112)"),
         (f"OUTPUT -d {ADDRESS} -j DROP", f"does not reach the load balancer at {ADDRESS}"),
     ],
     ids=["VRRP is filtered", "the address is not delivered"],
 )
-def test_doctor_names_a_network_that_cannot_carry_it(site: Site, rule: str, said: str) -> None:
+def test_doctor_names_a_network_that_cannot_carry_it(site: Site, rule: str, problem: str) -> None:
     # A server that receives no VRRP and outranks the holder would simply take the address over.
     first, other, _ = site.cluster.members
     site.move_address_to(first)
@@ -85,7 +85,7 @@ def test_doctor_names_a_network_that_cannot_carry_it(site: Site, rule: str, said
     try:
         if "112" in rule:
             await_condition("two holders", lambda: len(site.holders()) == 2, timeout=60)
-        assert said in problems(site, 2)
+        assert problem in problems(site, 2)
     finally:
         site.cluster.on(other, f"iptables -D {rule}")
     await_condition("one holder", lambda: len(site.holders()) == 1, timeout=60)

@@ -9,7 +9,7 @@ from settings.model.etcd import Etcd
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import doors, lose_the_writer, tell, writers
+from tests.e2e.doors import balancer_ports, lose_the_writer, tell, writers
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import Stack, await_condition, temporary_stack
 
@@ -42,7 +42,9 @@ def outputs(stack: Stack) -> dict[str, Any]:
 def test_the_writes_go_to_one_member_and_the_reads_to_all(stack: Stack, outputs: dict[str, Any]) -> None:
     await_condition("one writer", lambda: len(writers(outputs)) == 1, timeout=60)
     names = {member.name for member in Cluster.of(outputs).members}
-    asked = [ask(doors(outputs, "reader")[0], outputs["databaseRootPassword"], _WHO) for _ in range(9)]
+    asked = [
+        ask(balancer_ports(outputs, "reader")[0], outputs["databaseRootPassword"], _WHO) for _ in range(9)
+    ]
     assert {str(rows[0][0]) for rows in asked} == names
     assert stack.changes() == {}
 
@@ -54,7 +56,7 @@ def test_a_killed_writer_is_followed_by_the_next_oldest(outputs: dict[str, Any])
 def test_a_rolling_update_by_the_swarm_refuses_no_write(stack: Stack, outputs: dict[str, Any]) -> None:
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
     stack.set("database.myCnf", "[mariadb]\nslow_query_log_file = rolled.log\n")
-    with Ledger(doors(outputs, "writer"), password, name="rolled", pings=True) as ledger:
+    with Ledger(balancer_ports(outputs, "writer"), password, name="rolled", pings=True) as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up(timeout=1200)
     tell("rolled by the swarm", ledger)

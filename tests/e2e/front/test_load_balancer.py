@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from settings.model.load_balancer import LoadBalancer
-from tests.e2e.cloud import bring_images, docker, members_said, node_container
+from tests.e2e.cloud import bring_images, docker, member_logs, node_container
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import REFUSED_LIMIT_SECONDS, behind, doors, lose_the_writer, tell, writers
+from tests.e2e.doors import REFUSED_LIMIT_SECONDS, balancer_ports, behind, lose_the_writer, tell, writers
 from tests.e2e.ledger import Ledger, ask, connect
 from tests.e2e.neighbour import only_published_ports_answer
 from tests.e2e.stack import Stack, await_condition
@@ -30,10 +30,10 @@ def outputs(stack: Stack) -> dict[str, Any]:
 
 def test_every_server_leads_to_the_same_writer_and_to_every_reader(outputs: dict[str, Any]) -> None:
     password = outputs["databaseRootPassword"]
-    assert len(doors(outputs, "writer")) == len(doors(outputs, "reader")) == 3
+    assert len(balancer_ports(outputs, "writer")) == len(balancer_ports(outputs, "reader")) == 3
     await_condition("one writer", lambda: len(writers(outputs)) == 1, timeout=20)
-    for door in doors(outputs, "reader"):
-        held = [connect(door, password) for _ in range(9)]
+    for endpoint in balancer_ports(outputs, "reader"):
+        held = [connect(endpoint, password) for _ in range(9)]
         members = set()
         for connection in held:
             with connection.cursor() as cursor:
@@ -48,8 +48,8 @@ def test_the_statistics_page_needs_its_password_and_shows_only_the_members(
 ) -> None:
     password = outputs["loadBalancerStatsPassword"]
     assert password not in stack.run("export").stdout
-    for door in doors(outputs, "stats"):
-        address = f"http://{door.host}:{door.port}/"
+    for endpoint in balancer_ports(outputs, "stats"):
+        address = f"http://{endpoint.host}:{endpoint.port}/"
         with pytest.raises(urllib.error.HTTPError, match="401"):
             urllib.request.urlopen(address, timeout=5)
         key = base64.b64encode(f"admin:{password}".encode()).decode()
@@ -71,11 +71,11 @@ def test_a_killed_writer_is_soon_replaced_and_not_returned_to(outputs: dict[str,
 def test_a_rolling_change_refuses_no_write(stack: Stack, outputs: dict[str, Any]) -> None:
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
     stack.set("database.myCnf", "[mariadb]\nslow_query_log_file = rolled.log\n")
-    with Ledger(doors(outputs, "writer"), password, name="rolled", pings=True) as ledger:
+    with Ledger(balancer_ports(outputs, "writer"), password, name="rolled", pings=True) as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up()
     tell("rolling change", ledger)
-    assert ledger.refusals == [], "\n\n".join(members_said(one.hostname) for one in cluster.members)
+    assert ledger.refusals == [], "\n\n".join(member_logs(one.hostname) for one in cluster.members)
     assert cluster.synced()
     assert len(writers(outputs)) == 1
     for endpoint in cluster.endpoints:
@@ -90,7 +90,7 @@ def test_a_changed_setting_rolls_from_one_server_to_the_next(stack: Stack, outpu
     assert all(name.startswith("load-balancer") for name in touched), touched
     password = outputs["databaseRootPassword"]
     with Ledger(
-        doors(outputs, "writer"), password, name="walked", pings=True, finds_another_door=True
+        balancer_ports(outputs, "writer"), password, name="walked", pings=True, tries_next_endpoint=True
     ) as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up()
@@ -103,7 +103,7 @@ def test_a_changed_setting_rolls_from_one_server_to_the_next(stack: Stack, outpu
 def test_a_lost_server_leaves_the_ports_of_the_others(outputs: dict[str, Any]) -> None:
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
     lost = cluster.members[-1]
-    others = [door for door in doors(outputs, "writer") if door.member != lost.hostname]
+    others = [front for front in balancer_ports(outputs, "writer") if front.member != lost.hostname]
     container = node_container(lost.hostname)
     with Ledger(others, password, name="lost") as ledger:
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
@@ -111,7 +111,7 @@ def test_a_lost_server_leaves_the_ports_of_the_others(outputs: dict[str, Any]) -
         try:
             count = len(ledger.acknowledged)
             await_condition("writes", lambda: len(ledger.acknowledged) > count + 200, timeout=60)
-            assert len({behind(door, password) for door in others} - {lost.name}) == 1
+            assert len({behind(front, password) for front in others} - {lost.name}) == 1
         finally:
             docker("unpause", container)
         cluster.await_recovered()

@@ -50,7 +50,7 @@ require WP_CONTENT_DIR . '/mu-plugins/uploads-on-s3.php';
 $is_ours = fn ($name) => str_starts_with($name, 'S3_');
 $upload = ['path' => '/var/www/html/wp-content/uploads', 'error' => false];
 echo json_encode([
-    'told' => array_filter(get_defined_constants(true)['user'], $is_ours, ARRAY_FILTER_USE_KEY),
+    'constants' => array_filter(get_defined_constants(true)['user'], $is_ours, ARRAY_FILTER_USE_KEY),
     'client' => apply_filters('s3_uploads_s3_client_params', ['version' => 'latest']),
     'uploads' => apply_filters('upload_dir', $upload),
 ]);
@@ -111,7 +111,7 @@ def loaded(tmp_path: Path, plugin: Path | None) -> dict[str, Any]:
 
 def test_the_plugin_gets_bucket_key_and_endpoint(tmp_path: Path, plugin: Path) -> None:
     seen = loaded(tmp_path, plugin)
-    assert seen["told"] == {
+    assert seen["constants"] == {
         "S3_UPLOADS_BUCKET": "media/blog",
         "S3_UPLOADS_REGION": "eu-de",
         "S3_UPLOADS_KEY": "AKIA",

@@ -13,7 +13,7 @@ from settings.model.wordpress import WordPress
 from tests.e2e.browser import Browser, browser
 from tests.e2e.cloud import bring_images, docker, node_container, on_node, seen_on
 from tests.e2e.cluster import Cluster
-from tests.e2e.doors import doors, writers
+from tests.e2e.doors import balancer_ports, writers
 from tests.e2e.ledger import Ledger
 from tests.e2e.stack import Stack, await_condition
 
@@ -185,13 +185,13 @@ def shows_both(window: Browser, page: str) -> bool:
 def test_servers_and_replicas_come_and_go_under_clients(stack: Stack, outputs: dict[str, Any]) -> None:
     """The new servers carry no member, and answer at every port all the same."""
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
-    with Ledger(doors(outputs, "writer")[:1], password, name="front_grown", pings=True) as ledger:
+    with Ledger(balancer_ports(outputs, "writer")[:1], password, name="front_grown", pings=True) as ledger:
         stack.set("database.members", 3)
         stack.set("servers.count", 5)
         stack.set("wordpress.replicas", 4)
         stack.up(timeout=1500)
         grown = stack.outputs()
-        assert len(doors(grown, "writer")) == len(pages(grown)) == 5
+        assert len(balancer_ports(grown, "writer")) == len(pages(grown)) == 5
         assert writers(grown) == writers(outputs)
         for page in pages(grown):
             with urllib.request.urlopen(f"{page}/?feed=rss2", timeout=60) as answer:

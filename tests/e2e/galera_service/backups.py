@@ -149,24 +149,24 @@ class Agents:
     def run(self, n: int, job: str, *words: str) -> tuple[str, str]:
         """The exit status and output of a job."""
         self.do(n, "start", job, *words)
-        said = ""
+        output = ""
 
         def is_over() -> bool:
-            nonlocal said
+            nonlocal output
             ended = f"until [ -e /run/galera-swarm-backup/jobs/{job}/status ]; do sleep 0.2; done"
             docker("exec", self.name(n), "timeout", "20", "sh", "-c", ended, check=False)
-            said = self.do(n, "look", job, "1")
-            return not said.startswith("running")
+            output = self.do(n, "look", job, "1")
+            return not output.startswith("running")
 
         eventually(f"the end of {job}", is_over, 600)
-        status, _, text = said.partition("\n")
+        status, _, text = output.partition("\n")
         return status, text
 
     def succeeds(self, n: int, *job: str) -> str:
         """The output of a job that has to succeed."""
-        status, said = self.run(n, *job)
-        assert status == "0", said
-        return said
+        status, output = self.run(n, *job)
+        assert status == "0", output
+        return output
 
     def await_stream(self, n: int) -> None:
         """Until mariadb-backup reads the member's data; it needs some seconds for that."""
@@ -197,10 +197,10 @@ class Agents:
         gtid = last_gtid(self.members, n)
 
         def is_archived() -> bool:
-            said = self.do(1, "ask", "plan", "-", gtid)
-            if "is ambiguous" in said:  # an earlier timeline has that number too
-                said = self.do(1, "ask", "plan", self.backups(1)[0].id, gtid)
-            return said.startswith("full") and "\nended " not in said
+            output = self.do(1, "ask", "plan", "-", gtid)
+            if "is ambiguous" in output:  # an earlier timeline has that number too
+                output = self.do(1, "ask", "plan", self.backups(1)[0].id, gtid)
+            return output.startswith("full") and "\nended " not in output
 
         self.until(f"{gtid} is archived", is_archived, 120)
         return gtid
@@ -211,8 +211,8 @@ class Agents:
     ) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
         """A server on the data that a restore prepares beside the first member, which keeps running."""
         of = self.members
-        status, said = self.run(1, "fetch", of.uuid(1), backup, target)
-        assert status == "0", said
+        status, output = self.run(1, "fetch", of.uuid(1), backup, target)
+        assert status == "0", output
         docker(
             *("run", "--detach", "--name", of.name(9), "--network", of.prefix, "--entrypoint=mariadbd"),
             *(f"--volume={of.name(1)}:/var/lib/mysql", of.image, "--no-defaults", "--user=mysql"),
@@ -272,7 +272,7 @@ def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str =
     members.settings = [f"{name}={value}" for name, value in environment.items()]
     (scratch / "user.cnf").write_text(options + Backup(enabled=True).server_options(options))
     with contextlib.closing(members), contextlib.closing(Agents(members)) as agents:
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         agents.start(1, 2)
         try:
             agents.await_first_test()
@@ -329,7 +329,7 @@ def restored(
     uuid, numbers = uuid or members.uuid(1), sorted(agents.started)
 
     def synced(*_: object) -> None:
-        members.begun_anew(*numbers)
+        members.restart_on_failure(*numbers)
         members.synced(*numbers)
 
     monkeypatch.setattr(restore_module, "_await_synced", synced)

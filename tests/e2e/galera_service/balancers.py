@@ -33,7 +33,7 @@ class Balancers:
 
     members: Members
     scratch: Path
-    doors: list[Endpoint] = field(default_factory=list)
+    endpoints: list[Endpoint] = field(default_factory=list)
 
     def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
         """segments: of each one, for members in several datacenters."""
@@ -63,7 +63,9 @@ class Balancers:
             *(IMAGE, f"{INSIDE}/serve", "haproxy", "-W", "-db", "-f", f"{INSIDE}/haproxy.cfg"),
         )
         networks = json.loads(docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", name))
-        self.doors[number - 1 : number] = [Endpoint(name, networks[self.members.prefix]["IPAddress"], 6446)]
+        self.endpoints[number - 1 : number] = [
+            Endpoint(name, networks[self.members.prefix]["IPAddress"], 6446)
+        ]
 
     def restart(self, number: int) -> float:
         """Stops one gracefully and restarts it at the same address; returns the seconds of its stop."""
@@ -79,9 +81,9 @@ class Balancers:
     def writers(self) -> set[str]:
         """Members behind the writer ports; "nobody" for a port that does not answer."""
         found = set()
-        for door in self.doors:
+        for endpoint in self.endpoints:
             try:
-                rows = ask(door, self.members.password, "SELECT @@wsrep_node_name")
+                rows = ask(endpoint, self.members.password, "SELECT @@wsrep_node_name")
                 found.add(str(rows[0][0]))
             except Exception:  # noqa: BLE001 -- whatever the client says, nobody answered
                 found.add("nobody")
@@ -99,19 +101,19 @@ class Balancers:
         eventually("one writer of all", agree)
         return found.pop()
 
-    def await_checks(self, number: int, said: str) -> None:
+    def await_checks(self, number: int, expected: str) -> None:
         """Waits until both load balancers have polled a member for two seconds after it logged that text.
 
         A restarted load balancer may have had another address before.
         """
         notes = "/dev/shm/galera-swarm"
-        eventually(said, lambda: said in self.members.inside(number, f"cat {notes}/serves"))
-        told = int(self.members.inside(number, "date +%s"))
+        eventually(expected, lambda: expected in self.members.inside(number, f"cat {notes}/serves"))
+        since = int(self.members.inside(number, "date +%s"))
         asked = f"cut -d ' ' -f 1 {notes}/asked/*-writer"
 
         def asked_since() -> bool:
             stamps = map(int, self.members.inside(number, asked).split())
-            return sum(stamp >= told + 2 for stamp in stamps) == len(self.doors)
+            return sum(stamp >= since + 2 for stamp in stamps) == len(self.endpoints)
 
         eventually("checks", asked_since)
 
@@ -132,7 +134,7 @@ class Balancers:
     def shown(self) -> dict[str, list[str]]:
         """The first page of the first one's statistics: names under each title."""
         keys = urllib.request.HTTPPasswordMgrWithDefaultRealm()
-        page = f"http://{self.doors[0].host}:{STATS_PORT}/"
+        page = f"http://{self.endpoints[0].host}:{STATS_PORT}/"
         keys.add_password(None, page, STATS_USER, PASSWORD)
         asks = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPBasicAuthHandler(keys)
@@ -145,5 +147,5 @@ class Balancers:
         }
 
     def close(self) -> None:
-        for number in range(1, len(self.doors) + 1):
+        for number in range(1, len(self.endpoints) + 1):
             docker("rm", "-f", self.name(number), check=False)

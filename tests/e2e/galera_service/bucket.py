@@ -79,8 +79,8 @@ def s3_storage(members: Members) -> Iterator[Storage]:
     )
     storage = Storage(url=f"http://{name}:9000", files=f"http://{address}:8888")
     try:
-        for door in (f"http://{address}:9000", storage.files):
-            eventually(f"{door} answers", lambda door=door: _answers(door), 60)  # type: ignore[misc]
+        for url in (f"http://{address}:9000", storage.files):
+            eventually(f"{url} answers", lambda url=url: _answers(url), 60)  # type: ignore[misc]
         storage.write("/buckets/shop/begun", b"x")  # which makes the bucket
         yield storage
     finally:

@@ -58,7 +58,7 @@ def backed_up(
     made.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     made.settings = ["GALERA_TLS_CLIENTS=optional"]
     for members in closed_at_the_end(made, request):
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         yield members
 
 

@@ -111,11 +111,11 @@ class Followers:
         """On a starved machine a cutover runs out of time and is undone, as it should be."""
         for _ in range(5):
             self.awaited("following")
-            status, said = self.run("cutover")
-            if "goes on replicating" not in said:
+            status, output = self.run("cutover")
+            if "goes on replicating" not in output:
                 break
         assert status == 0
-        return said
+        return output
 
     def logs(self) -> str:
         found = (
@@ -135,7 +135,7 @@ def cluster(scratch: Path, *numbers: int, server_id: int | None, later: bool = F
     (scratch / "user.cnf").write_text("" if later else options)
     made = Followers(members)
     try:
-        members.born(*numbers)
+        members.bootstrap(*numbers)
         (scratch / "user.cnf").write_text(options)
         for n in numbers if later else ():
             members.stop(n)

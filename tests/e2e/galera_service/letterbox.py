@@ -51,9 +51,9 @@ class Posts(BaseHTTPRequestHandler):
         self.end_headers()
 
 
-def known(_server: SMTP, _session: Session, _envelope: Envelope, _how: str, said: object) -> AuthResult:
+def known(_server: SMTP, _session: Session, _envelope: Envelope, _how: str, login: object) -> AuthResult:
     """Authenticates the only user."""
-    return AuthResult(success=said == LoginPassword(USER.encode(), PASSWORD.encode()), handled=False)
+    return AuthResult(success=login == LoginPassword(USER.encode(), PASSWORD.encode()), handled=False)
 
 
 def main(certificate: str, key: str) -> None:

@@ -110,7 +110,7 @@ class Members:
         mounts = [f"--volume={script}:/opt/galera-swarm/{script.name}:ro" for script in scripts]
         return ["--user=0", *mounts]
 
-    def born(self, *numbers: int) -> None:
+    def bootstrap(self, *numbers: int) -> None:
         """Bootstraps a cluster of these members, each Synced before the next starts, unless it exists.
 
         Two that join a single member at once may leave all three without quorum; the program never does that
@@ -127,7 +127,9 @@ class Members:
             self.start(n)
             self.synced(n, size=count)
 
-    def begun_anew(self, *numbers: int) -> None:
+    born = bootstrap  # The former name.
+
+    def restart_on_failure(self, *numbers: int) -> None:
         """From now on, restarts a member whose server exits, as the swarm does.
 
         Two that join a single member at once may abort each other's SST, which ends a joiner's server.

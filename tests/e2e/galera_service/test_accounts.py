@@ -38,7 +38,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     shown = (authority.directory / "clients.pem").read_text()
     authority.put("clients.pem", shown.replace("-----\n-----", f"-----\n{authority.certificate}-----"))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         yield members
 
 

@@ -35,7 +35,7 @@ class Laid:
         self.members.mounts = [f"{self.place / str(n)}:/etc/galera-swarm/tls:ro"]
         self.members.start(n, permit=permit)
 
-    def born(self) -> None:
+    def bootstrap(self) -> None:
         self.start(1, permit="permit-1")
         self.members.synced(1)
         for n in (2, 3):
@@ -67,7 +67,7 @@ def test_the_ca_is_rotated_in_three_steps_while_clients_write(
     members.image = image
     old, new = Authority(laid.place), Authority(laid.place)
     laid(old, old.certificate)
-    laid.born()
+    laid.bootstrap()
     with Ledger(members, ALL) as ledger:
         began = time.monotonic()
         laid(old, old.certificate + new.certificate)
@@ -109,7 +109,7 @@ def test_members_whose_certificates_have_all_expired_reconnect_with_new_ones(
     members.image = image
     ours = Authority(laid.place)
     laid(ours, ours.certificate)
-    laid.born()
+    laid.bootstrap()
     ours.certificate = ours.lasting(-1)
     laid(ours, ours.certificate, days=-2)
     laid.taken_up()

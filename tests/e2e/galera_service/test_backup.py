@@ -28,16 +28,16 @@ def test_a_backup_is_of_the_youngest_member_and_passes_its_restore_test(
 ) -> None:
     assert agents.do(1, "ask", "turn") == "galera-3"
     with Ledger(backed_up, (1,)) as ledger:
-        status, said = agents.run(3, "take")
-        assert status == "0", said
+        status, output = agents.run(3, "take")
+        assert status == "0", output
         pause = ledger.longest_gap(ledger.acknowledged[0][0])
         print(f"{pause:.2f} s without a write while a member was backed up")
         assert pause < 5, "on a busy machine; usually it is a fraction of a second"
-        status, said = agents.run(2, "prove", "-")
-    assert status == "0", said
-    assert "1 tables checked, rows of 1 compared" in said
+        status, output = agents.run(2, "prove", "-")
+    assert status == "0", output
+    assert "1 tables checked, rows of 1 compared" in output
     ended = ("inspect", "--format={{.RestartCount}}", agents.prover(2))
-    eventually("the end of the proof's container", lambda: docker(*ended) == "1", 60)
+    eventually("the end of the restore test's container", lambda: docker(*ended) == "1", 60)
     assert backed_up.inside(2, f"ls -A {NOTES}/backup/proof") == ""
     backup, _the_first = agents.backups(1)
     assert (backup.member, backup.gtid[:4], backup.proven is not None) == ("galera-3", "1-1-", True)
@@ -61,8 +61,8 @@ def test_a_table_dropped_under_its_clients_comes_back_as_it_was_a_second_before(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The clients keep running, and write again once they can."""
-    status, said = agents.run(3, "take")
-    assert status == "0", said
+    status, output = agents.run(3, "take")
+    assert status == "0", output
     with Ledger(backed_up, (1,)) as ledger:
         eventually("rows behind the backup", lambda: len(ledger.acknowledged) > 50)
         kept = rows(ledger)
@@ -119,7 +119,7 @@ def test_a_restore_that_is_killed_is_finished_by_the_next(backed_up: Members, ag
     for n in (1, 2, 3):  # once more, from the beginning
         agents.do(n, "ask", "swap", "first" if n == 1 else "other", uuid)
     backed_up.start(1, 2, 3)
-    backed_up.begun_anew(1, 2, 3)
+    backed_up.restart_on_failure(1, 2, 3)
     backed_up.synced(1, 2, 3)
     for n in (1, 2, 3):
         agents.do(n, "ask", "settle")
@@ -183,8 +183,8 @@ def balanced(members: Members) -> Iterator[list[int]]:
 @pytest.mark.long
 def test_clients_leave_before_and_come_back_afterwards(backed_up: Members, agents: Agents) -> None:
     with balanced(backed_up) as heard, backed_up.connection(3) as client:
-        status, said = agents.run(3, "take")
-        assert status == "0", said
+        status, output = agents.run(3, "take")
+        assert status == "0", output
         assert 404 in heard
         assert 503 not in heard
         with pytest.raises(pymysql.Error):
@@ -226,7 +226,7 @@ def test_backups_come_by_themselves(backed_up: Members, agents: Agents) -> None:
     agents.start(1, 2, 3)
     eventually("a backup that nobody asked for", lambda: agents.backups(1)[0].at > before, 200)
     eventually(
-        "a proof that nobody asked for",
+        "a scheduled restore test",
         lambda: any(one.proven and one.proven > now for one in agents.backups(1)),
         400,
     )

@@ -22,8 +22,8 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         agents.secret("repository", f"s3:{storage.url}/shop/a/b")
         agents.start(1, 2, 3)
         with Ledger(backed_up, (1,)) as ledger:
-            status, said = agents.run(3, "take")
-            assert status == "0", said
+            status, output = agents.run(3, "take")
+            assert status == "0", output
             time.sleep(3)  # rows after the backup
         time.sleep(1.1)  # the log knows whole seconds
         moment = datetime.fromtimestamp(int(time.time()), UTC)
@@ -36,12 +36,12 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         assert whole
         for path, content in whole.items():
             storage.write(path, content[:1000] + b"damage" + content[1006:])
-        status, said = agents.run(2, "prove", "-")
-        assert (status, "there is no other one in the repository" in said) == ("1", True), said
+        status, output = agents.run(2, "prove", "-")
+        assert (status, "there is no other one in the repository" in output) == ("1", True), output
         for path, content in whole.items():
             storage.write(path, content)
-        status, said = agents.run(2, "prove", "-")
-        assert status == "0", said
+        status, output = agents.run(2, "prove", "-")
+        assert status == "0", output
 
         agents.secret("source_s3", READ_ONLY_CREDENTIALS)
         agents.secret("source_repository", f"s3:{storage.url}/shop/a/b")

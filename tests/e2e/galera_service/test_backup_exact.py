@@ -46,7 +46,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     made = Members(tmp_path_factory.mktemp("exact"), image=image, entrypoint="/opt/beside", mounts=[BESIDE])
     (made.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         yield members
 
 
@@ -64,9 +64,9 @@ def agents(pair: Members, request: pytest.FixtureRequest) -> Iterator[Agents]:
 
 
 def succeeds(agents: Agents, n: int, *job: str) -> str:
-    status, said = agents.run(n, *job)
-    assert status == "0", said
-    return said
+    status, output = agents.run(n, *job)
+    assert status == "0", output
+    return output
 
 
 def test_random_statements_are_restored_to_random_transactions(pair: Members, agents: Agents) -> None:
@@ -183,8 +183,8 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
     good = last_gtid(pair)
     pair.sql(1, f"UPDATE {odd}.plain SET plain = 2")
     agents.archived()
-    status, said = agents.run(2, "prove", "-")
-    assert (status, f"cannot be replayed past {good}" in said) == ("1", True), said
+    status, output = agents.run(2, "prove", "-")
+    assert (status, f"cannot be replayed past {good}" in output) == ("1", True), output
     assert "\tfailed\t" in agents.do(1, "ask", "health")
     succeeds(agents, 2, "take")
     agents.until(

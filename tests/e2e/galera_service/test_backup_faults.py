@@ -57,15 +57,15 @@ def test_the_member_dies_in_the_middle(backed_up: Members, agents: Agents) -> No
         agents.do(3, "start", "take")
         agents.await_stream(3)
         backed_up.kill(3)
-        status, said = agents.run(3, "take")
-        assert status != "0", said
+        status, output = agents.run(3, "take")
+        assert status != "0", output
         assert len(agents.backups(1)) == before
         assert agents.do(1, "ask", "turn") == "galera-2"
         moment = datetime.now(UTC)
         eventually("the next member archives the log", lambda: agents.reach() > moment, 90)
         backed_up.start(3)
-        status, said = agents.run(2, "take")
-        assert status == "0", said
+        status, output = agents.run(2, "take")
+        assert status == "0", output
 
 
 @pytest.mark.parametrize(
@@ -82,8 +82,8 @@ def test_the_repository_does_not_open(
     agents.secret(secret, value)
     try:
         with writing(backed_up):
-            status, said = agents.run(3, "take")
-        assert (status, words in said) == ("1", True), said
+            status, output = agents.run(3, "take")
+        assert (status, words in output) == ("1", True), output
     finally:
         agents.secret("password", PASSWORD)
         agents.secret("repository", "/store")
@@ -98,9 +98,9 @@ def test_the_repository_is_full(backed_up: Members, agents: Agents) -> None:
     try:
         with rest_server(backed_up, "1m") as url, writing(backed_up):
             agents.secret("repository", url)
-            status, said = agents.run(3, "take")
+            status, output = agents.run(3, "take")
             causes = ("507 Insufficient Storage", "the backup repository has taken nothing for 20 s")
-            assert (status, any(cause in said for cause in causes)) == ("1", True), said
+            assert (status, any(cause in output for cause in causes)) == ("1", True), output
     finally:
         agents.secret("repository", "/store")
         agents.start(1, 2, 3)  # an agent may still use the removed repository
@@ -114,8 +114,8 @@ def test_a_member_keeps_the_rest_of_the_disk_that_it_shares_with_the_repository(
     agents.start(2, more=["BACKUP_FREE_PERCENT=100", "BACKUP_STORE_DIR=/store"])  # the one that sees the disk
     try:
         eventually("it is known", lambda: "\nroom\t" in "\n" + agents.do(1, "ask", "notebook"), 60)
-        status, said = agents.run(3, "take")
-        assert (status, "beside galera-2, has only" in said) == ("1", True), said
+        status, output = agents.run(3, "take")
+        assert (status, "beside galera-2, has only" in output) == ("1", True), output
         moment = datetime.now(UTC)
         with writing(backed_up):
             eventually("the log goes on", lambda: agents.reach() > moment, 60)
@@ -134,20 +134,20 @@ def test_a_damaged_object_is_found_and_another_backup_named(
         assert agents.run(3, "take")[0] == "0"
         another = f"restore another one (--backup {agents.backups(1)[1].id},"
         with damaged(backed_up.scratch / "store" / "data"):
-            status, said = agents.run(2, "prove", "-")
-            assert (status, another in said) == ("1", True), said
+            status, output = agents.run(2, "prove", "-")
+            assert (status, another in output) == ("1", True), output
             with pytest.raises(OperationError, match=re.escape(another)):
                 restored(backed_up, agents, monkeypatch)
         # Only the newest backup: under this load, the earlier windows would take minutes.
-        status, said = agents.run(2, "prove", agents.backups(1)[0].id)
-        assert status == "0", said
+        status, output = agents.run(2, "prove", agents.backups(1)[0].id)
+        assert status == "0", output
 
 
 def test_the_repository_is_slow(backed_up: Members, agents: Agents) -> None:
     with slow_store(backed_up, agents), writing(backed_up) as ledger:
         began = time.monotonic()
-        status, said = agents.run(3, "take")
-        assert status == "0", said
+        status, output = agents.run(3, "take")
+        assert status == "0", output
         pause = ledger.longest_gap(began)
         print(f"{time.monotonic() - began:.0f} s, and {pause:.2f} s without a write")
         assert pause < 5, "on a busy machine; usually it is a fraction of a second"
@@ -160,8 +160,8 @@ def test_the_member_is_stopped_gracefully_in_the_middle(backed_up: Members, agen
         agents.do(3, "start", "take")
         eventually("it is backed up", lambda: "backs up galera-3" in agents.do(3, "look", "take", "1"))
         print(f"stopped in {backed_up.stop(3):.1f} s")
-        status, said = agents.run(3, "take")
-        assert status != "0", said
+        status, output = agents.run(3, "take")
+        assert status != "0", output
         assert len(agents.backups(1)) == before
         backed_up.start(3)
 
@@ -170,8 +170,8 @@ def test_another_member_restarts_as_a_backup_begins(backed_up: Members, agents: 
     with writing(backed_up):
         backed_up.stop(2)
         backed_up.start(2)
-        status, said = agents.run(3, "take")
-        assert status == "0", said
+        status, output = agents.run(3, "take")
+        assert status == "0", output
 
 
 def test_the_archiving_member_is_replaced(backed_up: Members, agents: Agents) -> None:

@@ -42,10 +42,10 @@ def test_no_restore_mixes_what_was_lost_with_what_came_after(
     agents.remove(3)
     backed_up.wipe(3)
     backed_up.start(1, 2, absent="galera-3")
-    backed_up.begun_anew(1, 2)
+    backed_up.restart_on_failure(1, 2)
     backed_up.synced(1, 2)
     backed_up.start(3)
-    backed_up.begun_anew(3)
+    backed_up.restart_on_failure(3)
     backed_up.synced(1, 2, 3)
     agents.start(3)
     left = backed_up.sql(1, "SELECT @@gtid_binlog_pos, @@gtid_current_pos")
@@ -53,12 +53,12 @@ def test_no_restore_mixes_what_was_lost_with_what_came_after(
     assert "lost-49" not in orders(backed_up, 1), "nothing was lost: the test proves nothing"
 
     write(backed_up, "after", 80)
-    eventually("the numbers begin anew", lambda: line(agents) != before, 60)
+    eventually("the numbers start again", lambda: line(agents) != before, 60)
     agents.follow_a_restore()
     write(backed_up, "last", 5)
     there, gtid = orders(backed_up, 1), agents.archived()
     backed_up.sql(1, "DELETE FROM shop.orders")
     restored(backed_up, agents, monkeypatch, to=gtid)
     assert orders(backed_up, 2) == there
-    said = agents.do(1, "ask", "plan", "-", lost)
-    assert "ended" in said or "is ambiguous" in said, "it says that this number is of another history"
+    output = agents.do(1, "ask", "plan", "-", lost)
+    assert "ended" in output or "is ambiguous" in output, "it says that this number is of another history"

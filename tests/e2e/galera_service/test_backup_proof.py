@@ -52,8 +52,8 @@ def test_a_window_is_compared_with_the_next_backup_and_stays_marked_if_it_differ
     for n in (1, 2):
         run(pair, "SET wsrep_on = OFF, sql_log_bin = OFF", "INSERT INTO r.t VALUES (2, 'unlogged')", n=n)
     agents.succeeds(2, "take")
-    status, said = agents.run(2, "prove", "-")
-    assert (status, "`r`.`t` has 1 rows" in said) == ("1", True), said
+    status, output = agents.run(2, "prove", "-")
+    assert (status, "`r`.`t` has 1 rows" in output) == ("1", True), output
 
     failed = agents.noted()["unproven"]
     agents.until("a new backup and its test", lambda: "unproven" not in agents.noted(), 300)
@@ -90,8 +90,8 @@ def test_a_false_timestamp_neither_ends_a_restore_nor_extends_it(agents: Agents)
     agents.archived()
     with agents.fetched(f"@{int(moment.timestamp())}") as data:
         assert rows(data, "SELECT v FROM r.t WHERE id >= 10") == [("future",), ("ordinary",)]
-        told = re.findall(r"reached=1-1-\d+ of (.*) UTC", agents.do(1, "ask", "state"))
-    assert 0 <= (moment - datetime.fromisoformat(told[0]).replace(tzinfo=UTC)).total_seconds() < 600
+        times = re.findall(r"reached=1-1-\d+ of (.*) UTC", agents.do(1, "ask", "state"))
+    assert 0 <= (moment - datetime.fromisoformat(times[0]).replace(tzinfo=UTC)).total_seconds() < 600
 
 
 def test_a_job_that_truncates_one_table_leaves_the_others_checksummed(agents: Agents) -> None:
@@ -114,10 +114,10 @@ def test_a_job_that_truncates_one_table_leaves_the_others_checksummed(agents: Ag
             agents.succeeds(2, "take")
         finally:
             is_over = True
-    said = agents.succeeds(2, "prove", "-")
+    output = agents.succeeds(2, "prove", "-")
     health = agents.do(1, "ask", "health")
-    assert "rows of 2 compared" in said or "could not be read in the cluster: `r`.`a`)" in health, (
-        said + health
+    assert "rows of 2 compared" in output or "could not be read in the cluster: `r`.`a`)" in health, (
+        output + health
     )
     run(pair, "DELETE FROM r.t WHERE id >= 1000")
 

@@ -151,12 +151,12 @@ def test_backups_stay_whole_while_the_archiving_and_the_replicating_member_chang
         source.server_id = 71
         source.follow(1, str(position(backed_up, 2)[0]))
         await_role(backed_up, read_only=True)
-        status, said = agents.run(3, "take")
-        assert status == "0", said
+        status, output = agents.run(3, "take")
+        assert status == "0", output
     last = source.order()
     await_archived(agents, last)
-    status, said = agents.run(3, "prove", "-")
-    assert (status, "rows of 1 compared" in said) == ("0", True), said
+    status, output = agents.run(3, "prove", "-")
+    assert (status, "rows of 1 compared" in output) == ("0", True), output
     agents.until("no gap", lambda: agents.do(1, "ask", "plan", first, last).startswith("full"), 180)
     with agents.fetched(source.orders[-2], first) as data:
         assert orders(data) == len(source.orders) - 1
@@ -197,8 +197,8 @@ def test_a_time_is_the_sources_and_one_member_may_have_another_server_id(
     backed_up.start(3)
     backed_up.synced(1, 2, 3)
     await_role(backed_up, read_only=True)
-    status, said = agents.run(3, "take")
-    assert status == "0", said
+    status, output = agents.run(3, "take")
+    assert status == "0", output
     assert parse_position(agents.backups(1)[0].gtid)[1].number > 0
 
     def clock() -> int:

@@ -29,7 +29,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
     made = Members(tmp_path_factory.mktemp("checks"), image=image, settings=["GALERA_GCACHE_MB=64"])
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         members.sql(1, "CREATE DATABASE shop")
         yield members
 

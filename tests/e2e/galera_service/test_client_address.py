@@ -39,18 +39,18 @@ def balancers(
     ):
         made = Balancers(members, scratch)
         try:
-            members.born(1, 2)
+            members.bootstrap(1, 2)
             made.start(2)
             made.agreed()
             yield made
         finally:
-            for number in range(1, len(made.doors) + 1):
+            for number in range(1, len(made.endpoints) + 1):
                 print(f"--- balancer {number}\n{docker('logs', made.name(number), check=False)[-3000:]}")
             made.close()
 
 
-def own_address(door: Endpoint) -> str:
-    with socket.create_connection((door.host, door.port)) as connection:
+def own_address(endpoint: Endpoint) -> str:
+    with socket.create_connection((endpoint.host, endpoint.port)) as connection:
         return str(connection.getsockname()[0])
 
 
@@ -61,38 +61,40 @@ def trusted(members: Members, n: int) -> set[str]:
 def switch(balancers: Balancers, *, on: bool) -> None:
     """One after the other. The second has the configuration for several datacenters."""
     password = balancers.members.password
-    with reconnecting(balancers.doors, password):
+    with reconnecting(balancers.endpoints, password):
         for number in (1, 2):
             balancers.replace(number, 1 if number == 2 else None, client_address=on)
             eventually("its writer", lambda: "nobody" not in balancers.writers())
 
 
 def test_switching_it_on_refuses_no_connection_and_shows_the_client(balancers: Balancers) -> None:
-    members, door = balancers.members, balancers.doors[0]
-    assert seen_as(door, members.password) == door.host
+    members, endpoint = balancers.members, balancers.endpoints[0]
+    assert seen_as(endpoint, members.password) == endpoint.host
     switch(balancers, on=True)
-    for door in balancers.doors:
+    for endpoint in balancers.endpoints:
         for port in (6446, 6447):
-            assert seen_as(replace(door, port=port), members.password) == own_address(door)
+            assert seen_as(replace(endpoint, port=port), members.password) == own_address(endpoint)
     assert ",DOWN" not in balancers.statistics()
-    members.sql(1, f"CREATE USER here@'{own_address(door)}' IDENTIFIED BY 'word'")
-    assert ask(door, "word", "SELECT CURRENT_USER()", user="here") == [(f"here@{own_address(door)}",)]
+    members.sql(1, f"CREATE USER here@'{own_address(endpoint)}' IDENTIFIED BY 'word'")
+    assert ask(endpoint, "word", "SELECT CURRENT_USER()", user="here") == [(f"here@{own_address(endpoint)}",)]
 
 
 def test_another_container_cannot_claim_an_address_even_with_a_copied_digest(balancers: Balancers) -> None:
     members = balancers.members
-    copied = members.inside(1, f"cut -d ' ' -f 2- /dev/shm/galera-swarm/balancers/{balancers.doors[0].host}")
+    copied = members.inside(
+        1, f"cut -d ' ' -f 2- /dev/shm/galera-swarm/balancers/{balancers.endpoints[0].host}"
+    )
     place = ["--rm", f"--network={members.prefix}", "--entrypoint=bash", members.image]
     answer = docker("run", *place, "-c", CLAIM, "-", members.address(1), copied)
     assert "does not accept client addresses" in answer
     assert "Proxy header is not accepted" in answer
-    assert trusted(members, 1) == {door.host for door in balancers.doors}
+    assert trusted(members, 1) == {endpoint.host for endpoint in balancers.endpoints}
 
 
 def test_a_client_can_forge_its_address_as_the_manual_warns(balancers: Balancers) -> None:
     """MDEV-40878. When this fails, the image has the fix: name that release in the manual."""
-    door, password = balancers.doors[0], balancers.members.password.encode()
-    raw = socket.create_connection((door.host, door.port), timeout=30)
+    endpoint, password = balancers.endpoints[0], balancers.members.password.encode()
+    raw = socket.create_connection((endpoint.host, endpoint.port), timeout=30)
     raw.sendall(b"PROXY TCP4 192.0.2.7 192.0.2.1 4000 3306\r\n")
     session = pymysql.connect(user="root", password=password, defer_connect=True, ssl_disabled=True)
     session.connect(raw)
@@ -104,8 +106,8 @@ def test_a_client_can_forge_its_address_as_the_manual_warns(balancers: Balancers
 def test_a_load_balancer_that_stops_closes_its_own_sessions_and_no_others(balancers: Balancers) -> None:
     members = balancers.members
     with (
-        closing(connect(balancers.doors[1], members.password, seconds=30)) as other,
-        Ledger(balancers.doors, members.password, pings=True, finds_another_door=True) as ledger,
+        closing(connect(balancers.endpoints[1], members.password, seconds=30)) as other,
+        Ledger(balancers.endpoints, members.password, pings=True, tries_next_endpoint=True) as ledger,
     ):
         eventually("writes", lambda: len(ledger.acknowledged) > 50)
         balancers.restart(1)
@@ -119,7 +121,7 @@ def test_sessions_follow_the_writes_back_to_an_older_member(balancers: Balancers
     members = balancers.members
     members.sql(1, "SET GLOBAL wsrep_desync = ON")
     eventually("the other writer", lambda: balancers.writers() == {"galera-2"})
-    session = connect(balancers.doors[0], members.password, seconds=30)
+    session = connect(balancers.endpoints[0], members.password, seconds=30)
     members.sql(1, "SET GLOBAL wsrep_desync = OFF")
     eventually("the session's end", lambda: not is_alive(session))
 
@@ -128,15 +130,15 @@ def test_a_restarted_member_gets_clients_only_once_it_trusts_the_load_balancers(
     members = balancers.members
     members.stop(2)
     eventually("its removal", lambda: len(balancers.servers("reader")) == 1)
-    with reconnecting(balancers.doors, members.password):
+    with reconnecting(balancers.endpoints, members.password):
         members.start(2)
         members.synced(1, 2)
         eventually("both readers", lambda: [*balancers.servers("reader").values()] == [True, True])
-    eventually("trust", lambda: trusted(members, 2) == {door.host for door in balancers.doors})
+    eventually("trust", lambda: trusted(members, 2) == {endpoint.host for endpoint in balancers.endpoints})
 
 
 def test_switching_it_off_refuses_no_connection_and_ends_the_trust(balancers: Balancers) -> None:
     members = balancers.members
     switch(balancers, on=False)
-    assert seen_as(balancers.doors[0], members.password) == balancers.doors[0].host
+    assert seen_as(balancers.endpoints[0], members.password) == balancers.endpoints[0].host
     eventually("no trust", lambda: not trusted(members, 1) | trusted(members, 2))

@@ -79,7 +79,7 @@ def member(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequ
     made.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     made.settings = ["GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
     for members in closed_at_the_end(made, request):
-        members.born(1)
+        members.bootstrap(1)
         assert members.sql(1, "SELECT @@require_secure_transport") == ((1,),)
         yield members
 

@@ -66,7 +66,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
     made.settings = ["GALERA_GCACHE_MB=32"]
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2, 3)
+        members.bootstrap(1, 2, 3)
         run(members, 1, ZOO)
         # Under Galera the statements of one request share a time, which leaves no history.
         run(members, 1, "UPDATE Sys.history SET n = 2")
@@ -166,7 +166,7 @@ def test_every_applier_runs_ddl_in_the_configured_time_zone(members: Members) ->
     options = "[mysqld]\ndefault_time_zone = '+02:00'\n"
     (members.scratch / "user.cnf").write_text(options)
     members.settings = [f"TZ={system_zone(options)}"]
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     table = "CREATE TABLE z.t{} (id INT PRIMARY KEY, at TIMESTAMP NOT NULL DEFAULT '2020-01-01 12:00:00')"
     run(members, 1, "; ".join(["CREATE DATABASE z", *map(table.format, range(12))]))
     verdict = Comparison({f"galera-{n}": functools.partial(session, members, n) for n in (1, 2)}).run()

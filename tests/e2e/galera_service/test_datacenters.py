@@ -36,15 +36,15 @@ class Sites:
         self.members.synced(*sorted(self.members.started))
 
     def connect(self) -> None:
-        doors = zip(self.balancers.doors, OF_BALANCERS, strict=False)
-        balancers = [Host(door.member, door.host, str(segment)) for door, segment in doors]
+        endpoints = zip(self.balancers.endpoints, OF_BALANCERS, strict=False)
+        balancers = [Host(endpoint.member, endpoint.host, str(segment)) for endpoint, segment in endpoints]
         self.wan.connect([*map(self.host, sorted(self.members.started)), *balancers])
 
     def host(self, n: int) -> Host:
         return Host(self.members.name(n), self.members.address(n), str(SEGMENTS[n]))
 
     def reader(self, balancer: int) -> Endpoint:
-        return replace(self.balancers.doors[balancer - 1], port=6447)
+        return replace(self.balancers.endpoints[balancer - 1], port=6447)
 
     def readers(self, balancer: int) -> set[str]:
         """The members that answer twelve connections in a row; none if one of them fails."""
@@ -127,7 +127,7 @@ def test_reads_go_elsewhere_while_no_nearby_member_serves(sites: Sites) -> None:
 def test_writes_continue_when_the_writers_datacenter_is_lost(sites: Sites) -> None:
     members = sites.members
     eventually("galera-1 as the writer", lambda: sites.balancers.writers() == {"galera-1"})
-    with Ledger(sites.balancers.doors, members.password) as ledger:
+    with Ledger(sites.balancers.endpoints, members.password) as ledger:
 
         def await_writes() -> None:
             enough = len(ledger.acknowledged) + 30

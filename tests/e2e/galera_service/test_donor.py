@@ -58,8 +58,8 @@ def slow(lasting: Members) -> Members:
     """Two members with slow state transfers, and an empty third that will join them."""
     if 3 in lasting.started:
         lasting.wipe(3)
-    lasting.born(1, 2)
-    lasting.begun_anew(1, 2)
+    lasting.bootstrap(1, 2)
+    lasting.restart_on_failure(1, 2)
     with (lasting.scratch / "user.cnf").open("a") as user:
         user.write(SLOW)
     return lasting
@@ -110,7 +110,7 @@ def cut(members: Members, n: int) -> Iterator[None]:
 def test_a_joiner_that_is_cut_off(slow: Members) -> None:
     with Donors(slow, (1, 2)).watched() as donors:
         slow.start(3)
-        slow.begun_anew(3)
+        slow.restart_on_failure(3)
         in_the_middle(slow, donors)
         with cut(slow, 3):
             took = free_again(slow, donors)
@@ -124,7 +124,7 @@ def test_a_joiner_that_is_cut_off(slow: Members) -> None:
 def test_a_joiner_that_is_frozen(slow: Members) -> None:
     with Donors(slow, (1, 2)).watched() as donors:
         slow.start(3)
-        slow.begun_anew(3)
+        slow.restart_on_failure(3)
         in_the_middle(slow, donors)
         docker("pause", slow.name(3))
         took = free_again(slow, donors)
@@ -163,7 +163,7 @@ LOCK = """
 
 def test_a_donor_that_cannot_report_the_end_of_its_transfer(lasting: Members) -> None:
     """Two reasons for being a donor end while there is no quorum; Galera later reports only one."""
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     lasting.root_client(3, "SET GLOBAL wsrep_desync = ON")
     docker("exec", "--detach", lasting.name(3), "bash", "-c", LOCK)
     eventually("the lock", lambda: lasting.inside(3, "cat /tmp/lock", check=False) == "locked")

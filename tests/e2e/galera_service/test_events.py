@@ -39,7 +39,7 @@ def members(
         (made.scratch / "user.cnf").write_text("[mysqld]\nevent_scheduler = ON\n")
         scripts = f"{NOTES}/birth/initdb.d"
         made.in_volume(1, f"mkdir -p {scripts} && cat >{scripts}/10-jobs.sql <<'END'\n{DUMP}\nEND")
-        made.born(1, 2, 3)
+        made.bootstrap(1, 2, 3)
         goes_on(made, 1)
         made.sql(1, "TRUNCATE jobs.run")  # ignore what came due during the bootstrap
         yield made
@@ -154,8 +154,8 @@ def test_tables_that_differ_are_named_and_can_be_converted(members: Members) -> 
     members.sql(1, "CREATE DATABASE shop")
     members.sql(1, "CREATE TABLE shop.`l'og` (id INT PRIMARY KEY, v INT) ENGINE=MyISAM")
     members.sql(1, "INSERT INTO shop.`l'og` VALUES (1, 1), (2, 2)")
-    told = [members.inside(n, "/opt/galera-swarm/tables") for n in (1, 2, 3)]
-    assert sorted(told) == ["", "", "engine\t1\tshop.l'og\tMyISAM\nkey\t1\tjobs.run\t-"]
+    tables = [members.inside(n, "/opt/galera-swarm/tables") for n in (1, 2, 3)]
+    assert sorted(tables) == ["", "", "engine\t1\tshop.l'og\tMyISAM\nkey\t1\tjobs.run\t-"]
     assert members.sql(2, "SELECT COUNT(*) FROM shop.`l'og`") == ((0,),)
     for statement in (
         "CREATE TABLE shop.log_new LIKE shop.`l'og`",

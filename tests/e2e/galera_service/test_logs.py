@@ -42,7 +42,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     made = Members(scratch=tmp_path_factory.mktemp("logs"), image=request.param, settings=limits)
     (made.scratch / "user.cnf").write_text(OPTIONS)
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         for n in (1, 2):
             await_slow_log(members, n)
         yield members
@@ -131,7 +131,7 @@ def test_a_slow_log_under_the_users_own_name_is_rotated(pair: Members, read: Rea
 def test_a_restore_test_passes_and_writes_to_neither_log(members: Members) -> None:
     members.entrypoint, members.mounts = "/opt/beside", [BESIDE]
     (members.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(""))
-    members.born(1)
+    members.bootstrap(1)
     with closing(Agents(members)) as agents:
         agents.start(1)
         agents.await_first_test()

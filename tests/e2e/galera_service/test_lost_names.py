@@ -26,7 +26,7 @@ def balancers(
     for members in closed_at_the_end(Members(scratch), request):
         made = Balancers(members, scratch)
         try:
-            members.born(*ALL)
+            members.bootstrap(*ALL)
             made.start(1)
             await_all_served(made)
             members.named = False
@@ -73,7 +73,7 @@ def test_the_load_balancer_keeps_members_and_sessions_when_the_name_expires(bala
     members = balancers.members
     assert members.inside(1, f"getent ahostsv4 {members.prefix}-peers", check=False) == ""
     await_all_served(balancers)
-    with closing(connect(balancers.doors[0], members.password, seconds=30)) as session:
+    with closing(connect(balancers.endpoints[0], members.password, seconds=30)) as session:
         eventually("the end of the name in HAProxy", lambda: not balancers.servers("member-names"))
         since = int(members.inside(1, "date +%s"))
         asked = "cut -d ' ' -f 1 /dev/shm/galera-swarm/asked/*-writer"
@@ -105,7 +105,7 @@ def test_all_are_killed_and_one_known_address_is_enough(balancers: Balancers) ->
     members.start(2)
     members.parked(2, "galera-1", "member-unreachable")
     members.start(1)
-    members.begun_anew(*ALL)
+    members.restart_on_failure(*ALL)
     members.synced(*ALL)
     assert addresses(members) & before == {kept}
     assert members.uuid(1) == uuid

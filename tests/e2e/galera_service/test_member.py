@@ -60,7 +60,7 @@ def test_health_and_stop(members: Members) -> None:
 
 
 def test_a_member_cut_off_waits_and_heals(members: Members) -> None:
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     started = docker("inspect", "--format", "{{.State.StartedAt}}", members.name(3))
     with Ledger(members, (1, 2)) as ledger:
         docker("network", "disconnect", members.prefix, members.name(3))
@@ -90,8 +90,8 @@ def torn(members: Members) -> Members:
     The two components have stopped looking for each other. Before that, Galera itself would abort one of
     them, and not always the one that was left behind.
     """
-    members.born(1, 2, 3)
-    members.begun_anew(1, 2, 3)
+    members.bootstrap(1, 2, 3)
+    members.restart_on_failure(1, 2, 3)
     members.sql(1, "CREATE DATABASE app")
     members.sql(1, "CREATE TABLE app.t (i INT PRIMARY KEY)")
     docker("network", "disconnect", members.prefix, members.name(1))
@@ -139,7 +139,7 @@ def test_a_component_left_behind_parks_with_what_only_it_holds(torn: Members) ->
 
 
 def test_a_server_that_answers_nothing_is_started_again(members: Members) -> None:
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     members.start(3, more=["patience_mute=5"])
     members.synced(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
@@ -157,7 +157,7 @@ def test_init_scripts_run_once(members: Members) -> None:
         " echo 'INSERT INTO app.t VALUES (1)' | gzip >$d/2.sql.gz &&"
         " echo 'mariadb -e \"INSERT INTO app.t VALUES (2)\"' >$d/3.sh",
     )
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     assert members.sql(2, "SELECT i FROM app.t ORDER BY i") == ((1,), (2,))
     members.kill(1, 2)
     members.start(1, 2)
@@ -183,7 +183,7 @@ def test_killed_during_the_initial_bootstrap(members: Members, after: float) -> 
 
 
 def test_no_password_in_sight(members: Members) -> None:
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     seen = members.inside(1, "cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ | tr '\\0' '\\n'") + members.log(
         1
     )
@@ -195,7 +195,7 @@ def test_the_user_cannot_override_our_options(members: Members) -> None:
     (members.scratch / "user.cnf").write_text(
         "[mariadbd]\nwsrep_cluster_name=mine\nwsrep_on=OFF\ndatadir=/tmp\nbinlog_format=STATEMENT\nmax_connections=77\n"
     )
-    members.born(1)
+    members.bootstrap(1)
     shown = "SELECT @@wsrep_cluster_name, @@wsrep_on, @@datadir, @@binlog_format, @@max_connections"
     assert members.sql(1, shown) == (("t", 1, "/var/lib/mysql/", "ROW", 77),)
 
@@ -206,7 +206,7 @@ def test_a_binary_log_in_a_directory_that_the_image_lacks(members: Members) -> N
         "[mysqld]\nlog_bin = /var/log/mysql/mariadb-bin\nlog_bin_index = /var/log/mysql/mariadb-bin.index\n"
         "expire_logs_days = 10\n"
     )
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     members.sql(1, "CREATE DATABASE app")
     logs = "SHOW BINARY LOGS"
     before = {str(row[0]) for row in members.sql(1, logs)}
@@ -223,7 +223,7 @@ def test_a_cluster_created_without_time_zones_loads_them(members: Members) -> No
     A member that has just become Primary may check for them while the test empties the tables. It checks the
     names, so those are emptied last: whenever it loads the zones, all tables are complete afterwards.
     """
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     tables = ("time_zone", "time_zone_transition", "time_zone_transition_type", "time_zone_name")
     emptied = "".join(f"TRUNCATE mysql.{table}; " for table in tables)
     for n in (1, 2):

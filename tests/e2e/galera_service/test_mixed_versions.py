@@ -43,7 +43,7 @@ def test_old_and_new_members_serve_each_other_and_elect_together(
 ) -> None:
     old, new = released(commit, tmp_path / "old"), shipped(tmp_path / "new")
     members.scripts = {1: old, 2: new, 3: old}
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
         eventually("rows", lambda: len(ledger.acknowledged) > 20)
         members.kill(1, 2, 3)
@@ -56,7 +56,7 @@ def test_old_and_new_members_serve_each_other_and_elect_together(
     assert reason.code == "member-unreachable"
     members.scripts[3] = new
     members.start(3)
-    members.begun_anew(1, 2, 3)
+    members.restart_on_failure(1, 2, 3)
     members.synced(1, 2, 3)
     ledger.verify(1, 2, 3)
     eventually("no reason left", lambda: queried(members, 2).report("reason") is None)

@@ -33,7 +33,7 @@ _ON_DISK = "/disks/data/full"
 
 @pytest.fixture(scope="module")
 def watching(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watching]:
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     made = Watching(lasting, tmp_path_factory.mktemp("watching"))
     try:
         made.start(1, 2, 3)
@@ -113,7 +113,7 @@ def test_grafana_gets_metrics_and_dashboards(watching: Watching) -> None:
     assert not watching.grafana_says(PASSWORD)
 
 
-def said_to_status(watching: Watching) -> set[tuple[str, str]]:
+def alerts_in_status(watching: Watching) -> set[tuple[str, str]]:
     """The firing alerts and their instances, as `status` gets them."""
     prometheus = f"{watching.members.prefix}-prometheus"
     answer = docker("exec", "--interactive", prometheus, *alerts.QUESTION, stdin=alerts.LOGIN)
@@ -122,10 +122,10 @@ def said_to_status(watching: Watching) -> set[tuple[str, str]]:
 
 def test_status_learns_which_alerts_fire(watching: Watching) -> None:
     watching.certificate_ends(days=20)
-    eventually("an alert", lambda: said_to_status(watching) == {("CertificateEnds", "tried")}, 120)
+    eventually("an alert", lambda: alerts_in_status(watching) == {("CertificateEnds", "tried")}, 120)
     assert "CertificateEnds of tried" in watching.figures.page()
     watching.certificate_ends(days=300)
-    eventually("no alert", lambda: said_to_status(watching) == set(), 120)
+    eventually("no alert", lambda: alerts_in_status(watching) == set(), 120)
 
 
 @contextmanager
@@ -152,8 +152,8 @@ def test_monitoring_monitors_itself(watching: Watching, diary: Diary) -> None:
 def test_status_reports_what_alertmanager_cannot(watching: Watching, diary: Diary) -> None:
     diary.caused("Alertmanager paused", "AlertsUnsent")
     with paused(watching, "alerts"):
-        eventually("an alert", lambda: said_to_status(watching) == {("AlertsUnsent", "alertmanager")}, 120)
-    eventually("no alert", lambda: said_to_status(watching) == set(), 120)
+        eventually("an alert", lambda: alerts_in_status(watching) == {("AlertsUnsent", "alertmanager")}, 120)
+    eventually("no alert", lambda: alerts_in_status(watching) == set(), 120)
     # Only now: once resumed, Alertmanager first processes what it received while it was paused.
     diary.healed("AlertsUnsent")
     diary.await_gone("AlertsUnsent", seconds=300)
@@ -193,8 +193,8 @@ def fill_etcd(watching: Watching) -> None:
     """Fills etcd by its reported size: its file grows by more than the keys, and a full one takes no more."""
     value = "v" * 100_000
     for number in range(ETCD_BYTES // len(value)):
-        (told,) = json.loads(watching.etcdctl("endpoint", "status", "--write-out=json"))
-        if told["Status"]["dbSize"] > ETCD_BYTES * 0.82:
+        (status,) = json.loads(watching.etcdctl("endpoint", "status", "--write-out=json"))
+        if status["Status"]["dbSize"] > ETCD_BYTES * 0.82:
             return
         watching.etcdctl("put", f"key-{number}", value)
 
@@ -267,7 +267,7 @@ def test_members_are_lost_and_come_back(watching: Watching, diary: Diary) -> Non
     diary.caused("two of three members killed", "NoPrimary", "NoWriter")
     members.kill(2)
     diary.await_came("NoPrimary", "NoWriter")
-    assert diary.told() <= {"NoPrimary", "WritesWait"}, "several messages for one quorum"
+    assert diary.notified() <= {"NoPrimary", "WritesWait"}, "several messages for one quorum"
     a_person_understands(watching)
     members.start(2)
     diary.healed("NoPrimary", "NoWriter")
@@ -289,21 +289,21 @@ def test_members_are_lost_and_come_back(watching: Watching, diary: Diary) -> Non
 
 def a_person_understands(watching: Watching) -> None:
     """The mail and the post about a lost quorum, which Alertmanager sends after half a minute."""
-    said = "The database has lost its quorum, and no member accepts writes"
+    summary = "The database has lost its quorum, and no member accepts writes"
     helps = "docs/runbooks/cluster.md#quorum-is-lost"
 
     def mails() -> list[dict[str, object]]:
-        return [one for one in watching.letters() if one.get("subject") == f"[tried] {said}"]
+        return [one for one in watching.letters() if one.get("subject") == f"[tried] {summary}"]
 
     eventually("a mail", lambda: bool(mails()), 90)
     (mail,) = mails()
     print(mail["subject"], mail["text"], sep="\n\n")
     assert (mail["to"], mail["tls"]) == (["dba@example.com", "boss@example.com"], True)
     lines = str(mail["text"]).splitlines()
-    assert (lines[0], lines[2]) == (said, f"  what to do  {helps}")
+    assert (lines[0], lines[2]) == (summary, f"  what to do  {helps}")
     assert "http://db-1.test:9093" in lines
     posts = [one["post"]["commonAnnotations"] for one in watching.letters() if one.get("path") == "/a-key"]
-    assert {"summary": said, "help": helps} in posts
+    assert {"summary": summary, "help": helps} in posts
 
 
 def test_two_histories(watching: Watching, diary: Diary) -> None:
@@ -336,5 +336,5 @@ def test_nobody_takes_the_messages(watching: Watching, diary: Diary) -> None:
     watching.certificate_ends(days=20)
     diary.await_came("AlertsUnsent", seconds=240)
     fire = {("AlertsUnsent", "email"), ("AlertsUnsent", "webhook")}
-    eventually("both receivers", lambda: fire <= said_to_status(watching), 60)
+    eventually("both receivers", lambda: fire <= alerts_in_status(watching), 60)
     assert diary.strangers == set()

@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 
 def test_bootstrap_join_and_crash_of_all(lasting: Members) -> None:
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     uuid = lasting.uuid(1)
     with Ledger(lasting, (1, 2, 3)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 100)
@@ -24,7 +24,7 @@ def test_bootstrap_join_and_crash_of_all(lasting: Members) -> None:
 
 
 def test_one_member_dies(lasting: Members) -> None:
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     with Ledger(lasting, (1, 2, 3)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
         died = time.monotonic()
@@ -38,7 +38,7 @@ def test_one_member_dies(lasting: Members) -> None:
 
 
 def test_the_majority_dies_and_comes_back(lasting: Members) -> None:
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     with Ledger(lasting, (1, 2, 3)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
         lasting.kill(2, 3)
@@ -49,7 +49,7 @@ def test_the_majority_dies_and_comes_back(lasting: Members) -> None:
 
 def test_members_on_a_machine_that_is_far_too_slow(members: Members) -> None:
     """No answer comes within a second, but the members still reach each other."""
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
         members.kill(1, 2, 3)
@@ -70,7 +70,7 @@ def test_members_on_a_machine_that_is_far_too_slow(members: Members) -> None:
 
 @pytest.mark.parametrize("order", [(1, 2, 3), (3, 2, 1), (2, 3, 1)])
 def test_stopped_gracefully_and_started_in_any_order(lasting: Members, order: tuple[int, ...]) -> None:
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     uuid = lasting.uuid(1)
     for n in (1, 2, 3):
         with Ledger(lasting, tuple(range(n, 4))) as ledger:
@@ -86,7 +86,7 @@ def test_stopped_gracefully_and_started_in_any_order(lasting: Members, order: tu
 
 
 def test_all_stopped_at_once(lasting: Members) -> None:
-    lasting.born(1, 2, 3)
+    lasting.bootstrap(1, 2, 3)
     with Ledger(lasting, (1, 2, 3)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
     stops = [threading.Thread(target=lasting.stop, args=(n,)) for n in (1, 2, 3)]
@@ -100,20 +100,20 @@ def test_all_stopped_at_once(lasting: Members) -> None:
 
 
 def test_two_volumes_wiped_and_the_third_away(members: Members) -> None:
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     members.kill(1, 2, 3)
     members.wipe(1)
     members.wipe(2)
     members.start(1, 2)
     members.parked(1, "no data")
     members.parked(2, "no data")
-    members.begun_anew(1, 2)
+    members.restart_on_failure(1, 2)
     members.start(3)
     members.synced(1, 2, 3)
 
 
 def test_one_volume_wiped_after_a_crash_of_all(members: Members) -> None:
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     with Ledger(members, (1, 2, 3)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
         members.kill(1, 2, 3)
@@ -125,7 +125,7 @@ def test_one_volume_wiped_after_a_crash_of_all(members: Members) -> None:
 
 def test_null_position_marked_safe(members: Members) -> None:
     """A member with a null UUID that claims to be safe never wins against two with data."""
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     uuid = members.uuid(1)
     with Ledger(members, (1, 2, 3)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
@@ -140,7 +140,7 @@ def test_null_position_marked_safe(members: Members) -> None:
 
 
 def test_an_unreachable_member_blocks_the_others_until_it_is_declared_absent(members: Members) -> None:
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     with Ledger(members, (1, 2)) as ledger:
         eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
         members.kill(1, 2, 3)
@@ -154,7 +154,7 @@ def test_an_unreachable_member_blocks_the_others_until_it_is_declared_absent(mem
 
 def test_a_member_that_was_left_behind_does_not_mix_its_data_in(members: Members) -> None:
     """It was declared absent with rows that no other member has. Only an override discards them."""
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     uuid = members.uuid(1)
     members.sql(3, "CREATE TABLE mysql.lonely (id INT PRIMARY KEY) ENGINE=InnoDB")
     members.stop(1)
@@ -175,7 +175,7 @@ def test_a_member_that_was_left_behind_does_not_mix_its_data_in(members: Members
 
 
 def test_data_of_another_cluster_is_not_discarded(members: Members) -> None:
-    members.born(1)
+    members.bootstrap(1)
     members.kill(1)
     members.start(2, permit="permit-2")
     members.synced(2, size=1)
@@ -189,7 +189,7 @@ def test_data_of_another_cluster_is_not_discarded(members: Members) -> None:
 
 
 def test_two_uuids_and_no_primary(members: Members) -> None:
-    members.born(1)
+    members.bootstrap(1)
     mine = members.uuid(1)
     members.kill(1)
     members.start(2, permit="permit-2")
@@ -226,7 +226,7 @@ def test_a_joiner_whose_donor_loses_its_power(members: Members) -> None:
 
 def begin_a_slow_sst(members: Members) -> None:
     """Two members and data; the third has begun to receive it, and will for some time."""
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     members.sql(1, "CREATE DATABASE big")
     members.sql(1, "CREATE TABLE big.t (id INT PRIMARY KEY AUTO_INCREMENT, x LONGBLOB) ENGINE=InnoDB")
     for _ in range(8):

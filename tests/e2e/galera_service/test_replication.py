@@ -121,7 +121,7 @@ def test_a_member_that_was_frozen_does_not_repeat_transactions(target: Followers
         target.awaited("following", not_on=frozen)
         shop.progresses()
         docker("unpause", containers[0])
-        target.members.begun_anew(frozen)
+        target.members.restart_on_failure(frozen)
         target.members.synced(*ALL)
         shop.progresses()
         docker("unpause", containers[1])
@@ -133,7 +133,7 @@ def test_it_survives_a_crash_of_all_members_and_of_the_source(target: Followers,
     with Shop(Shop.at(source.address)) as shop:
         target.members.kill(*ALL)
         target.members.start(*ALL)
-        target.members.begun_anew(*ALL)
+        target.members.restart_on_failure(*ALL)
         target.members.synced(*ALL)
         target.awaited("following")
         source.stop("KILL")
@@ -149,8 +149,8 @@ def test_a_difference_is_found_and_stops_replication_until_it_is_repaired(
 ) -> None:
     with target.login(1).connect(20) as privileged:
         privileged.rows("INSERT INTO shop.orders VALUES ('planted')")
-        status, said = target.run("compare")
-        assert (status, "`orders` has" in said) == (2, True)
+        status, output = target.run("compare")
+        assert (status, "`orders` has" in output) == (2, True)
         source.sql("INSERT INTO shop.orders VALUES ('planted')", "UPDATE shop.counter SET n = n + 1")
         target.awaited("error", saying="Duplicate entry 'planted'")
         assert target.run("cutover")[0] == 1
@@ -160,8 +160,8 @@ def test_a_difference_is_found_and_stops_replication_until_it_is_repaired(
 
 def test_a_cutover_is_undone_while_a_privileged_client_writes(target: Followers, source: Source) -> None:
     with Shop(source.root) as shop:
-        status, said = target.run("cutover")
-    assert (status, "The source accepts writes again" in said) == (1, True)
+        status, output = target.run("cutover")
+    assert (status, "The source accepts writes again" in output) == (1, True)
     assert source.sql("SELECT @@read_only, @@event_scheduler") == [(0, "ON")]
     shop.verify(target.login(*ALL))
 

@@ -64,7 +64,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReq
     made = Members(scratch=tmp_path_factory.mktemp("cluster"), image=IMAGE)
     (made.scratch / "user.cnf").write_text(IDS + Backup(enabled=True).server_options(IDS))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         yield members
 
 

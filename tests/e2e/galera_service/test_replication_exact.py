@@ -48,8 +48,8 @@ def source(target: Followers) -> Iterator[Source]:
 
 def equal(target: Followers) -> None:
     target.awaited("following")
-    status, said = target.run("compare")
-    assert (status, "on galera-1, galera-2" in said) == (0, True)
+    status, output = target.run("compare")
+    assert (status, "on galera-1, galera-2" in output) == (0, True)
 
 
 def survives_heartbeats(target: Followers) -> None:
@@ -74,17 +74,17 @@ def take_way_out(target: Followers, message: str) -> None:
 def stopped(target: Followers, cause: str) -> str:
     """The message, once the stop is stored."""
     stored = "SELECT value FROM mysql.galera_swarm_replication WHERE name = 'stopped'"
-    eventually("it has stopped for good", lambda: target.members.sql(1, stored) != (("null",),))
+    eventually("it has stopped permanently", lambda: target.members.sql(1, stored) != (("null",),))
     return target.awaited("error", saying=cause).problems[0]
 
 
 def test_other_settings_are_named_with_their_lines(target: Followers, source: Source) -> None:
     warnings = "\n".join(target.awaited("following").warnings).splitlines()
     assert {"default_time_zone='+09:00'", "sql_mode=''"} <= set(warnings)
-    status, said = target.run("describe")
+    status, output = target.run("describe")
     assert status == 0
     for part in ("become read-only too: other.", "can still write there: 'migrate'@'%'", "'+09:00'"):
-        assert part in said
+        assert part in output
     assert source.sql("SELECT @@read_only") == [(0,)]
 
 
@@ -178,12 +178,12 @@ def test_a_difference_on_any_member_prevents_the_cutover(target: Followers, sour
         session.rows("SET wsrep_on = OFF")
         session.rows("DELETE FROM shop.prices")
         session.rows("ALTER TABLE shop.booking ADD INDEX stray (created)")
-    status, said = target.run("cutover")
+    status, output = target.run("cutover")
     assert status == 1
-    assert f"`prices` has 1 rows on the source and 0 on galera-{other}" in said
-    assert f"index `stray` of table `shop`.`booking` exists only on galera-{other}" in said
+    assert f"`prices` has 1 rows on the source and 0 on galera-{other}" in output
+    assert f"index `stray` of table `shop`.`booking` exists only on galera-{other}" in output
     assert source.sql("SELECT @@read_only") == [(0,)]
-    take_way_out(target, said)
+    take_way_out(target, output)
     target.awaited("copying")
     equal(target)
 
@@ -197,10 +197,10 @@ def test_a_source_that_refuses_a_connection_is_not_taken_for_fenced(
     try:
         eventually("it has reconnected", lambda: source.sql(dumps) not in ([], before))
         target.awaited("following")
-        status, said = target.run("cutover", "--skip-check")
+        status, output = target.run("cutover", "--skip-check")
     finally:
         source.sql("ALTER USER migrate WITH MAX_USER_CONNECTIONS 0")
-    assert (status, "max_user_connections" in said) == (1, True)
+    assert (status, "max_user_connections" in output) == (1, True)
     assert target.members.sql(1, "SELECT @@read_only") != ((0,),)
 
 
@@ -241,10 +241,10 @@ def test_a_cutover_compares_what_ddl_changed_last_and_recopy_then_refuses(
         source.sql(
             f"CREATE EVENT other.job ON SCHEDULE EVERY 1 SECOND DO {job}", "SET GLOBAL event_scheduler = ON"
         )
-        said = target.cut_over()
+        output = target.cut_over()
         shop.progresses(on=1)
-    assert (said.count("comparing `shop`.`audit`") > 1, "event_scheduler=OFF" in said) == (True, True)
-    status, said = target.run("recopy")
-    assert (status, "only current copy of shop" in said) == (1, True)
+    assert (output.count("comparing `shop`.`audit`") > 1, "event_scheduler=OFF" in output) == (True, True)
+    status, output = target.run("recopy")
+    assert (status, "only current copy of shop" in output) == (1, True)
     target.awaited("detached")
     shop.verify(target.login(*ALL))

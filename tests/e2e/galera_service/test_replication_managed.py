@@ -69,14 +69,14 @@ def test_a_table_is_copied_again_after_ddl_in_another_time_zone(target: Follower
 def test_copy_and_cutover_need_no_lock_once_the_owner_has_made_it_read_only(
     target: Followers, source: Source
 ) -> None:
-    status, said = target.run("cutover")
-    assert (status, "Set read_only there yourself" in said) == (1, True)
+    status, output = target.run("cutover")
+    assert (status, "Set read_only there yourself" in output) == (1, True)
 
     source.sql("REVOKE LOCK TABLES ON shop.* FROM migrate", "SET GLOBAL read_only = ON")
     assert target.run("recopy")[0] == 0
     target.awaited("copying")
-    said = target.cut_over()
+    output = target.cut_over()
 
     for part in ("is equal to", "read-only by its own settings", "'root'@'%'"):
-        assert part in said
+        assert part in output
     assert source.sql("SELECT @@read_only, @@super_read_only") == [(1, 0)]

@@ -62,9 +62,9 @@ def test_recopy_on_the_primary_deletes_nothing(primary: Followers, standby: Foll
     primary.start(standby.login(1), 1)
     docker("network", "connect", standby.members.prefix, primary.name(1))
     refusal = " ".join(primary.awaited("refused", saying="is a read-only standby").problems)
-    status, said = primary.run("recopy")
+    status, output = primary.run("recopy")
     primary.stop(1)
-    assert ("galera-swarm recopy" in refusal, status, "only current copy" in said) == (False, 1, True)
+    assert ("galera-swarm recopy" in refusal, status, "only current copy" in output) == (False, 1, True)
     assert primary.members.sql(1, "SELECT @@read_only, COUNT(*) > 0 FROM shop.orders") == ((0, 1),)
 
 

@@ -60,7 +60,7 @@ def test_lag_and_a_lost_source_fire_alerts(target: Followers, source: Source, tm
         watching.start(*ALL)
         eventually("everybody up", lambda: watching.up() == {1.0}, 300)
         diary = Diary(watching.alarms)
-        assert not diary.told() & {"ReplicationLagging", "ReplicationStopped"}
+        assert not diary.notified() & {"ReplicationLagging", "ReplicationStopped"}
         with target.login(holder).connect(20) as session:
             session.rows("LOCK TABLES shop.later READ")
             diary.caused("a replicated table locked", "ReplicationLagging")
@@ -79,9 +79,9 @@ def test_a_forced_cutover_keeps_all_that_was_received(target: Followers) -> None
     assert target.awaited("error").position.startswith("source-log.")
     assert target.run("cutover")[0] == 1
 
-    status, said = target.run("force")
+    status, output = target.run("force")
 
-    assert (status, "NOT made read-only" in said) == (0, True)
+    assert (status, "NOT made read-only" in output) == (0, True)
     assert target.members.sql(1, "SELECT id FROM shop.later") == ((1,), (2,))
     with Shop(Shop.at(target.members.address(1))) as shop:
         pass

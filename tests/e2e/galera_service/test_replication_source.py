@@ -36,7 +36,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     made = Members(scratch=tmp_path_factory.mktemp("replica"), image=IMAGE)
     (made.scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         yield members
 
 
@@ -166,12 +166,12 @@ def test_what_mariadb_cannot_take_from_mysql_is_refused_by_name(pair: Members, s
     source.sql(
         "SET GLOBAL binlog_transaction_compression = ON, GLOBAL binlog_row_value_options = PARTIAL_JSON"
     )
-    said = errors(source, pair, "odd")
+    output = errors(source, pair, "odd")
     source.sql("SET GLOBAL binlog_transaction_compression = OFF, GLOBAL binlog_row_value_options = ''")
-    assert "binlog_transaction_compression is ON" in said
-    assert "binlog_row_value_options is PARTIAL_JSON" in said
+    assert "binlog_transaction_compression is ON" in output
+    assert "binlog_row_value_options is PARTIAL_JSON" in output
     for n, (words, fix) in enumerate(REFUSED.values()):
-        assert any(words in line and f"odd.t{n}" in line for line in said.splitlines()), (words, said)
+        assert any(words in line and f"odd.t{n}" in line for line in output.splitlines()), (words, output)
         source.sql(f"ALTER TABLE odd.t{n} {fix}")
     assert errors(source, pair, "odd") == ""
 

@@ -27,14 +27,14 @@ _UNTAKEN = "alertmanager_notifications_failed_total{integration='email',reason='
 _STARTED = "process_start_time_seconds{instance='etcd-1',job='etcd'}"
 
 _LATE = "galera_swarm_backup_late{{instance='monitoring-server-{}',what='{}'}}"
-_SAID = (
+_FILE_TIME = (
     "node_textfile_mtime_seconds{{instance='monitoring-server-{}',file='/run/backup-figures/backup.prom'}}"
 )
 _PLANNED = "galera_swarm_planned_until_seconds{instance='monitoring-server-3'}"
 _AGENT = "{instance='monitoring-server-1'}"
 _FAILED, _REPORTED = (
     f"galera_swarm_replication_failed{_AGENT}",
-    _SAID.format(1).replace("backup.prom", "replication.prom"),
+    _FILE_TIME.format(1).replace("backup.prom", "replication.prom"),
 )
 _REPLICATING = {f"galera_swarm_replication_agent{_AGENT}": "1x600", _FAILED: "0x600", _REPORTED: "0+60x600"}
 #: Restarts at the minutes 552, 563, 574, 585 and 596.
@@ -68,7 +68,7 @@ WELL = {
     **{_LATE.format(n, what): "0x600" for n in (1, 2, 3) for what in ("backup", "log")},
     # One of them archives it.
     **{_LATE.format(n, "log"): "1x600" for n in (1, 3)},
-    **{_SAID.format(n): "0+60x600" for n in (1, 2, 3)},
+    **{_FILE_TIME.format(n): "0+60x600" for n in (1, 2, 3)},
 }
 
 
@@ -224,14 +224,14 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "a backup overdue, as those say who are there": (
         {
             **{_LATE.format(n, "backup"): "1x600" for n in (1, 2)},
-            _SAID.format(3): "0x600",
+            _FILE_TIME.format(3): "0x600",
         },
         {"BackupOverdue"},
     ),
     "a backup overdue, and planned work long ago": (
         {
             **{_LATE.format(n, "backup"): "1x600" for n in (1, 2, 3)},
-            **{_SAID.format(n).replace("backup.prom", "planned.prom"): "0x600" for n in (1, 2, 3)},
+            **{_FILE_TIME.format(n).replace("backup.prom", "planned.prom"): "0x600" for n in (1, 2, 3)},
         },
         {"BackupOverdue"},
     ),
@@ -248,7 +248,7 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"ReplicationLagging"},
     ),
     "no word of any agent": (
-        {_SAID.format(n): "0x600" for n in (1, 2, 3)},
+        {_FILE_TIME.format(n): "0x600" for n in (1, 2, 3)},
         {"BackupOverdue"},
     ),
     "a table that differs": (

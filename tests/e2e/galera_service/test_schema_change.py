@@ -43,7 +43,7 @@ def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
     made = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE], password="a-plain-one")
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         members.sql(1, "CREATE DATABASE shop")
         yield members
 
@@ -91,14 +91,14 @@ def change_online(pair: Members, directory: Path) -> None:
     (directory / "login.cnf").write_text(login)
     name = f"{pair.prefix}-toolkit"
     try:
-        said = docker(
+        output = docker(
             *("run", f"--name={name}", f"--network={pair.prefix}", f"--volume={directory}:/login:ro"),
             *("--workdir=/login", TOOLKIT, "sh", "-c", in_manual("pt-online-schema-change")),
             timeout=1500,
         )
     finally:
         docker("rm", "-f", name)
-    assert "Successfully altered `shop`.`orders`" in said
+    assert "Successfully altered `shop`.`orders`" in output
 
 
 def test_a_million_rows_are_altered_under_a_client_and_restored_across_that(

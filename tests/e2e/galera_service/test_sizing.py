@@ -44,7 +44,7 @@ def sized(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReque
     made = Members(tmp_path_factory.mktemp("sized"), image=image, settings=settings)
     (made.scratch / "user.cnf").write_text(MY_CNF)
     for members in closed_at_the_end(made, request):
-        members.born(1, 2)
+        members.bootstrap(1, 2)
         yield members
 
 

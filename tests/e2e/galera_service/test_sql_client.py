@@ -27,7 +27,7 @@ FAKE_HOST = SimpleNamespace(openssh=lambda command, terminal: nullcontext(["bash
 @pytest.fixture
 def run(lasting: Members, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd) -> Iterator[Run]:
     """Runs a statement as -e does, or bytes from stdin, in an empty database and directory."""
-    lasting.born(1)
+    lasting.bootstrap(1)
     lasting.sql(1, "CREATE OR REPLACE DATABASE d")
     lasting.sql(1, "CREATE TABLE d.doc (id INT PRIMARY KEY, body BLOB)")
     monkeypatch.setattr(sql, "connect", None, raising=False)

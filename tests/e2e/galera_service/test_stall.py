@@ -36,7 +36,7 @@ def cluster(
     (made.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     for members in closed_at_the_end(made, request):
         with small_disks(members, NUMBERS):
-            members.born(*NUMBERS)
+            members.bootstrap(*NUMBERS)
             yield members
 
 

@@ -96,11 +96,11 @@ OWN_LOOK = "mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -NBe \"SHO
 
 
 @pytest.mark.parametrize(
-    ("image", "said"),
+    ("image", "expected"),
     [("mariadb:10.11", "Access denied"), ("mariadb:11.8", "--require_secure_transport=ON")],
 )
 def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
-    members: Members, laid: Path, image: str, said: str
+    members: Members, laid: Path, image: str, expected: str
 ) -> None:
     members.image = image
     ours = Authority(laid)
@@ -115,7 +115,7 @@ def test_clients_without_tls_are_refused_for_as_long_as_that_is_wanted(
         try:
             pymysql.connect(**words, ssl_disabled=True).close()
         except pymysql.OperationalError as exc:
-            return said in str(exc)
+            return expected in str(exc)
         return False
 
     def everybody_else() -> None:
@@ -152,7 +152,7 @@ def says(members: Members, n: int, words: str) -> bool:
     return words in members.evidence(n)
 
 
-def is_said(members: Members) -> bool:
+def is_logged(members: Members) -> bool:
     """Whether a row that is written through one member crosses the network in clear text."""
     heard = bytearray()
     with hearing(members.prefix, heard):
@@ -192,10 +192,10 @@ def test_replication_and_transfers_change_over_and_back_while_clients_write(
     ours.lay("clients.pem")
     ours.lay("members.pem")
     ours.put("members-authority.pem", ours.certificate)
-    members.born(1, 2, 3)
+    members.bootstrap(1, 2, 3)
     with Ledger(members, (1, 2, 3)) as ledger:
         members.sql(1, "CREATE TABLE ledger.words (id INT AUTO_INCREMENT PRIMARY KEY, word TEXT)")
-        assert is_said(members)
+        assert is_logged(members)
         began = time.monotonic()
         for mode in ("optional", "required", "optional", "none"):
             more = [f"GALERA_TLS_{whose}={mode}" for whose in ("CLIENTS", "MEMBERS") if mode != "none"]
@@ -204,7 +204,7 @@ def test_replication_and_transfers_change_over_and_back_while_clients_write(
                 if mode != "optional":  # then it depends on which side sent first
                     assert (WORD.encode() in heard) is (mode == "none"), f"{transfer} with TLS {mode}"
             if mode != "optional":
-                assert is_said(members) is (mode == "none")
+                assert is_logged(members) is (mode == "none")
             if mode == "required":  # later joiners use the new certificate
                 ours.lay("members.pem", days=200)
                 for n in (1, 2, 3):

@@ -34,9 +34,9 @@ class Here(Session):
             to, out, errors = (stream for stream in streams if stream is not None)
             to.write(stdin or "")
             to.flush()
-            said = out.read()
+            output = out.read()
             status = self.running.wait(timeout_seconds)
-            return Completed(exit_status=status, stdout=said, stderr=errors.read())
+            return Completed(exit_status=status, stdout=output, stderr=errors.read())
 
 
 def props(*lines: str, **settings: str) -> dict[str, Any]:
@@ -101,9 +101,9 @@ def test_what_the_data_of_running_members_refuses(members: Members) -> None:
     members.start(1, permit="permit-1")
     members.synced(1)
     run = member_run(Here(), {"member": members.name(1), "volume": members.name(1)})
-    told = run.release
-    assert told
-    assert (told.line, told.is_mariadb, run.lacks, run.image) == ((10, 11), True, "", IMAGE)
+    release = run.release
+    assert release
+    assert (release.line, release.is_mariadb, run.lacks, run.image) == ((10, 11), True, "", IMAGE)
     assert (run.oldest, run.versioned) == ("galera-1", "")
     members.sql(1, "CREATE DATABASE shop")
     members.sql(1, "CREATE TABLE shop.prices (i INT PRIMARY KEY) WITH SYSTEM VERSIONING")

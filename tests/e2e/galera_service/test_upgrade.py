@@ -26,7 +26,7 @@ def upgraded(members: Members, n: int) -> None:
 
 def test_members_move_to_another_release_series_one_at_a_time(members: Members) -> None:
     build_image(NEXT)
-    members.born(1, 2)
+    members.bootstrap(1, 2)
     with Ledger(members, (1,)) as ledger:
         # It comes back without data, gets the tables of an older server, and is killed in their upgrade.
         members.stop(2)

@@ -92,7 +92,7 @@ class Site:
 def site(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     """Its database is that of the test before."""
     build_image(IMAGE)
-    lasting.born(1)
+    lasting.bootstrap(1)
     lasting.root_client(
         1, "CREATE USER wordpress@'%' IDENTIFIED BY 'a-word'; GRANT ALL ON wordpress.* TO wordpress@'%'"
     )

@@ -30,11 +30,11 @@ def balancers(
     for members in closed_at_the_end(Members(scratch), request):
         made = Balancers(members, scratch)
         try:
-            members.born(1, 2, 3)
+            members.bootstrap(1, 2, 3)
             made.start(2)
             yield made
         finally:
-            for number in range(1, len(made.doors) + 1):
+            for number in range(1, len(made.endpoints) + 1):
                 print(f"--- balancer {number}\n{docker('logs', made.name(number), check=False)[-3000:]}")
             made.close()
 
@@ -51,9 +51,9 @@ def test_the_statistics_begin_with_the_members_under_their_names(balancers: Bala
 
 def test_the_oldest_member_takes_the_writes_and_does_not_get_them_back(balancers: Balancers) -> None:
     members = balancers.members
-    assert balancers.agreed() == "galera-1", "it is the one that was born"
-    eventually("the one that was born", lambda: balancers.writers() == {"galera-1"})
-    with Ledger(balancers.doors, members.password, name="killed") as ledger:
+    assert balancers.agreed() == "galera-1", "it is the one that bootstrapped"
+    eventually("the one that bootstrapped", lambda: balancers.writers() == {"galera-1"})
+    with Ledger(balancers.endpoints, members.password, name="killed") as ledger:
         writes(ledger, 100)
         members.kill(1)
         writes(ledger, 100)
@@ -73,17 +73,17 @@ def test_a_client_that_connects_while_there_is_no_writer_waits_for_the_next(bala
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     claim = "/dev/shm/galera-swarm/writer"
-    with Ledger(balancers.doors, members.password, name="gap", pings=True) as ledger:
+    with Ledger(balancers.endpoints, members.password, name="gap", pings=True) as ledger:
         writes(ledger, 20)
-        held = [connect(door, members.password) for door in balancers.doors]
+        held = [connect(endpoint, members.password) for endpoint in balancers.endpoints]
         # Longer than the 0.5 s in which a load balancer notices. The next claim comes up to 0.4 s later, and
         # must also be noticed before a client's timeout of 2 s.
         now = "${EPOCHREALTIME/[.,]/}"
         gap = f"until=$(({now} + 800000)); while (({now} < until)); do rm -f {claim}; done"
         withdrawn = subprocess.Popen(["docker", "exec", members.name(number), "bash", "-c", gap])
         while withdrawn.poll() is None:
-            for door in balancers.doors:
-                connect(door, members.password, seconds=10).close()
+            for endpoint in balancers.endpoints:
+                connect(endpoint, members.password, seconds=10).close()
         for connection in held:
             connection.close()
     assert ledger.refusals == []
@@ -96,7 +96,7 @@ def test_members_that_stop_gracefully_refuse_no_write(balancers: Balancers) -> N
     """
     members, waiting = balancers.members, {"galera-1", "galera-2", "galera-3"}
     balancers.agreed()
-    with Ledger(balancers.doors, members.password, name="rolled", pings=True) as ledger:
+    with Ledger(balancers.endpoints, members.password, name="rolled", pings=True) as ledger:
         writes(ledger, 100)
         while waiting:
             writer = balancers.agreed()
@@ -118,7 +118,7 @@ def test_a_second_stop_signal_does_not_interrupt_the_drain(balancers: Balancers)
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
     twice = "kill 1; until [ -e /dev/shm/galera-swarm/draining ]; do sleep 0.02; done; kill 1"
-    with Ledger(balancers.doors, members.password, name="twice", pings=True) as ledger:
+    with Ledger(balancers.endpoints, members.password, name="twice", pings=True) as ledger:
         writes(ledger, 100)
         members.inside(number, twice)
         docker("wait", members.name(number))
@@ -133,33 +133,33 @@ def test_a_member_with_an_outdated_root_password_refuses_no_write_when_it_stops(
 ) -> None:
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
-    with Ledger(balancers.doors, members.password, name="changed", pings=True) as ledger:
+    with Ledger(balancers.endpoints, members.password, name="changed", pings=True) as ledger:
         writes(ledger, 100)
         set_roots_password(balancers, f"another-{members.password}")
         try:
             members.stop(number)
-            said = members.evidence(number)
+            text = members.evidence(number)
             writes(ledger, 50)
         finally:
             set_roots_password(balancers, members.password)
         members.start(number)
         members.synced(1, 2, 3)
     assert ledger.refusals == []
-    assert "Draining client connections" in said
-    assert "never idle between transactions" not in said
+    assert "Draining client connections" in text
+    assert "never idle between transactions" not in text
 
 
 def set_roots_password(balancers: Balancers, password: str) -> None:
     """Sets the password of root@localhost, which members use; root over TCP is another account."""
     balancers.agreed()
-    said = f"ALTER USER root@localhost IDENTIFIED BY '{escape_string(password)}'"
-    ask(balancers.doors[0], balancers.members.password, said)
+    text = f"ALTER USER root@localhost IDENTIFIED BY '{escape_string(password)}'"
+    ask(balancers.endpoints[0], balancers.members.password, text)
 
 
 def test_a_load_balancer_that_stops_gracefully_refuses_no_write(balancers: Balancers) -> None:
     balancers.agreed()
     password = balancers.members.password
-    with Ledger(balancers.doors, password, name="walked", pings=True, finds_another_door=True) as ledger:
+    with Ledger(balancers.endpoints, password, name="walked", pings=True, tries_next_endpoint=True) as ledger:
         writes(ledger, 100)
         for number in (1, 2):
             took = balancers.restart(number)
@@ -178,10 +178,10 @@ def test_a_member_taken_out_by_hand_gives_the_writes_away(balancers: Balancers) 
     eventually("the oldest again", lambda: balancers.agreed() == writer)
 
 
-def fill(held: contextlib.ExitStack, door: Endpoint) -> None:
+def fill(held: contextlib.ExitStack, endpoint: Endpoint) -> None:
     """Take more sessions than a member has."""
     for _ in range(100):
-        held.enter_context(contextlib.closing(connect(door, "a-word", user="visitor")))
+        held.enter_context(contextlib.closing(connect(endpoint, "a-word", user="visitor")))
 
 
 def look_of(members: Members, number: int) -> int:
@@ -211,13 +211,13 @@ def test_a_members_poller_reconnects_without_a_new_client(balancers: Balancers) 
 def test_a_member_full_of_clients_refuses_the_next_and_keeps_those_it_has(balancers: Balancers) -> None:
     members = balancers.members
     number = int(balancers.agreed().removeprefix("galera-"))
-    door = balancers.doors[0]
+    endpoint = balancers.endpoints[0]
     # A user without access to the connection that a full member reserves for its administrator.
     members.sql(number, "CREATE USER IF NOT EXISTS visitor@'%' IDENTIFIED BY 'a-word'")
     with contextlib.ExitStack() as held:
-        kept = held.enter_context(contextlib.closing(connect(door, "a-word", user="visitor")))
+        kept = held.enter_context(contextlib.closing(connect(endpoint, "a-word", user="visitor")))
         with pytest.raises(pymysql.err.OperationalError, match="Too many connections"):
-            fill(held, door)
+            fill(held, endpoint)
         # By then the member's own poller has had to reconnect.
         before = look_of(members, number)
         eventually("another look", lambda: look_of(members, number) > before)
@@ -235,7 +235,7 @@ def test_writes_that_return_to_a_thawed_member_take_their_sessions_along(balance
     docker("pause", members.name(number))
     try:
         eventually("another writer", lambda: balancers.writers().isdisjoint({oldest, "nobody"}))
-        held = connect(balancers.doors[0], members.password, seconds=60)
+        held = connect(balancers.endpoints[0], members.password, seconds=60)
     finally:
         docker("unpause", members.name(number))
     members.synced(1, 2, 3)
@@ -247,6 +247,6 @@ def test_writes_that_return_to_a_thawed_member_take_their_sessions_along(balance
 
 
 def test_without_load_balancers_a_member_stops_at_once(members: Members) -> None:
-    members.born(1)
+    members.bootstrap(1)
     members.stop(1)
     assert "Draining client connections" not in members.evidence(1)

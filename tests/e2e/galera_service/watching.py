@@ -65,12 +65,12 @@ class Watching:
         disk = f"--tmpfs={config.DISKS}/data:size=10m"
         self._run("server", SECTION.server_image, config.SERVER_ARGUMENTS, {}, disk, *self.metrics)
         page = {config.PAGE_ACCESS: config.page_access(PASSWORD, "salt")}
-        told = {**page, **self._letterbox()}
+        receivers = {**page, **self._letterbox()}
         self._run(
             "alerts",
             SECTION.alert_image,
             config.alert_arguments("http://db-1.test:9093"),
-            told,
+            receivers,
             f"--env=SSL_CERT_FILE={_TRUSTED}",
         )
         files = {
@@ -151,17 +151,17 @@ class Watching:
             user=letterbox.USER,
             password=SecretStr(letterbox.PASSWORD),
         )
-        told = Alerts(mail=mail, webhook=SecretStr(f"http://{name}:{POST_PORT}/a-key"))
-        file = alertmanager(told, "tried").replace('"group_interval": "5m"', '"group_interval": "15s"')
+        receivers = Alerts(mail=mail, webhook=SecretStr(f"http://{name}:{POST_PORT}/a-key"))
+        file = alertmanager(receivers, "tried").replace('"group_interval": "5m"', '"group_interval": "15s"')
         return {config.RECEIVERS: file, _TRUSTED: keys.authority}
 
     def _etcd(self) -> dict[str, str]:
         """Starts an etcd that requires client certificates; returns Prometheus' files for it."""
         keys = _Keys.of(f"{self.members.prefix}-etcd")
-        door = f"https://0.0.0.0:{CLIENT_PORT}"
+        url = f"https://0.0.0.0:{CLIENT_PORT}"
         arguments = (
-            *("/usr/local/bin/etcd", "--data-dir=/data", f"--listen-client-urls={door}"),
-            *(f"--advertise-client-urls={door}", "--client-cert-auth", "--trusted-ca-file=/authority"),
+            *("/usr/local/bin/etcd", "--data-dir=/data", f"--listen-client-urls={url}"),
+            *(f"--advertise-client-urls={url}", "--client-cert-auth", "--trusted-ca-file=/authority"),
             *("--cert-file=/certificate", "--key-file=/key"),
             f"--quota-backend-bytes={ETCD_BYTES}",
         )
@@ -204,9 +204,9 @@ class Watching:
     def etcdctl(self, *words: str) -> str:
         """Runs etcdctl with a client certificate."""
         name = f"{self.members.prefix}-etcd"
-        door = f"--endpoints=https://{name}:{CLIENT_PORT}"
+        url = f"--endpoints=https://{name}:{CLIENT_PORT}"
         keys = ("--cacert=/authority", "--cert=/certificate", "--key=/key")
-        return docker("exec", name, "/usr/local/bin/etcdctl", door, *keys, *words)
+        return docker("exec", name, "/usr/local/bin/etcdctl", url, *keys, *words)
 
     def certificate_ends(self, *, days: int) -> None:
         """Gives Prometheus a certificate's expiry, as a run of the program does."""

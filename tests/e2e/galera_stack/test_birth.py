@@ -24,12 +24,12 @@ def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_p
     # Ctrl-C lets Pulumi finish its running steps, so it comes second.
     for how in (signal.SIGKILL, signal.SIGINT):
         run = stack.start("up", "--yes", "--skip-preview")
-        run.wait_for("host preparation", functools.partial(run.said, "-preparation", "packages"))
+        run.wait_for("host preparation", functools.partial(run.has_printed, "-preparation", "packages"))
         run.kill(how)
 
-    _mended_after_its_refusal(stack, tmp_path / "10 shop.sql")
+    _fixed_after_its_refusal(stack, tmp_path / "10 shop.sql")
     _up_until_synced(stack, "galera-1", signal.SIGKILL)
-    with Ledger([_door_of_the_first()], _root_password()) as ledger:
+    with Ledger([_endpoint_of_the_first()], _root_password()) as ledger:
         _up_until_synced(stack, "galera-2", signal.SIGINT)
         stack.up()
     made = {name: count - before.get(name, 0) for name, count in ordered("spine-").items()}
@@ -44,7 +44,7 @@ def test_an_up_killed_at_every_stage_is_finished_by_the_next(stack: Stack, tmp_p
     assert stack.changes() == {}
 
 
-def _mended_after_its_refusal(stack: Stack, script: Path) -> None:
+def _fixed_after_its_refusal(stack: Stack, script: Path) -> None:
     """A run with a faulty script fails at once with the server's error; the next run continues."""
     text = "CREATE DATABASE by_script; USE by_script;\nCREATE TABLE t (n INT);\nINSERT INTO t VALUES (1{});\n"
     script.write_text(text.format(", 2"))
@@ -57,11 +57,11 @@ def _mended_after_its_refusal(stack: Stack, script: Path) -> None:
 
 def _up_until_synced(stack: Stack, member: str, how: signal.Signals) -> None:
     run = stack.start("up", "--yes", "--skip-preview")
-    run.wait_for(member, functools.partial(run.said, f"{member}-synced", "created"))
+    run.wait_for(member, functools.partial(run.has_printed, f"{member}-synced", "created"))
     run.kill(how)
 
 
-def _door_of_the_first() -> Endpoint:
+def _endpoint_of_the_first() -> Endpoint:
     """The first member's address from the cloud, since the stack has no outputs before its first `up`."""
     (guest,) = [one for one in control("guests") if one["hostname"] == "spine-1"]
     return Endpoint("galera-1", guest["privateIp"], 3306)

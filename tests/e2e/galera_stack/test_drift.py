@@ -31,9 +31,9 @@ def test_a_network_that_the_plugin_would_replace_ends_the_run_before_a_member_is
     stack.edit_state(recorded_otherwise)
     for command in (("preview",), ("up", "--yes"), ("up", "--yes", "--skip-preview")):
         refused = stack.run(*command, check=False)
-        said = refused.stdout + refused.stderr
-        assert refused.returncode != 0, said
-        assert "the overlay network would be replaced, and all 3 Galera members on it" in said
+        output = refused.stdout + refused.stderr
+        assert refused.returncode != 0, output
+        assert "the overlay network would be replaced, and all 3 Galera members on it" in output
         assert cluster.containers() == before
     assert cluster.synced()
     stack.run("refresh", "--yes", "--skip-preview")

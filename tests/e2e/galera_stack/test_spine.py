@@ -91,9 +91,9 @@ def test_a_line_that_the_server_refuses_ends_up_before_any_member_is_touched(sta
     stack.set("database.myCnf", f"{_TAKEN}default_time_zone = 'Mars/Crater'\n")
     refused = stack.up(check=False)
     assert refused.returncode != 0
-    said = " ".join(refused.stdout.split())
-    assert "refuses line 3 of database.myCnf, default_time_zone" in said
-    assert "Illegal or unknown default time zone 'Mars/Crater'" in said
+    output = " ".join(refused.stdout.split())
+    assert "refuses line 3 of database.myCnf, default_time_zone" in output
+    assert "Illegal or unknown default time zone 'Mars/Crater'" in output
     assert containers == [
         _container(endpoint, outputs["databaseRootPassword"]) for endpoint in endpoints_of(outputs)
     ]

@@ -88,7 +88,7 @@ def test_a_cloud_that_fails_sells_one_server_and_one_that_vanishes_is_named(
     )
     with faults(*trouble):
         run = stack.start("up", "--yes", "--skip-preview")
-        run.wait_for("host preparation", lambda: run.said("-preparation", "packages"))
+        run.wait_for("host preparation", lambda: run.has_printed("-preparation", "packages"))
         assert ordered("trouble-").get(SERVER, 0) - before == 1
         with _hidden():
             assert run.process.wait(timeout=400) != 0, "an up without its server counts as done"
@@ -98,7 +98,7 @@ def test_a_cloud_that_fails_sells_one_server_and_one_that_vanishes_is_named(
 
 def test_a_server_that_vanishes_for_a_moment_is_waited_for(stack: Stack, before: int) -> None:
     run = stack.start("up", "--yes", "--skip-preview")
-    run.wait_for("host preparation", lambda: run.said("-preparation", "packages"))
+    run.wait_for("host preparation", lambda: run.has_printed("-preparation", "packages"))
     with _hidden():
         time.sleep(MOMENT_SECONDS)
     assert run.process.wait(timeout=600) == 0, "\n".join(run.lines)
@@ -130,7 +130,7 @@ def test_an_unfinished_change_is_reverted_and_its_member_waited_for(stack: Stack
     outputs = stack.outputs()
     stack.set("database.maxConnections", 300)
     run = stack.start("up", "--yes", "--skip-preview")
-    run.wait_for("the member's restart", lambda: run.said("galera-1-synced", "updating"))
+    run.wait_for("the member's restart", lambda: run.has_printed("galera-1-synced", "updating"))
     run.kill(signal.SIGKILL)
     stack.set("database.maxConnections", 151)
     stack.up()

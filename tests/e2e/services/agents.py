@@ -14,11 +14,11 @@ def names(server: str, name: str) -> set[str]:
     """IPv4 addresses that the DNS server at an address gives for a name, asked over UDP as `dig` would."""
     labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
     question = struct.pack(">HHHHHH", 0x4711, 0x0100, 1, 0, 0, 0) + labels + b"\0" + struct.pack(">HH", 1, 1)
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as door:
-        door.settimeout(5)
-        door.sendto(question, (server, 53))
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
+        client.settimeout(5)
+        client.sendto(question, (server, 53))
         try:
-            answer = door.recv(4096)
+            answer = client.recv(4096)
         except TimeoutError:
             return set()
     count, at, found = struct.unpack(">H", answer[6:8])[0], len(question), set()
@@ -36,8 +36,8 @@ def names(server: str, name: str) -> set[str]:
 
 def resolves(hostname: str, name: str) -> set[str]:
     """The addresses from a server's own resolver, bypassing SSH."""
-    said = on_node(hostname, f"getent ahostsv4 {name} || true")
-    return {line.split()[0] for line in said.splitlines() if line.strip()}
+    output = on_node(hostname, f"getent ahostsv4 {name} || true")
+    return {line.split()[0] for line in output.splitlines() if line.strip()}
 
 
 def api(hostname: str, path: str, *options: str, token: str = "") -> tuple[int, str]:

@@ -87,7 +87,7 @@ def inside(hostname: str, service: str, command: str) -> str:
     return on_node(hostname, f"docker exec $(docker ps -q --filter {label}) {command}")
 
 
-def told(host: str) -> list[str]:
+def seeds_of(host: str) -> list[str]:
     """The addresses among a node's seeds, which the agent gave it."""
     known = seeds(info(host, CONFIG)[CONFIG])
     return [name for name, _ in known if name[0].isdigit()]
@@ -155,8 +155,8 @@ def test_two_become_four_while_another_image_rolls_through_them(stack: Stack) ->
     # The second to be changed saw no copy vanish: it waited until the first one had its own.
     assert lost(hosts) == 0
     await_condition(
-        "every node to be told of the three others",
-        lambda: all(len(told(one)) == 3 for one in hosts),
+        "every node to learn of the three others",
+        lambda: all(len(seeds_of(one)) == 3 for one in hosts),
         timeout=60,
     )
     label = "label=com.docker.swarm.service.name=aerospike-discovery"
@@ -165,14 +165,14 @@ def test_two_become_four_while_another_image_rolls_through_them(stack: Stack) ->
 
 def test_the_loss_of_a_server_is_survived_and_it_comes_back_as_the_same_node(stack: Stack) -> None:
     hosts = hosts_of(stack.outputs())
-    (departed,) = set.intersection(*(set(told(one)) for one in hosts[:3]))
+    (departed,) = set.intersection(*(set(seeds_of(one)) for one in hosts[:3]))
     assert sandbox("fault", "node", f"{NAME}-4", "crash").returncode == 0
     took = await_condition("a cluster of the other three", lambda: is_one(hosts[:3]), timeout=60)
     assert lost(hosts[:3]) == 0
     print(f"server lost: one cluster of three with all copies after {took:.1f} s")
     await_condition(
         "the agent to clear the departed address",
-        lambda: not any(departed in told(one) for one in hosts[:3]),
+        lambda: not any(departed in seeds_of(one) for one in hosts[:3]),
         timeout=90,
     )
     assert sandbox("fault", "node", f"{NAME}-4", "boot").returncode == 0
@@ -199,7 +199,7 @@ def test_four_become_two_and_no_copy_is_lost(stack: Stack) -> None:
         "aerospike-2",
         "aerospike-discovery",
     ]
-    assert [len(told(host)) for host in hosts] == [1, 1], "only the other one that stayed"
+    assert [len(seeds_of(host)) for host in hosts] == [1, 1], "only the other one that stayed"
     assert stack.changes() == {}
 
 

@@ -73,8 +73,10 @@ def test_a_port_that_a_program_has_is_named(stack: Stack, outputs: dict[str, Any
         stack.set("monitoring.port", 9191)
         stack.set("database.myCnf", "[mysqld]\nwait_timeout = 333\n")
         refused = stack.up(check=False)
-    said = f"monitoring.port: 9191 on {LAST} is the port of perl (process {process})"
-    assert (refused.returncode != 0, said in refused.stdout + refused.stderr) == (True, True), refused.stdout
+    output = f"monitoring.port: 9191 on {LAST} is the port of perl (process {process})"
+    assert (refused.returncode != 0, output in refused.stdout + refused.stderr) == (True, True), (
+        refused.stdout
+    )
     assert cluster.containers() == before
     stack.set("monitoring.port", 9090)
     stack.set("database.myCnf", "")
@@ -88,8 +90,10 @@ def test_a_rule_that_does_not_parse_is_named(stack: Stack, outputs: dict[str, An
     )
     stack.set("database.myCnf", "[mysqld]\nwait_timeout = 333\n")
     refused = stack.up(check=False)
-    said = refused.stdout + refused.stderr
-    assert (refused.returncode != 0, "monitoring.rules" in said, "Half" in said) == (True, True, True), said
+    output = refused.stdout + refused.stderr
+    assert (refused.returncode != 0, "monitoring.rules" in output, "Half" in output) == (True, True, True), (
+        output
+    )
     assert cluster.containers() == before
     stack.set("monitoring.rules", None)
     stack.set("database.myCnf", "")
@@ -145,7 +149,7 @@ def test_services_that_fail(outputs: dict[str, Any], diary: Diary) -> None:
         "the first restore test", lambda: bool(cluster.ask(cluster.members[0], tested)), timeout=300, every=2
     )
     diary.caused("a failed restore test is noted", "RestoreTestFailed")
-    diary.caused("the last backup and its proof are 400 days old", "BackupOverdue")
+    diary.caused("the last backup and its restore test are 400 days old", "BackupOverdue")
     age_backups(cluster, 400)
     sites = "wordpress", "wordpress-files"
     diary.caused("all replicas of the site stopped", "SiteDown")
@@ -223,7 +227,7 @@ def test_two_of_three_servers_lost(outputs: dict[str, Any], diary: Diary) -> Non
     diary.await_came(*causes)
     # Each server is scraped at its own times, which rules that wait for minutes would not notice.
     quiet = {"MemberDown", "LoadBalancerDown", "NoWriter", "SiteDown", "ClusterTooSmall"}
-    await_condition("one message for one accident", lambda: diary.told().isdisjoint(quiet), timeout=60)
+    await_condition("one message for one accident", lambda: diary.notified().isdisjoint(quiet), timeout=60)
     assert sandbox("up").returncode == 0
     diary.healed(*causes, *followers)
     diary.await_gone(*causes, *followers, seconds=400)

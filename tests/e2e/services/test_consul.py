@@ -60,14 +60,16 @@ def test_keys_are_written_with_the_token_and_refused_without(stack: Stack) -> No
 
 def test_the_api_uses_tls_with_the_stacks_own_ca(stack: Stack) -> None:
     consul = stack.outputs()["consul"]
-    for door in consul["endpoints"]:
-        assert https_status(door, ssl.create_default_context(cadata=consul["authority"])) == 200
+    for endpoint in consul["endpoints"]:
+        assert https_status(endpoint, ssl.create_default_context(cadata=consul["authority"])) == 200
     with pytest.raises(ssl.SSLCertVerificationError):
         https_status(consul["endpoints"][0], ssl.create_default_context())
 
 
-def https_status(door: dict[str, Any], trust: ssl.SSLContext) -> int:
-    connection = http.client.HTTPSConnection(door["host"], int(door["port"]), context=trust, timeout=10)
+def https_status(endpoint: dict[str, Any], trust: ssl.SSLContext) -> int:
+    connection = http.client.HTTPSConnection(
+        endpoint["host"], int(endpoint["port"]), context=trust, timeout=10
+    )
     with contextlib.closing(connection):
         connection.request("GET", "/v1/status/leader")
         return connection.getresponse().status

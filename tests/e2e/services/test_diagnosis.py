@@ -130,8 +130,8 @@ def test_a_rolling_restart_is_silenced_until_shortly_after_its_end(outputs: dict
     )
     assert "set database.queryStatistics: true" in run("top-queries", status=1)
     run("config", "set", "database.queryStatistics", "true")
-    said = run("up")
-    assert "silence" not in said, "a warning"
+    output = run("up")
+    assert "silence" not in output, "a warning"
     (silence,) = silences(outputs)
     assert silence["comment"] == "planned work: galera-swarm up"
     assert seconds_left(silence) <= SETTLE_SECONDS
@@ -139,8 +139,14 @@ def test_a_rolling_restart_is_silenced_until_shortly_after_its_end(outputs: dict
 
 
 def test_every_service_accepts_the_test_alert(outputs: dict[str, Any], receivers: FakeReceivers) -> None:
-    said = run("test-alert")
-    assert set(re.findall(r"(\w+) +accepted", said)) == {"Slack", "Discord", "Teams", "PagerDuty", "webhook"}
+    output = run("test-alert")
+    assert set(re.findall(r"(\w+) +accepted", output)) == {
+        "Slack",
+        "Discord",
+        "Teams",
+        "PagerDuty",
+        "webhook",
+    }
     for name, messages in receivers.accepted.items():
         assert "Test alert from galera-swarm" in json.dumps(messages), name
     generic = receivers.accepted["webhook"][0]
@@ -240,8 +246,8 @@ def test_patch_silences_one_server_even_if_that_runs_alertmanager(outputs: dict[
     for host in outputs["servers"]:  # no updates from Debian
         on_node(host["hostname"], "rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*")
     server, before = outputs["monitoring"]["server"], {one["id"] for one in silences(outputs)}
-    said = run("patch", "--reboot", "--server", server)
-    assert "1 rebooted" in said
+    output = run("patch", "--reboot", "--server", server)
+    assert "1 rebooted" in output
     (silence,) = (
         one for one in silences(outputs) if one["id"] not in before and one["status"]["state"] == "active"
     )
@@ -269,8 +275,8 @@ def test_a_receiver_that_refuses_is_named_with_its_answer(
 ) -> None:
     """The last one: it fires AlertsUnsent."""
     receivers.outages = {"slack": (404, "no_service"), "teams": (503, "busy")}
-    said = run("test-alert", status=2)
-    assert re.search(r"Slack +FAILED: unexpected status code 404: no_service\n", said), said
-    assert re.search(r"Teams +FAILED: unexpected status code 503: busy\n", said), said
-    assert set(re.findall(r"(\w+) +accepted", said)) == {"Discord", "PagerDuty", "webhook"}
-    assert receivers.token not in said
+    output = run("test-alert", status=2)
+    assert re.search(r"Slack +FAILED: unexpected status code 404: no_service\n", output), output
+    assert re.search(r"Teams +FAILED: unexpected status code 503: busy\n", output), output
+    assert set(re.findall(r"(\w+) +accepted", output)) == {"Discord", "PagerDuty", "webhook"}
+    assert receivers.token not in output

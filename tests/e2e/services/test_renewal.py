@@ -29,9 +29,9 @@ LIFE = timedelta(minutes=10)
 
 def test_certificates_near_their_expiry_are_renewed_member_by_member(stack: Stack, keys: Keys) -> None:
     where = addresses(stack)
-    doors = {(urlsplit(one).hostname or "", urlsplit(one).port or 0) for one in keys.endpoints}
-    doors |= {(address, 8501) for address in where.values()}
-    before = {door: ssl.get_server_certificate(door, timeout=10) for door in doors}
+    endpoints = {(urlsplit(one).hostname or "", urlsplit(one).port or 0) for one in keys.endpoints}
+    endpoints |= {(address, 8501) for address in where.values()}
+    before = {endpoint: ssl.get_server_certificate(endpoint, timeout=10) for endpoint in endpoints}
     stack.edit_state(_ends_tomorrow)
     assert set(stack.changes()) <= {"update", "replace", "create-replacement", "delete-replaced"}
     with KeyLedger(keys, "renewed/") as ledger:
@@ -39,8 +39,10 @@ def test_certificates_near_their_expiry_are_renewed_member_by_member(stack: Stac
     print(f"certificates renewed: {ledger.longest_pause_seconds:.1f} s without a key written")
     assert len(ledger.acknowledged) > 20
     assert ledger.lost() == set()
-    for door in doors:
-        assert ssl.get_server_certificate(door, timeout=10) != before[door], f"{door} has its old certificate"
+    for endpoint in endpoints:
+        assert ssl.get_server_certificate(endpoint, timeout=10) != before[endpoint], (
+            f"{endpoint} has its old certificate"
+        )
     assert stack.changes() == {}
     for address in where.values():
         await_condition(
@@ -61,7 +63,7 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
 ) -> None:
     where, token = addresses(stack), stack.outputs()["consulToken"]
     peers = {(address, 2380) for address in where.values()}
-    doors = peers | {(address, 8501) for address in where.values()}
+    endpoints = peers | {(address, 8501) for address in where.values()}
     voters = keys.voters()
     keys.put("expired/before", "kept")
     assert api("services-1", "/v1/kv/expired", "-X PUT -d kept", token=token)[0] == 200
@@ -69,11 +71,11 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     soon = datetime.now(UTC).replace(microsecond=0) + LIFE
     stack.edit_state(_signed_until(stack, soon))
     stack.up(timeout=1500)
-    assert {door: _end(door) for door in doors} == dict.fromkeys(doors, soon)
+    assert {front: _end(front) for front in endpoints} == dict.fromkeys(endpoints, soon)
     await_condition("their end", lambda: datetime.now(UTC) > soon, LIFE.total_seconds(), every=1.0)
     for hostname in where:  # existing connections would survive, so end them
         on_node(hostname, "kill -9 $(pidof etcd) $(pidof consul)")
-    await_condition("them all again", lambda: {_end(door) for door in doors} == {soon}, 180, every=1.0)
+    await_condition("them all again", lambda: {_end(front) for front in endpoints} == {soon}, 180, every=1.0)
     status = _status(stack)
     assert "certificates that have expired" in status
     for service in ("etcd expired", "consul expired", "authority expired"):
@@ -81,7 +83,7 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
 
     stack.edit_state(lambda resource: _recorded(resource, soon))
     stack.up(timeout=1800)
-    assert all((_end(door) or soon) > soon + timedelta(days=300) for door in doors)
+    assert all((_end(front) or soon) > soon + timedelta(days=300) for front in endpoints)
     assert stack.changes() == {}
     now = Keys(stack.outputs(), tmp_path)
     assert now.voters() == voters
@@ -96,9 +98,9 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     assert "expired" not in _status(stack)
 
 
-def _end(door: tuple[str, int]) -> datetime | None:
+def _end(endpoint: tuple[str, int]) -> datetime | None:
     try:
-        return end_of(ssl.get_server_certificate(door, timeout=10))
+        return end_of(ssl.get_server_certificate(endpoint, timeout=10))
     except OSError:
         return None
 

@@ -51,10 +51,10 @@ def make(stack: Stack, target: str, **words: str) -> str:
         timeout=900,
         check=False,
     )
-    said = done.stdout + done.stderr
-    assert done.returncode == 0, said
-    print(said)
-    return said
+    output = done.stdout + done.stderr
+    assert done.returncode == 0, output
+    print(output)
+    return output
 
 
 def newest(outputs: dict[str, Any]) -> Stored:
@@ -132,9 +132,9 @@ def test_back_to_a_transaction_before_a_table_was_dropped_and_a_password_changed
         cluster.ask(cluster.members[0], "DROP TABLE ledger.entries")
         late = set(ledger.acknowledged[until:])
         in_store(outputs)
-        said = make(stack, "restore", TO=gtid, BACKUP=newest(outputs).id, YES="1")  # GTIDs were used again
+        output = make(stack, "restore", TO=gtid, BACKUP=newest(outputs).id, YES="1")  # GTIDs were used again
         more_rows(ledger)
-    assert f"the last transaction in it is {gtid}" in said
+    assert f"the last transaction in it is {gtid}" in output
     for endpoint in cluster.endpoints:
         lost = ledger.lost_on(endpoint)
         assert lost.isdisjoint(kept)

@@ -64,7 +64,7 @@ def seen(props: dict[str, Any]) -> tuple[str, int]:
 def test_a_crash_looping_container_is_reported_with_its_own_log(stack: Stack) -> None:
     with service("broken", "echo no such table; exit 3"), pytest.raises(SwarmError) as refused:
         RunningServiceProvider().create(inputs(stack, "broken"))
-    said = str(refused.value)
-    assert "crash-loops" in said
-    assert "non-zero exit (3)" in said
-    assert "no such table" in said
+    output = str(refused.value)
+    assert "crash-loops" in output
+    assert "non-zero exit (3)" in output
+    assert "no such table" in output

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from bench.results import Figure
-from tests.e2e.doors import behind, doors, writers
+from tests.e2e.doors import balancer_ports, behind, writers
 from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import await_condition
 from tests.e2e.wan import DELAY_MS, JITTER_MS
@@ -26,7 +26,7 @@ BULK = "REPLACE INTO bulk.rows_ SELECT seq, RANDOM_BYTES(1024) FROM bulk.seq_1_t
 def writing(sites: Sites, lost: str = "") -> Iterator[list[Ledger]]:
     """A client in each datacenter but the lost one writes through its load balancer, and loses no row."""
     password = sites.cluster.password
-    ports = zip(doors(sites.outputs, "writer"), sites.hosts.values(), strict=True)
+    ports = zip(balancer_ports(sites.outputs, "writer"), sites.hosts.values(), strict=True)
     with ExitStack() as clients:
         ledgers = [
             clients.enter_context(Ledger([port], password, name=host.site))
@@ -65,7 +65,7 @@ def test_ten_minutes_under_load(sites: Sites, measured: list[Figure]) -> None:
     cluster, (first, second, _) = sites.cluster, sites.hosts.values()
     round_trip = sites.wan.round_trip_ms(first, second, 8404)
     assert round_trip >= 2 * (DELAY_MS - JITTER_MS)
-    writer = doors(sites.outputs, "writer")[0]
+    writer = balancer_ports(sites.outputs, "writer")[0]
     ask(writer, cluster.password, "CREATE DATABASE bulk")
     ask(writer, cluster.password, "CREATE TABLE bulk.rows_ (n INT PRIMARY KEY, b BLOB)")
     with writing(sites) as ledgers:
@@ -73,7 +73,9 @@ def test_ten_minutes_under_load(sites: Sites, measured: list[Figure]) -> None:
         readers = Counter[tuple[str, ...]]()
         while time.monotonic() < end:
             ask(writer, cluster.password, BULK)
-            readers[tuple(behind(port, cluster.password) for port in doors(sites.outputs, "reader"))] += 1
+            readers[
+                tuple(behind(port, cluster.password) for port in balancer_ports(sites.outputs, "reader"))
+            ] += 1
             time.sleep(5)
         after = failovers(sites)
     rows, errors = sum(len(one.acknowledged) for one in ledgers), sum(len(one.refusals) for one in ledgers)

@@ -108,7 +108,7 @@ class Supervised:
     def release(self, *numbers: int) -> None:
         self._down -= set(numbers)
 
-    def born(self, seconds: float) -> None:
+    def bootstrap(self, seconds: float) -> None:
         """Bootstraps a cluster of all members, one after the other."""
         for n in NUMBERS:
             self.release(n)

@@ -30,14 +30,14 @@ def balancers(members: Members, tmp_path: Path) -> Iterator[Balancers]:
     build_image(IMAGE)
     (members.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     with small_disks(members, NUMBERS), contextlib.closing(Balancers(members, tmp_path)) as made:
-        members.born(*NUMBERS)
+        members.bootstrap(*NUMBERS)
         made.start(1)
         yield made
 
 
 def stale_seconds(balancers: Balancers, n: int) -> float:
     """From the member's last commit to the last time that the reader port led to it."""
-    members, readers = balancers.members, dataclasses.replace(balancers.doors[0], port=READER_PORT)
+    members, readers = balancers.members, dataclasses.replace(balancers.endpoints[0], port=READER_PORT)
     position, moved, reached = "", time.monotonic(), 0.0
     while time.monotonic() - moved < FULL_SECONDS:
         if (seen := members.status(n).get("wsrep_last_committed", position)) != position:
@@ -54,7 +54,7 @@ def stale_seconds(balancers: Balancers, n: int) -> float:
 def test_a_full_disk(balancers: Balancers, measured: list[Figure], role: str, n: int) -> None:
     members = balancers.members
     eventually("the first member takes the writes", lambda: balancers.writers() == {"galera-1"})
-    with Ledger(balancers.doors, members.password, pings=True) as ledger:
+    with Ledger(balancers.endpoints, members.password, pings=True) as ledger:
         eventually("the first rows", lambda: len(ledger.acknowledged) > 100)
         fill(members, n)
         stale = stale_seconds(balancers, n)

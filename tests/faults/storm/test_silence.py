@@ -17,7 +17,7 @@ HEALING_SECONDS = 240.0
 
 @pytest.fixture
 def ledger(members: Members, supervised: Supervised) -> StormLedger:
-    supervised.born(seconds=HEALING_SECONDS)
+    supervised.bootstrap(seconds=HEALING_SECONDS)
     made = StormLedger(members, NUMBERS)
     made.prepare()
     return made

@@ -52,17 +52,17 @@ class Storm:
         return time.monotonic() - begun
 
     def evidence(self) -> str:
-        said = [
+        output = [
             f"--- galera-{n}\n{self.supervised.notes(n)}\n{self.members.evidence(n)[-3000:]}" for n in NUMBERS
         ]
-        return "\n".join([f"seed {SEED}, log files in {self.ears.directory}", *said])
+        return "\n".join([f"seed {SEED}, log files in {self.ears.directory}", *output])
 
-    def birth(self) -> None:
+    def bootstrap(self) -> None:
         """The initial bootstrap under faults: all members start at once, the first with the permit."""
         self.supervised.release(*NUMBERS)
         for _ in range(self.chance.randint(0, 3)):
             self.accidents.happen(drawn(self.chance))
-        self.ears.note(f"birth, healed in {self.healed():.1f} s")
+        self.ears.note(f"bootstrap, healed in {self.healed():.1f} s")
         self.uuid = self.members.uuid(1)
         self.ledger.prepare()
 
@@ -109,7 +109,7 @@ def storm(members: Members, tmp_path: Path) -> Iterator[Storm]:
     print(f"seed {SEED}, {ROUNDS} rounds, log files in {tmp_path}")
     try:
         with made.supervised:
-            made.birth()
+            made.bootstrap()
             yield made
     finally:
         made.ears.close()

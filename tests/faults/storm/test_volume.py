@@ -26,7 +26,7 @@ def small(members: Members) -> Iterator[Members]:
 @pytest.fixture
 def whole_cluster(small: Members, supervised: Supervised) -> StormLedger:
     """Three Synced members on small volumes, started again whenever they end, and a ledger."""
-    supervised.born(seconds=HEALING_SECONDS)
+    supervised.bootstrap(seconds=HEALING_SECONDS)
     ledger = StormLedger(small, NUMBERS)
     ledger.prepare()
     small.sql(1, "CREATE TABLE storm.ballast (n INT PRIMARY KEY, b LONGBLOB)")
