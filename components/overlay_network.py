@@ -7,6 +7,8 @@ import pulumi_docker as docker
 
 #: Swarm assigns each network a VXLAN ID and adds it to its options, where the provider reads it back.
 _NUMBERED_BY_SWARM = 'options.["com.docker.network.driver.overlay.vxlanid_list"]'
+#: These never change. A busy swarm reports them as empty just after creation, and the provider stores that.
+_DRIVERS = ("driver", "ipamDriver")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,7 +52,7 @@ class OverlayNetwork(pulumi.ComponentResource):
             options=driver_options or None,
             opts=pulumi.ResourceOptions(
                 parent=self,
-                ignore_changes=[_NUMBERED_BY_SWARM] if driver_options else None,
+                ignore_changes=[*_DRIVERS, *[_NUMBERED_BY_SWARM] * bool(driver_options)],
                 # Pulumi asks for the network's dependents only before a deletion (providers/topology).
                 delete_before_replace=True,
             ),

@@ -43,7 +43,11 @@ def struct(value: Mapping[str, Any]) -> struct_pb2.Struct:
     return made
 
 
-@pytest.mark.parametrize("added", [ADDED, {}], ids=["read back", "not read back"])
+@pytest.mark.parametrize(
+    ("added", "drivers"),
+    [(ADDED, {}), ({}, {}), ({}, {"driver": "", "ipamDriver": ""})],
+    ids=["read back", "not read back", "read before the swarm had allocated it"],
+)
 @pytest.mark.parametrize(
     ("before", "after", "is_replaced"),
     [
@@ -63,10 +67,11 @@ def test_only_another_setting_replaces_the_network(
     after: dict[str, Any],
     is_replaced: bool,
     added: dict[str, str],
+    drivers: dict[str, str],
 ) -> None:
     (old,) = stacks.deployed(before).of_type(NETWORK)
     (new,) = stacks.deployed(after).of_type(NETWORK)
-    state = {**old.plain, "id": "n1", "options": {**old.plain.get("options", {}), **added}}
+    state = {**old.plain, **drivers, "id": "n1", "options": {**old.plain.get("options", {}), **added}}
     judged = plugin.Diff(
         provider_pb2.DiffRequest(
             id="n1",
