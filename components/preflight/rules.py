@@ -202,9 +202,9 @@ def firewall(server: Contact, settings: Settings) -> Iterator[Finding]:
     """The rules of a prepared server are still in place."""
     if settings.host.firewall and server.facts.one("prepared") and not server.facts.one("filtered"):
         problem = "the stack's firewall rules are gone, so its ports may be open to everybody"
-        yield Finding(
-            server.name, "firewall", problem, "run `sudo /usr/local/sbin/galera-swarm-firewall` there"
-        )
+        first = "install nftables and " if "firewalld" in server.facts.all("firewall") else ""
+        fix = f"{first}run `sudo /usr/local/sbin/galera-swarm-firewall` there"
+        yield Finding(server.name, "firewall", problem, fix)
 
 
 def _swarm_state(server: Contact) -> str:

@@ -38,6 +38,8 @@ noting_packages() (
 
 install_noted_packages() {
   first_boot_done
+  # Only a table of nft outlasts a reload of firewalld.
+  if command -v firewalld >/dev/null; then tool_packages+=(nftables) debian_packages+=(nftables) redhat_packages+=(nftables); fi
   # The owner has installed Docker since an attempt that failed.
   if has_engine && [ ! -e "$state_dir/engine.restart-key" ] && ! grep -qsEx 'docker(\.io|-ce)' "$state_dir/packages.added"; then
     touch "$state_dir/before/engine"

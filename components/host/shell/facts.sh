@@ -35,7 +35,7 @@ tell_network() {
   ! systemctl -q is-active firewalld || echo firewalld | tell firewall
   sed -n 's/^src=\([^ ]*\) .*/counted \1/p' /proc/net/xt_recent/*
   # Only where it was installed: listing rules would load kernel modules.
-  [ ! -x "$firewall_path" ] || iptables -w 5 -S INPUT | grep -e '-j GALERA-SWARM-INPUT' | tell filtered
+  [ ! -x "$firewall_path" ] || { iptables -w 5 -S INPUT; nft list tables; } | grep -e '-j GALERA-SWARM-INPUT' -e 'inet galera-swarm$' | tell filtered
 }
 
 # A docker command would start a daemon that is stopped, through its socket.

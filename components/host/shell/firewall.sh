@@ -116,6 +116,7 @@ fi
 public="$(interface_of public "$public_address")"
 private="$(interface_of private "$private_address")"
 
+[ -z "${peer_ports:-}" ] || replace_table
 apply iptables "-p icmp
 -p udp -m udp --sport 67 --dport 68"
 if ip6tables -w 10 -S INPUT >/dev/null 2>&1; then

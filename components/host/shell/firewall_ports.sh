@@ -23,3 +23,35 @@ port_rules() {
     echo "-A GALERA-SWARM-DOCKER -o docker_gwbridge -p ${port#*/} -m conntrack --ctstate DNAT --ctorigdstport ${port%/*} -j DROP"
   done
 }
+
+# The same rules for nft. In a table of their own, `accept` only passes a packet on to the other tables.
+table_rules() {
+  echo 'table inet galera-swarm {'
+  echo 'chain own { ct direction reply accept'
+  for interface in lo $local_bridges; do echo "iifname \"$interface\" accept"; done | tr + '*'
+  cat "$state"/peers/* 2>/dev/null | sed "s/.*/iifname \"$private\" ip saddr & accept/"
+  echo '}'
+  echo 'chain trusted {'
+  for subnet in $trusted_subnets; do echo "iifname \"$private\" ip saddr $subnet accept"; done
+  echo '}'
+  echo 'chain input { type filter hook input priority -1; jump own'
+  for port in $peer_ports; do echo "${port#*/} dport ${port%/*} drop"; done
+  echo 'jump trusted'
+  for port in $client_ports; do echo "${port#*/} dport ${port%/*} drop"; done
+  echo '}'
+  echo 'chain forward { type filter hook forward priority -1'
+  echo 'oifname != "docker_gwbridge" accept; iifname "docker_gwbridge" accept'
+  echo 'ct direction original ct status & dnat == 0 drop'
+  echo 'jump own; jump trusted'
+  for port in $client_ports; do echo "meta l4proto ${port#*/} ct original proto-dst ${port%/*} drop"; done
+  echo '}'
+  echo '}'
+}
+
+# When it starts, stops or reloads, firewalld may empty every table of iptables, and Docker then publishes its ports again.
+# Neither touches this table, so the ports are never open in between.
+replace_table() {
+  nft list tables >/dev/null 2>&1 || return 0
+  { echo 'add table inet galera-swarm; delete table inet galera-swarm'
+    [ -z "$private" ] || table_rules; } | nft -f /dev/stdin || complain "nft refuses the rules; check that the kernel has nft_ct"
+}

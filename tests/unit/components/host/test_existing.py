@@ -1,5 +1,6 @@
 """Preparation of a server that belongs to somebody else, and what is left alone on every server."""
 
+import shutil
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -67,6 +68,17 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FakeHost]:
     made.close()
 
 
+def apply_only(host: FakeHost, plan: FirewallPlan, tool: str) -> None:
+    """Leaves one tool's rules. firewalld empties those of iptables, and some servers have no nft."""
+    host.apply(plan, existing=EXISTING)
+    if tool == "iptables":
+        host.run("host", "nft delete table inet galera-swarm || true")
+    elif shutil.which("nft"):
+        host.run("host", "iptables -F; iptables -X")
+    else:
+        pytest.skip("needs nft")
+
+
 @pytest.mark.parametrize(
     ("plan", "neighbour", "stranger", "internet"),
     [
@@ -77,15 +89,31 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FakeHost]:
     ],
     ids=["default", "trusted subnets", "public port", "off"],
 )
+@pytest.mark.parametrize("alone", ["iptables", "nft"])
 def test_only_the_stacks_own_ports_are_closed(
-    host: FakeHost, plan: FirewallPlan, neighbour: set[int], stranger: set[int], internet: set[int]
+    host: FakeHost,
+    plan: FirewallPlan,
+    neighbour: set[int],
+    stranger: set[int],
+    internet: set[int],
+    alone: str,
 ) -> None:
-    host.apply(plan, existing=EXISTING)
+    apply_only(host, plan, alone)
     ports = OWNERS | CLIENTS | SWARM
     assert host.answers("office", PRIVATE, ports, "10.9.0.9") == ports
     assert host.answers("office", PRIVATE, ports, "10.8.0.8") == OWNERS | neighbour
     assert host.answers("office", PRIVATE, ports, "198.51.100.7") == OWNERS | stranger
     assert host.answers("internet", PUBLIC, ports) == OWNERS | internet
+
+
+@pytest.mark.parametrize("alone", ["iptables", "nft"])
+def test_a_member_is_reached_only_through_its_published_port(host: FakeHost, alone: str) -> None:
+    apply_only(host, FirewallPlan(), alone)
+    host.run("office", f"ip route replace 172.16.0.0/12 via {PRIVATE}")
+    assert host.reached("office", [(MEMBER, 3306), (LONE, 3306)]) == {(LONE, 3306)}
+    assert host.answers(MEMBER, PRIVATE, SWARM) == SWARM
+    host.apply(FirewallPlan(), argument="remove", existing=EXISTING)
+    assert host.answers("office", MEMBER, [3306]) == {3306}
 
 
 def attempt(room: Path, installing: str) -> int:
