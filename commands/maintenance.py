@@ -25,6 +25,7 @@ def _patch(options: Namespace) -> None:
     if options.server and options.server not in servers:
         message = f"the stack has no server {options.server}; its servers are {', '.join(servers)}"
         raise ToolError(message)
+    network = outputs.get("topology", {}).get("topology", {}).get("network") or {}
     patching = Patching(
         servers=servers,
         chosen=[options.server] if options.server else list(servers),
@@ -32,6 +33,7 @@ def _patch(options: Namespace) -> None:
         readiness=Watch(outputs).readiness,
         fragile=fragile(outputs),
         silenced=lambda server: planned_work(outputs, "patch", server=server),
+        encrypted=bool(network.get("encrypted")),
         reboot=options.reboot,
         allow_downtime=options.allow_downtime,
     )

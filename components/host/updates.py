@@ -16,7 +16,8 @@ def automatic_updates() -> Part:
 
 
 def patch_script(hostname: str, *steps: Step) -> str:
-    """Runs the steps, then prints `packages NAME…` for pending updates and `reboot REASON`.
+    """Runs the steps, then prints `packages NAME…` for pending updates, `reboot REASON`, and the release
+    that runs as `docker VERSION` and will run after them as `next-docker VERSION`.
 
     It runs to its end if the caller is killed, and the next one waits for it.
     """

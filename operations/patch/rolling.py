@@ -15,6 +15,7 @@ from operations.patch.server import Server, Updates
 from operations.patch.swarm import Swarm
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import SshError
+from providers.swarm.docker_releases import derives_other_keys
 from tools.progress import say, step
 
 #: How long a transient problem may take to clear before a server is taken out.
@@ -31,6 +32,7 @@ class Patching:
     fragile: for each server, the services that would stop working without it.
     silenced: keeps the alerts about the named server quiet.
     unlocked: ends the lock's session on the named server, which would count as a user of replaced files.
+    encrypted: whether the overlay network is.
     """
 
     servers: Mapping[str, Server]
@@ -40,14 +42,16 @@ class Patching:
     fragile: Mapping[str, Sequence[str]]
     silenced: Callable[[str], AbstractContextManager[object]]
     unlocked: Callable[[str], AbstractContextManager[object]] = nullcontext
+    encrypted: bool = False
     reboot: bool = False
     allow_downtime: bool = False
 
     def preview(self) -> None:
-        """Print what `run` would do. Only the package lists change."""
+        """Print what `run` would do. Only the package lists change. Raises OperationError."""
         plan = self._survey(self.chosen, lambda server: server.updates("refresh_lists"))
         for name, updates in plan.items():
             say(f"{name}: {_described(replace(updates, reboot=updates.reboot or _ASKED * self.reboot))}")
+        self._refuse_other_keys(plan)
 
     def run(self) -> None:
         """Raises OperationError or SshError at the first problem."""
@@ -59,6 +63,7 @@ class Patching:
         for name, updates in plan.items():
             say(f"{name}: {_described(updates)}")
         due = [name for name in plan if name in drained or plan[name] != Updates()]
+        self._refuse_other_keys(plan)
         self._refuse_downtime(name for name in due if name not in drained)
         patched, rebooted = len(due), 0
         while due:
@@ -87,6 +92,20 @@ class Patching:
     def _with_requested_reboot(self, server: Server, updates: Updates) -> Updates:
         is_requested = self.reboot and not updates.reboot and server.owes_reboot()
         return replace(updates, reboot=_ASKED) if is_requested else updates
+
+    def _refuse_other_keys(self, plan: Mapping[str, Updates]) -> None:
+        changes = [
+            f"{name} from {' to '.join(updates.docker)}"
+            for name, updates in plan.items()
+            if len(set(map(derives_other_keys, updates.docker))) > 1
+        ]
+        if changes and self.encrypted and len(self.servers) > 1:
+            said = (
+                f"Docker would go on {', '.join(changes)}, and these releases cannot share an encrypted"
+                " network. Nothing was installed; hold Docker's packages back, or upgrade all servers"
+                " together (docs/how-to/upgrade-docker.md)"
+            )
+            raise OperationError(said)
 
     def _refuse_downtime(self, names: Iterable[str]) -> None:
         lost = [f"{' and '.join(self.fragile[name])} without {name}" for name in names if self.fragile[name]]

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from client.hosts import Host
 from components.host.script import STATE_DIR
@@ -26,10 +26,14 @@ _BOOT = (
 
 @dataclass(frozen=True, kw_only=True)
 class Updates:
-    """packages: those with a pending update. reboot: why the server needs one; empty if it does not."""
+    """packages: those with a pending update. reboot: why the server needs one; empty if it does not.
+
+    docker: the release that runs, and the one that will run after the updates.
+    """
 
     packages: tuple[str, ...] = ()
     reboot: str = ""
+    docker: tuple[str, str] = field(default=("", ""), compare=False)
 
 
 class Server:
@@ -53,7 +57,8 @@ class Server:
             *log, last = done.stderr.strip().splitlines() or [f"{self.name}: {done.reason()}"]
             raise OperationError("\n  ".join([last.removeprefix("galera-swarm: "), *log[1:]]))
         fields = dict(line.partition(" ")[::2] for line in done.stdout.splitlines())
-        return Updates(packages=tuple(fields["packages"].split()), reboot=fields["reboot"])
+        docker = fields["docker"], fields["next-docker"]
+        return Updates(packages=tuple(fields["packages"].split()), reboot=fields["reboot"], docker=docker)
 
     def want_reboot(self) -> None:
         """Record that this boot is to end, unless an interrupted run has recorded an earlier one."""

@@ -17,7 +17,7 @@ def loses_names(version: str) -> bool:
 def derives_other_keys(version: str) -> bool:
     """Whether its IPsec keys differ from those of all other releases (moby commit 51664a25d7)."""
     numbers = numbers_of(version)
-    return numbers == (28, 2, 2) or (29,) <= numbers <= (29, 2, 0)
+    return numbers in ((25, 0, 13), (25, 0, 14), (28, 2, 2)) or (29,) <= numbers <= (29, 2, 0)
 
 
 def cut_off_by_encryption(versions: Mapping[str, str]) -> list[str]:

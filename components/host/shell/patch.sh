@@ -8,14 +8,40 @@ refresh_lists() {
     fail_with_log "cannot update the package lists; check the server's DNS and its package sources"
 }
 
+# The release of Docker that an upgrade would install, if any.
+pending_engine() {
+  if [ "$(os_family)" = debian ]; then
+    apt-get --simulate upgrade --with-new-pkgs | sed -n -E 's/^Inst (docker\.io|docker-ce|moby-engine) [^(]*\(([0-9]+:)?([0-9.]+).*/\3/p'
+  else
+    dnf -q repoquery --upgrades --latest-limit 1 --queryformat '%{version}\n' docker-ce moby-engine
+  fi
+}
+
+# Debian 13 moved the client from docker.io to docker-cli, which is only recommended, so the upgrade would take it away.
+moved_client() {
+  if command -v docker >/dev/null; then
+    dpkg -L docker.io 2>/dev/null | grep -x /usr/bin/docker >/dev/null && [ -n "$(pending_engine)" ] || return 0
+  fi
+  apt-cache show --no-all-versions docker.io 2>/dev/null | grep '^Recommends:' | grep -o docker-cli || true
+}
+
+# $1 is apt_get or apt_patiently.
+debian_upgrade() {
+  local client
+  client="$(moved_client)"
+  # `down` removes it with a Docker that `up` installed.
+  if [ -n "$client" ] && grep -qsx docker.io "$state_dir/packages.added"; then echo "$client" >>"$state_dir/packages.added"; fi
+  "$1" upgrade --with-new-pkgs "${@:2}" ${client:+"$client"}
+}
+
 download_updates() {
-  if [ "$(os_family)" = debian ]; then apt_patiently upgrade --with-new-pkgs --download-only; else dnf_patiently upgrade --downloadonly; fi ||
+  if [ "$(os_family)" = debian ]; then debian_upgrade apt_patiently --download-only; else dnf_patiently upgrade --downloadonly; fi ||
     fail_with_log "cannot download the updates; check the server's free space and its package sources"
 }
 
 # One attempt: the files are there, and a package that fails would fail again.
 install_updates() {
-  if [ "$(os_family)" = debian ]; then dpkg_repair && apt_get upgrade --with-new-pkgs; else detached dnf -y upgrade; fi ||
+  if [ "$(os_family)" = debian ]; then dpkg_repair && debian_upgrade apt_get; else detached dnf -y upgrade; fi ||
     fail_with_log "installing the updates failed; see $log_file"
 }
 
@@ -45,8 +71,12 @@ reboot_reason() {
 }
 
 tell_updates() {
-  local pending
-  pending="$(pending_updates 2>>"$log_file")" || fail_with_log "cannot list the updates; see $log_file"
+  local pending engine installed running=""
+  { pending="$(pending_updates)" && engine="$(pending_engine)"; } 2>>"$log_file" || fail_with_log "cannot list the updates; see $log_file"
+  installed="$(dockerd --version | awk '{ print $3 }')" || true
+  [ ! -e /run/docker.pid ] || running="$(timeout 20 docker version -f '{{.Server.Version}}' 2>/dev/null)" || true
+  answer "docker ${running:-${installed%,}}"
+  answer "next-docker ${engine:-${installed%,}}"
   answer "packages ${pending//$'\n'/ }"
   answer "reboot $(reboot_reason)"
 }

@@ -34,6 +34,7 @@ class FakeStack:
     sick: set[str] = field(default_factory=set)
     writer: str = "db-1"
     steps_left: int = -1
+    docker: tuple[str, str] = ("26.1.5", "26.1.5")
 
     def stepped(self) -> None:
         self.steps_left -= 1
@@ -77,7 +78,9 @@ class FakeServer:
             stack.pending -= own
             stack.stepped()
         return Updates(
-            packages=("bash",) * bool(own & stack.pending), reboot="kernel" * bool(own & stack.outdated)
+            packages=("bash",) * bool(own & stack.pending),
+            reboot="kernel" * bool(own & stack.outdated),
+            docker=stack.docker,
         )
 
     def want_reboot(self) -> None:
@@ -137,6 +140,26 @@ def test_nothing_is_installed_while_another_server_is_away(drained: set[str]) ->
     with pytest.raises(OperationError, match="db-2 is away"):
         stack.patch()
     assert stack.pending == {*NAMES}
+
+
+@pytest.mark.parametrize(
+    ("docker", "encrypted", "is_refused"),
+    [
+        (("29.1.3", "29.2.1"), True, True),
+        (("27.5.1", "28.2.2"), True, True),
+        (("29.1.3", "29.2.1"), False, False),
+        (("28.2.2", "29.1.3"), True, False),
+        (("26.1.5+dfsg1", "28.5.2"), True, False),
+    ],
+)
+def test_docker_is_not_upgraded_across_a_change_of_its_ipsec_keys(
+    docker: tuple[str, str], encrypted: bool, is_refused: bool
+) -> None:
+    stack = FakeStack(docker=docker)
+    refusal = pytest.raises(OperationError, match=f"db-1 from {docker[0]} to {docker[1]}")
+    with refusal if is_refused else nullcontext():
+        stack.patch(encrypted=encrypted)
+    assert len(stack.order) == (0 if is_refused else 3)
 
 
 def test_an_outage_has_to_be_accepted() -> None:
