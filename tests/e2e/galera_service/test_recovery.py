@@ -5,6 +5,8 @@ import time
 
 import pytest
 
+from sandbox.nodes.image_sources import DATABASE_ON_UUTILS
+from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
@@ -121,6 +123,25 @@ def test_one_volume_wiped_after_a_crash_of_all(members: Members) -> None:
     members.start(1, 2, 3)
     members.synced(1, 2, 3)
     ledger.verify(1, 2, 3)
+
+
+@pytest.mark.timeout(1800)
+def test_crashes_of_all_with_the_rust_coreutils(members: Members) -> None:
+    members.image = DATABASE_ON_UUTILS.tag
+    build_image(members.image)
+    members.bootstrap(1, 2, 3)
+    assert "uutils" in docker("exec", members.name(1), "date", "--version")
+    uuid = members.uuid(1)
+    for is_wiped in (False, True):
+        with Ledger(members, (1, 2, 3)) as ledger:
+            eventually("rows are written", lambda: len(ledger.acknowledged) > 50)
+            members.kill(1, 2, 3)
+        if is_wiped:
+            members.wipe(2)
+        members.start(1, 2, 3)
+        members.synced(1, 2, 3)
+        assert {members.uuid(n) for n in (1, 2, 3)} == {uuid}
+        ledger.verify(1, 2, 3)
 
 
 def test_null_position_marked_safe(members: Members) -> None:
