@@ -137,9 +137,9 @@ def faults(*scripts: dict[str, Any]) -> Iterator[None]:
         control("faults", method="DELETE")
 
 
-def docker(*words: str) -> str:
+def docker(*words: str, timeout: float = 60) -> str:
     """The machine's own docker, on which the servers are containers."""
-    done = subprocess.run(["docker", *words], capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(["docker", *words], capture_output=True, text=True, timeout=timeout, check=False)
     assert done.returncode == 0, f"docker {' '.join(words)}: {done.stderr}"
     return done.stdout.strip()
 

@@ -1,15 +1,19 @@
-"""Servers as a cloud delivers them: no Docker, and `ufw limit ssh`. The tests run in order.
+"""Servers with their owners' firewalls, and three releases of Docker. The tests run in order.
 
-db-1 has a sudo user and the limit, db-2 has the limit behind a jump host, and db-3 has no firewall.
+db-1: Debian 12 with systemd, a sudo user, `ufw limit ssh`, no Docker.
+db-2: Debian's testing suite behind a jump host, `ufw limit ssh`; `up` installs Docker 26, and `patch` 28.
+db-3: Debian's testing suite, firewalld, and the owner's Docker with the containerd image store.
 """
 
 import json
 import os
 import re
+import socket
 import subprocess
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -18,24 +22,28 @@ import pytest
 from components.host import DiskPlan
 from components.preflight.facts import Facts, facts_script
 from sandbox.nodes.docker_cli import Docker
+from sandbox.nodes.image_sources import FORKY
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
-from tests.e2e.cloud import docker, sandbox
+from tests.e2e.cloud import bring_images, docker, sandbox
+from tests.e2e.ledger import Ledger, endpoints_of, synced
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 NAME = "test-first-use"
-SHAPES = {"db-1": ("--user=deploy", "--systemd"), "db-2": (f"--behind={NAME}-jump",), "db-3": ()}
+SHAPES = {
+    "db-1": ("--user=deploy", "--systemd"),
+    "db-2": (f"--behind={NAME}-jump", f"--os={FORKY.os_code}"),
+    "db-3": (f"--os={FORKY.os_code}",),
+}
 LIMITED = ("db-1", "db-2")
-UFW = """
-install='apt-get install -y -qq --no-install-recommends ufw'
-$install || { apt-get update -qq && $install; }
-sed -i 's/^IPV6=.*/IPV6=no/; s/^IPT_SYSCTL=.*/IPT_SYSCTL=/' /etc/default/ufw
-ufw logging off; ufw limit 22/tcp
-for address in PEERS; do ufw allow from $address; done
-ufw --force enable
-"""
+OWNER = Path(__file__).with_name("owner.sh").read_text()
+SETUP = {
+    "db-1": "start_ufw PEERS",
+    "db-2": "start_ufw PEERS; offer_docker_26",
+    "db-3": "start_firewalld PEERS; start_docker_with_containerd_store",
+}
 CONFLICT = r"""
 mkdir -p /tmp/p/DEBIAN; cd /tmp
 printf 'Package: containerd.io\nVersion: 1\nArchitecture: all\nConflicts: containerd\n' >p/DEBIAN/control
@@ -44,6 +52,7 @@ dpkg-deb --build p p.deb 2>&1; dpkg -i p.deb 2>&1
 DEAD_SOURCE = "echo deb file:/no-such-source stable main >/etc/apt/sources.list.d/zz.list"
 REJECTED = "iptables -L ufw-user-limit -nvx | awk '/REJECT/ { print $1 }'"
 ACCEPTED = "iptables -L ufw-user-limit-accept -nvx | awk '/ACCEPT/ { print $1 }'"
+MEMBER = "$(docker ps -q --filter name=galera-[0-9])"
 RUNNING = "cat /run/docker.pid; docker ps -q --filter name=galera-"
 
 
@@ -77,7 +86,27 @@ class Site:
         return layout.container(plain_servers(Docker(), layout)[f"{NAME}-{name}"].guest_id)
 
     def on(self, name: str, command: str) -> str:
-        return docker("exec", self.container(name), "bash", "-ec", command).strip()
+        return docker("exec", self.container(name), "bash", "-ec", command, timeout=600).strip()
+
+    def answers(self, name: str, side: str, port: int) -> bool:
+        address = getattr(plain_servers(Docker(), checkout_layout())[f"{NAME}-{name}"], f"{side}_ip")
+        try:
+            socket.create_connection((address, port), timeout=1).close()
+        except OSError:
+            return False
+        return True
+
+    @contextmanager
+    def writing(self) -> Iterator[None]:
+        """Afterwards all members are Synced, and have every row that was acknowledged meanwhile."""
+        outputs = json.loads(self.run("output", "--json", "--show-secrets"))
+        members, password = endpoints_of(outputs), outputs["databaseRootPassword"]
+        with Ledger(members, password) as ledger:
+            await_condition("the first rows", lambda: len(ledger.acknowledged) > 20, 60)
+            yield
+            await_condition("all members Synced", lambda: synced(members, password), 400, every=1)
+        print(f"{len(ledger.acknowledged)} rows, longest pause {ledger.longest_pause_seconds:.1f} s")
+        assert [ledger.lost_on(member) for member in members] == 3 * [set()]
 
     def assert_never_rejected(self) -> None:
         assert [self.on(name, REJECTED) for name in LIMITED] == ["0", "0"]
@@ -93,11 +122,12 @@ def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Ite
     made = Site(tmp_path_factory.mktemp("keys") / "key", file)
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", made.key], check=True)
     try:
+        bring_images(systems=[FORKY.os_code], timeout=1500)
         made.add("jump")
         with ThreadPoolExecutor() as pool:
             entries = list(pool.map(lambda name: made.add(name, *SHAPES[name]), SHAPES))
             peers = " ".join(one.get("privateIp", one["host"]) for one in entries)
-            list(pool.map(lambda name: made.on(name, UFW.replace("PEERS", peers)), LIMITED))
+            list(pool.map(lambda name: made.on(name, OWNER + SETUP[name].replace("PEERS", peers)), SHAPES))
         file.set("servers.existing", entries)
         yield made
     finally:
@@ -144,6 +174,63 @@ def test_doctor_up_and_the_daily_commands_stay_below_the_limit(site: Site) -> No
     assert all(0 < total < 12 for total in totals)
 
 
+def test_patch_upgrades_docker_26_to_28(site: Site) -> None:
+    version = "docker version -f '{{.Server.Version}} {{.Client.Version}}'"
+    assert re.fullmatch(r"26\S+ 26\S+", site.on("db-2", version))
+    site.on("db-2", "rm /etc/apt/preferences.d/docker")
+    with site.writing():
+        assert "1 of 1 servers patched, 1 rebooted" in site.run("patch", "--server=db-2")
+    print(upgraded := site.on("db-2", version))
+    assert [int(one.partition(".")[0]) >= 28 for one in upgraded.split()] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("name", "change"),
+    [
+        ("db-2", "ufw reload | grep reloaded; ufw disable"),
+        ("db-2", "ufw --force enable"),
+        ("db-3", "firewall-cmd --reload"),
+        # With a direct rule, firewalld 2 empties iptables as the earlier releases always do.
+        (
+            "db-3",
+            "firewall-cmd --direct --add-rule ipv4 filter INPUT 0 -p tcp --dport 9 -j DROP;"
+            " firewall-cmd --reload; ! iptables -S | grep GALERA",
+        ),
+    ],
+    ids=["ufw off", "ufw on", "firewalld", "firewalld with a direct rule"],
+)
+def test_the_ports_stay_restricted_while_the_owners_firewall_reloads(
+    site: Site, name: str, change: str
+) -> None:
+    before = site.on(name, RUNNING)
+    with ThreadPoolExecutor() as pool:
+        changing = pool.submit(site.on, name, change)
+        while not changing.done():
+            assert not site.answers(name, "public", 3306)
+        changing.result()
+    await_condition("the published port", lambda: site.answers(name, "private", 3306), 60)
+    assert [site.answers(name, "public", 3306), site.answers(name, "private", 2377)] == [False, False]
+    assert site.on(name, RUNNING) == before
+
+
+def test_only_the_stacks_rules_close_the_published_port_under_firewalld(site: Site) -> None:
+    site.await_health()
+    assert "no problems" in site.run("doctor")
+    site.on("db-3", "galera-swarm-firewall remove")
+    try:
+        assert site.answers("db-3", "public", 3306)
+        assert "firewall rules are gone" in site.run("doctor", status=2)
+    finally:
+        site.on("db-3", "galera-swarm-firewall")
+
+
+def test_all_members_are_killed_and_come_back(site: Site) -> None:
+    assert "io.containerd.snapshotter" in site.on("db-3", "docker info")
+    with site.writing(), ThreadPoolExecutor() as pool:
+        list(pool.map(lambda name: site.on(name, f"docker kill {MEMBER}"), SHAPES))
+    site.await_health()
+
+
 def test_docker_is_upgraded_as_the_manual_says_and_a_later_up_leaves_it_running(site: Site) -> None:
     site.on("db-1", Path(__file__).with_name("repack_docker.sh").read_text())
     page = (ROOT / "docs/how-to/upgrade-docker.md").read_text()
@@ -174,12 +261,14 @@ def test_the_shared_connection_comes_back_after_a_reboot(site: Site) -> None:
 
 
 def test_down_removes_only_the_docker_that_up_installed(site: Site) -> None:
-    engine = site.on("db-1", "cat /run/docker.pid")
+    engine = "docker info >/dev/null; cat /run/docker.pid"
+    before = [site.on(name, engine) for name in ("db-1", "db-3")]
     site.run("down", "--yes")
-    assert site.on("db-1", "docker info >/dev/null; cat /run/docker.pid") == engine
-    assert [site.on(name, "command -v dockerd || true") for name in ("db-2", "db-3")] == ["", ""]
+    assert [site.on(name, engine) for name in ("db-1", "db-3")] == before
+    assert site.on("db-2", "command -v dockerd docker || true") == ""
+    assert site.on("db-3", "{ nft list tables; iptables -S; } 2>&1 | grep -i galera || true") == ""
     assert (
-        site.on("db-3", "cd /var/lib/docker; ls -d volumes/galera-data nuke* || true")
+        site.on("db-2", "cd /var/lib/docker; ls -d volumes/galera-data nuke* || true")
         == "volumes/galera-data"
     )
     assert site.on("db-2", REJECTED) == "0"
