@@ -80,8 +80,14 @@ def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
 
 
 def encryption(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
-    """With an encrypted network, require Docker releases that derive the same IPsec keys."""
+    """With an encrypted network, require Docker releases with the same IPsec keys, and warn of firewalld."""
     versions = {one.name: one.facts.docker_version for one in servers if one.facts.docker_version}
     for name in docker_releases.cut_off_by_encryption(versions) if settings.network.encrypted else ():
         problem = "its release cannot share an encrypted network with the other servers' releases"
         yield Finding(name, "Docker", problem, "upgrade it to 29.2.1 or newer")
+    # The overlay driver adds its iptables rules with the network, and ignores firewalld's signal of a reload.
+    for server in servers:
+        if settings.network.encrypted and "firewalld" in server.facts.all("firewall"):
+            problem = "a reload of firewalld can remove Docker's rules that encrypt the overlay network"
+            fix = "reboot the server instead of reloading, or use another firewall"
+            yield Finding(server.name, "firewall", problem, fix, is_warning=True)

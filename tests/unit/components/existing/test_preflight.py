@@ -100,6 +100,7 @@ def test_each_problem_is_reported_once(
         ({"available": 300}, {}, "other programs leave 300 MB"),
         (with_docker(ServerVersion="29.1.3"), {}, "29.1.3 can lose DNS names"),
         ({"offered": "29.1.3"}, {}, "`up` would install 29.1.3, which can lose DNS names"),
+        ({"firewall": "firewalld"}, {"network.encrypted": True}, "a reload of firewalld can remove"),
         (with_docker(LoggingDriver="json-file"), {}, "does not rotate container logs"),
         (with_docker(), {"host.dns": ["10.0.0.53"]}, "so host.dns will not apply"),
         ({"route": "172.16.0.0/16 via 10.0.0.254 dev eth1"}, {}, "overlaps its route to 172.16.0.0/16"),
@@ -124,6 +125,7 @@ def test_a_warning_stops_nothing(
     ("facts", "changes"),
     [
         ({}, {}),
+        ({"firewall": "firewalld"}, {}),
         ({**with_docker(ServerVersion="29.8.0"), "container": "web 0.0.0.0:80->3306/tcp"}, {}),
         ({"listener": MARIADB}, {"database.port": 3307}),
         ({"listener": "udp UNCONN 0 0 127.0.0.53%lo:53 0.0.0.0:*"}, {"consul.enabled": True}),
@@ -140,6 +142,7 @@ def test_a_warning_stops_nothing(
     ],
     ids=[
         "bare",
+        "firewalld",
         "other containers",
         "another port",
         "systemd-resolved",
