@@ -51,7 +51,7 @@ tell_engine() {
     for image in "${images[@]}"; do timeout 20 docker image inspect -f x "$image" >/dev/null || echo "$image" | tell missing-image; done
     root="$(timeout 20 docker info -f '{{.DockerRootDir}}')"
     stat -L -c 'socket-group %G' /var/run/docker.sock
-    df -P -m /var/lib/containerd | awk 'NR == 2 { print "free-for-containerd", $4 }'
+    df -P -B1048576 /var/lib/containerd | awk 'NR == 2 { print "free-for-containerd", $4 }'
     ! grep -qs max-size /etc/docker/daemon.json || echo yes | tell logs-rotate
   else
     printf '%s\n' "${images[@]}" | tell missing-image
@@ -59,10 +59,10 @@ tell_engine() {
   find "$root/volumes" -mindepth 3 -maxdepth 3 -name grastate.dat -printf '%P\n' | cut -d / -f 1 | tell galera-volume
   (cd "$root/volumes" && grep -H . -- */_data/.galera-swarm/view) | tell view
   until [ -d "$root" ]; do root="$(dirname "$root")"; done
-  df -P -m "$root" | awk 'NR == 2 { print "free", $4 }'
+  df -P -B1048576 "$root" | awk 'NR == 2 { print "free", $4 }'
   # A data disk is measured as a device, since it is not mounted at first.
   if [ "$disk_plan" = none ]; then
-    df -P -m "$root" | awk 'NR == 2 { print "disk-size", $2 }'
+    df -P -B1048576 "$root" | awk 'NR == 2 { print "disk-size", $2 }'
   else
     blockdev --getsize64 "$disk_device" | awk '{ printf "disk-size %d\n", $1 / 1048576 }'
   fi
