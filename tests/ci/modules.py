@@ -106,6 +106,7 @@ _EXISTING = (
 _FIRST_USE = (
     "providers/ssh/tunnel.py components/preflight/openssh.py providers/existing/uninstall.sh"
     " components/host/shell/packages.sh components/host/shell/existing.sh"
+    " components/host/shell/firewall_ports.sh tests/e2e/owner.sh"
 )
 _STATE_COPY = "operations/state_copy/ " + " ".join(
     f"operations/deploy/{name}" for name in ("exclusive", "lineage", "lock.sh", "server")
@@ -199,7 +200,7 @@ MODULES = (
     Module("galera_stack/upgrade", 12, 6, f"{_members('upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
-    Module("first_use", 7, 23, _FIRST_USE),
+    Module("first_use", 16, 26, _FIRST_USE),
     Module(
         "existing_repairs",
         8,
