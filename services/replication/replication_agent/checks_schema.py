@@ -48,7 +48,7 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
     for engine, names in sorted(schema.engines.items()):
         yield _refusal(f"Tables with {engine} instead of InnoDB", names, "ALTER TABLE … ENGINE=InnoDB")
     for feature, names in sorted(schema.features.items()):
-        # A stack has accepted such a table, and its standby must stay able to take over.
+        # A source that is a galera-swarm cluster already runs with such a table, so its standby may too.
         is_accepted = is_stack and feature == "no primary key"
         yield replace(_refusal(FEATURES[feature][0], names, FEATURES[feature][1]), is_warning=is_accepted)
     for kind, names in sorted(schema.types.items()):

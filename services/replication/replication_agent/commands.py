@@ -154,7 +154,7 @@ def run(config: Config, options: Namespace) -> int:
     """The exit status of a command."""
     with config.member.connect() as member, Control(config, member) as control:
         if options.attended:
-            control.end_with_operator()
+            control.exit_on_disconnect()
         state = State(member)
         if state.is_ours and not state.is_copying:  # the daemon keeps the control for a whole copy
             state = control.take()

@@ -13,7 +13,7 @@ from .server import Server
 from .state import State
 from .system import in_control
 
-#: How long the daemon may take to restart the replica after a comparison has stopped it.
+#: How long the daemon may take to restart the replica after a data comparison has stopped it.
 _RESTART_SECONDS = 60
 
 
@@ -23,7 +23,7 @@ class Control(ExitStack):
     def __init__(self, config: Config, member: Server) -> None:
         super().__init__()
         self._config, self._member = config, member
-        self._is_attended = threading.Event()
+        self._exits_on_disconnect = threading.Event()
 
     def take(self) -> State:
         """Takes control once the daemon has finished its step, and returns the state."""
@@ -47,17 +47,17 @@ class Control(ExitStack):
             self.close()
             time.sleep(0.5)
 
-    def end_with_operator(self) -> None:
+    def exit_on_disconnect(self) -> None:
         """Exits when the standard input ends: an interrupted cutover must not happen hours later."""
 
         def watch() -> None:
             os.read(sys.stdin.fileno(), 1)
-            if self._is_attended.is_set():
+            if self._exits_on_disconnect.is_set():
                 os._exit(1)
 
-        self._is_attended.set()
+        self._exits_on_disconnect.set()
         threading.Thread(target=watch, daemon=True).start()
 
-    def go_on_alone(self) -> None:
+    def ignore_disconnect(self) -> None:
         """From now on, the command finishes whether or not its operator is connected."""
-        self._is_attended.clear()
+        self._exits_on_disconnect.clear()

@@ -51,7 +51,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
     except ReplicationError as exc:
         message = f"{str(exc).removesuffix('.')}.\nThere was no cutover, and the source was not changed."
         raise ReplicationError(message) from exc
-    control.go_on_alone()
+    control.ignore_disconnect()
     state.set(phase="cutover", fence=fence, hosts=config.source.hosts)
     say("Making the source read-only")
     began = time.monotonic()

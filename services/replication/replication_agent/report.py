@@ -11,13 +11,15 @@ from .config import Config
 
 #: A smaller lag is never a problem.
 TOLERATED_LAG_SECONDS = 30
-#: A larger one is, unless it has fallen within this time.
+#: A larger lag is a problem unless it has fallen within this time.
 _TREND_SECONDS = 15
 
 
 @dataclass(frozen=True, kw_only=True)
 class Report:
-    """state: `idle` on all members but one; there `checking`, `refused`, `copying`, `following`, `lagging`,
+    """An agent's current state.
+
+    state: `idle` on all members but one; there `checking`, `refused`, `copying`, `following`, `lagging`,
     `error`, `waiting` (for a cutover at the source) or `detached`.
     """
 
@@ -54,7 +56,7 @@ class LagTrend:
 
 
 def publish(config: Config, report: Report) -> None:
-    """A full disk must not stop the replication; the report then goes stale, which is reported too."""
+    """Writes the report and the metrics. A full disk only makes them stale, which `status` reports."""
     is_failing = report.state in ("refused", "error")
     metrics = [] if report.state == "idle" else [f"galera_swarm_replication_failed {int(is_failing)}"]
     metrics += [] if report.lag is None else [f"galera_swarm_replication_lag_seconds {report.lag}"]
