@@ -54,11 +54,11 @@ def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPla
     public, private = _closed_addresses(plan, facts)
     trusted = sorted(set(plan.trusted_subnets))
     if private and not existing and not any(ip_address(private) in ip_network(subnet) for subnet in trusted):
-        said = (
+        message = (
             f"{facts.hostname}: its private address {private} is in none of host.trustedSubnets"
             f" ({', '.join(trusted)}), so its neighbours would be shut out; add its network"
         )
-        raise pulumi.RunError(said)
+        raise pulumi.RunError(message)
     values = {
         "state": STATE_DIR,
         "closes": "yes" if plan.enabled else "no",

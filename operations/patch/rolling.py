@@ -100,12 +100,12 @@ class Patching:
             if len(set(map(derives_other_keys, updates.docker))) > 1
         ]
         if changes and self.encrypted and len(self.servers) > 1:
-            said = (
+            message = (
                 f"Docker would go on {', '.join(changes)}, and these releases cannot share an encrypted"
                 " network. Nothing was installed; hold Docker's packages back, or upgrade all servers"
                 " together (docs/how-to/upgrade-docker.md)"
             )
-            raise OperationError(said)
+            raise OperationError(message)
 
     def _refuse_downtime(self, names: Iterable[str]) -> None:
         lost = [f"{' and '.join(self.fragile[name])} without {name}" for name in names if self.fragile[name]]

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
 # OS updates for `galera-swarm patch`. Neither family removes a package.
 
-# apt-get succeeds with stale lists when a mirror is unreachable, unless it is told otherwise.
+# apt-get succeeds with stale lists when a mirror is unreachable, unless Error-Mode is set.
 refresh_lists() {
   if [ "$(os_family)" = debian ]; then apt_patiently update -o APT::Update::Error-Mode=any; else dnf_patiently makecache --refresh; fi ||
     fail_with_log "cannot update the package lists; check the server's DNS and its package sources"

@@ -127,8 +127,6 @@ class Members:
             self.start(n)
             self.synced(n, size=count)
 
-    born = bootstrap  # The former name.
-
     def restart_on_failure(self, *numbers: int) -> None:
         """From now on, restarts a member whose server exits, as the swarm does.
 

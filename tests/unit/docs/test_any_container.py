@@ -50,11 +50,11 @@ def test_it_is_pinned_and_answers_on_its_port(deployed: list[FakeEngine]) -> Non
 
 
 def test_it_is_waited_for_until_it_runs(deployed: list[FakeEngine]) -> None:
-    proof = deployed[0][RUNNING, "hello-running"]
-    assert proof.plain["service"] == "hello"
-    assert len(proof.plain["managers"]) == 3
-    assert proof.plain["triggers"][-1] == 1, "more replicas are waited for, too"
-    assert deployed[0][SERVICE, "hello"].urn in deployed[0].before(proof)
+    check = deployed[0][RUNNING, "hello-running"]
+    assert check.plain["service"] == "hello"
+    assert len(check.plain["managers"]) == 3
+    assert check.plain["triggers"][-1] == 1, "more replicas are waited for, too"
+    assert deployed[0][SERVICE, "hello"].urn in deployed[0].before(check)
 
 
 def test_the_secret_is_one(deployed: list[FakeEngine]) -> None:

@@ -58,10 +58,10 @@ def prose(markdown: str) -> str:
     return re.sub(r"(?ms)^```.*?^```|`[^`\n]+`|\]\([^)]*\)", " ", markdown)
 
 
-def dialect_in(text: str) -> dict[str, str]:
+def dialect_in(text: str, words: dict[str, str] = DIALECT) -> dict[str, str]:
     return {
         found[0]: instead
-        for word, instead in DIALECT.items()
+        for word, instead in words.items()
         if (found := re.search(rf"\b(?:{word})(?![\w-])", text, re.IGNORECASE))
     }
 

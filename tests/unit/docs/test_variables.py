@@ -18,5 +18,5 @@ def sources() -> Iterator[Path]:
 
 def test_every_variable_has_its_line() -> None:
     read = {name for file in sources() for name in re.findall(r'"(GALERA_SWARM_[A-Z_]+)"', file.read_text())}
-    told = re.findall(r"^\| `(GALERA_SWARM_[A-Z_]+)` \|", PAGE, re.MULTILINE)
-    assert sorted(told) == sorted(read - SET_ONLY)
+    documented = re.findall(r"^\| `(GALERA_SWARM_[A-Z_]+)` \|", PAGE, re.MULTILINE)
+    assert sorted(documented) == sorted(read - SET_ONLY)

@@ -1,0 +1,90 @@
+"""The source and the tests use the manual's terms, except in names that are stored or released."""
+
+import re
+
+import pytest
+
+from galera_swarm.carried import own_files
+from tests.unit.docs.test_docs import ROOT
+from tests.unit.docs.test_manual import DIALECT, dialect_in, prose
+
+#: `authority` is part of configuration keys, outputs and commands, so the code uses it too.
+WORDS = {word: instead for word, instead in DIALECT.items() if "authorit" not in word}
+PYTHON_WORDS = WORDS | {r"said|told": "message, output, reported", r"onlooker": "callback"}
+
+#: Names that may appear anywhere. They are in Pulumi's state, volumes, backups, users' programs, or in the
+#: records of test runs.
+NAMES = re.compile(
+    r"""ClusterBirth\w* | BirthOffer | birth_(offer|provider) | EtcdDoor | ANEW | \b(born|proof|told)=
+    | (["']|\\n)(birth|born|proof)(["']|\\+t) | [/-](birth|born|proof)\b | \b(birth|proof)/ | proof\ +of\b
+    | birth\.(sh|draft) | lb-door | test_birth\.py | backup_proof | e2e\.doors""",
+    re.VERBOSE,
+)
+
+#: Further stored or released names, by the start of the paths that define or use them.
+NAMES_IN = {
+    "components/galera/": r"\b(waves|proofs|unless_born)\b",
+    "components/preflight/facts.py": r"\btold\b",
+    "components/security_group.py": r"\bdoors\(",
+    "components/stack.py": r"[Oo]nlooker",
+    "components/swarm_service.py": r"\b[Pp]roof\b",
+    "operations/deploy/lineage.py": r"\bborn\b",
+    "operations/state_copy/": r"\.born\b",
+    "providers/galera/": r"\bborn\b",
+    "providers/patience.py": r"\btold\b",
+    "providers/pki/expired.py": r"\bdoors\b",
+    "providers/ssh/login.py": r"\btold\b",
+    "providers/swarm/": r"\bProof\b|[. ]doors\b",
+    "sandbox/cli/faults.py": r"\bmend\b",
+    "services/backup/backup_agent/notebook.py": r"\n(born|proof)  ",
+    "settings/model/load_balancer.py": r"\bDoor\b",
+    "settings/release_series.py": r"\b(mended|hole)\b",
+    "settings/running.py": r"def told",
+    "settings/parse.py": r"running\.told",
+    "status/upkeep.py": r"running\.told",
+    "tests/e2e/galera_service/test_init_scripts.py": "it said nothing",
+    "tests/e2e/services/test_aerospike.py": '"told "',
+    "tests/faults/storm/supervised.py": "vote born",
+    "tests/unit/components/test_former_names.py": r'[Oo]nlooker|"told"',
+    "tests/unit/components/test_stack_order.py": r"\bwaves\b",
+    "tests/unit/operations/test_galera_overrides.py": r"read_operator_word|\$told",
+    "tests/unit/providers/swarm/test_running_service.py": r"\bProof\b|as_proof",
+    "tests/unit/services/galera/": r"[$_]told|_etcd_door|claim_birth|joining_anew|it said nothing",
+}
+
+#: Files whose text is an input of a resource or an image. Rewording restarts or rebuilds what they run in.
+DEPLOYED = re.compile(r"services/(?!.*\.py$)|sandbox/images/(node|registry)")
+FILES = [
+    path
+    for path in own_files(ROOT)
+    if not (DEPLOYED.match(path) or path.endswith((".md", ".png", ".svg", ".sum")))
+    and not path.endswith(("docs/test_manual.py", "docs/test_source_words.py"))
+]
+
+
+def dialect_of(text: str, allowed: str = "", words: dict[str, str] = PYTHON_WORDS) -> dict[str, str]:
+    """The dialect in a file's text, including in the parts of snake_case and CamelCase names."""
+    text = NAMES.sub(" ", prose(text))
+    text = re.sub(allowed, " ", text) if allowed else text
+    return dialect_in(re.sub(r"\\[nt]|_|(?<=[a-z])(?=[A-Z])", " ", text), words)
+
+
+def test_dialect_is_found_in_names_and_comments_but_not_in_stored_names() -> None:
+    text = 'class FrontDoor(ClusterBirth):\n    made_anew = "born"  # for good, like `waves`'
+    assert sorted(dialect_of(text)) == ["Door", "anew", "for good"]
+
+
+def test_source_and_tests_use_the_fields_terms() -> None:
+    found = {}
+    for path in FILES:
+        allowed = "|".join(names for start, names in NAMES_IN.items() if path.startswith(start))
+        words = PYTHON_WORDS if path.endswith(".py") else WORDS
+        if dialect := dialect_of((ROOT / path).read_text(errors="replace"), allowed, words):
+            found[path] = dialect
+    assert found == {}
+
+
+@pytest.mark.parametrize("start", NAMES_IN)
+def test_every_exception_is_still_needed(start: str) -> None:
+    texts = (prose((ROOT / path).read_text()) for path in FILES if path.startswith(start))
+    assert any(re.search(NAMES_IN[start], NAMES.sub(" ", text)) for text in texts)
