@@ -38,7 +38,7 @@ CLI = $(PYTHON) $(HERE)tools/cli $@ --stack $(STACK)
 given = $(foreach name,$(1),$(name)="$$$(name)")
 typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call given,$(name))))
 .PHONY: recover-state test-alert top-queries report
-.PHONY: check doctor patch refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
+.PHONY: check doctor patch drill refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
 
 up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
 	@$(CLI) $(call typed,YES VERBOSE)
@@ -72,6 +72,9 @@ report: python ## write an archive for a bug report, without secrets (FILE=repor
 
 patch: python ## install OS updates on one server at a time, and reboot where needed (REBOOT=1, DRY_RUN=1, SERVER=name, ALLOW_DOWNTIME=1)
 	@$(CLI) $(call given,DRY_RUN) $(call typed,REBOOT SERVER ALLOW_DOWNTIME)
+
+drill: python ## kill members, reboot a server and restore a table, and measure write pauses and lost rows (SAFE=1, JSON=1, YES=1)
+	@$(CLI) $(call given,SAFE) $(call typed,JSON YES)
 
 watch: python ## refresh the status until Ctrl-C
 	@$(CLI)

@@ -47,6 +47,7 @@ nav:
       - how-to/servers.md
       - how-to/datacenters.md
       - how-to/patch.md
+      - how-to/drill.md
       - how-to/upgrade-docker.md
       - how-to/softlayer.md
       - how-to/project.md

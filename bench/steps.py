@@ -74,11 +74,7 @@ def kill_one(stage: Stage) -> None:
     """kill -9 of the member that the client writes to."""
     cluster = stage.cluster
     with witnessed(cluster) as witness:
-        begun = time.monotonic()
-        cluster.kill(cluster.members[0])
-        cluster.await_fallen()
-        cluster.await_synced()
-        took = time.monotonic() - begun
+        took = cluster.crash(cluster.members[0])
     stage.note("kill-one", "no write acknowledged", witness.longest_pause_seconds, target=3.0)
     stage.note("kill-one", "all Synced", took, target=8.0, note=f"{witness.rows} rows, none lost")
 
@@ -86,11 +82,7 @@ def kill_one(stage: Stage) -> None:
 def kill_all(stage: Stage) -> None:
     cluster = stage.cluster
     with witnessed(cluster) as witness:
-        begun = time.monotonic()
-        cluster.kill(*cluster.members)
-        cluster.await_fallen()
-        cluster.await_synced()
-        took = time.monotonic() - begun
+        took = cluster.crash(*cluster.members)
     stage.note("kill-all", "no write acknowledged", witness.longest_pause_seconds, target=45.0)
     stage.note("kill-all", "all Synced", took, target=45.0, note=f"{witness.rows} rows, none lost")
 
@@ -142,9 +134,7 @@ def load_balancer(stage: Stage) -> None:
     entrances = balancer_ports(outputs, "writer")
     with witnessed(cluster, entrances) as witness:
         (writer,) = writers(outputs)
-        cluster.kill(next(member for member in cluster.members if member.name == writer))
-        cluster.await_fallen()
-        cluster.await_synced()
+        cluster.crash(next(member for member in cluster.members if member.name == writer))
     paused = f"{witness.rows} rows, none lost"
     stage.note(
         "balancer",

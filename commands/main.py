@@ -18,7 +18,7 @@ _ENTERED = "--in-project"
 #: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
 LOCKING = frozenset(
     {"restore", "cutover", "recopy", "rotate-key", "rotate-authority", "etcd-restore", "etcd-defrag"}
-    | {"promote", "discard", "force-bootstrap", "resync", "acknowledge"}
+    | {"promote", "discard", "force-bootstrap", "resync", "acknowledge", "drill"}
 )
 
 

@@ -19,7 +19,7 @@ _HEAD = """\
 | --- | --- |
 | 0 | Success. For `status`: the stack is healthy. |
 | 1 | The command failed, was refused, or has a bad option. `status`: no answer, or nothing is deployed. |
-| 2 | `status`: the stack is unhealthy. `check-consistency`: the members differ. |
+| 2 | `status`: the stack is unhealthy. `check-consistency`: the members differ. `drill`: a step failed. |
 | 130 | Interrupted. Run the command again to continue. |
 
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every

@@ -1,15 +1,19 @@
 """Judges from the live status whether every quorum is complete."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from client.outputs import Outputs
 from client.readiness import Readiness
-from status import aerospike, balancers, consul, etcd_members
+from providers.replication import holders_report
+from status import aerospike, balancers, consul, etcd_members, replication
 from status.cluster import faults
 from status.live import StackNow, ask_stack
+from status.report import Report
 from status.services import VIEWS
 from status.view import View
+from tools.errors import ToolError
 
 
 class Watch:
@@ -22,6 +26,18 @@ class Watch:
     def readiness(self, out: str | None) -> Readiness:
         """out: a server that is drained already, and so is not expected to serve."""
         return self.judge(ask_stack(self._outputs), out)
+
+    def fitness(self, stack: str) -> Readiness:
+        """For a drill: whatever fails `status` is an obstacle too. Raises ToolError for a standby."""
+        now = ask_stack(self._outputs)
+        agents = dict(zip(VIEWS, now.shown, strict=False)).get(replication.VIEW)
+        if now.is_read_only or (agents and holders_report(agents).state != "detached"):
+            message = f"stack {stack} is read-only or follows another database, so a drill cannot write to it"
+            raise ToolError(message, "run the drill on the primary, or after `galera-swarm cutover`")
+        ready, problems = self.judge(now, None), Report(stack=stack, outputs=self._outputs, now=now).problems
+        failing = [f"status reports a problem with {name}" for name in problems]
+        # A transfer would be waited for without a limit.
+        return replace(ready, obstacles=ready.obstacles or failing, is_transferring=False)
 
     def judge(self, now: StackNow, out: str | None) -> Readiness:
         """Judge a status that was already collected."""

@@ -56,6 +56,11 @@ def _name(option: str, text: str) -> str:
     return name
 
 
+def job_name(request: Request) -> str:
+    """Of the agent's job, by which a later command finds it."""
+    return f"extract-{hashlib.sha256(request.into.encode()).hexdigest()[:12]}"
+
+
 def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> None:
     """to, backup: as for a whole restore. Raises OperationError."""
     wanted = target(to, backup)
@@ -64,6 +69,6 @@ def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> N
     for one in agents:
         with suppress(OperationError, SshError):  # a member that is down receives no copy
             one.ask("space")
-    job = f"extract-{hashlib.sha256(request.into.encode()).hexdigest()[:12]}"
+    job = job_name(request)
     agent = next((one for one in agents if one.is_running(job)), None) or whose_turn(agents)
     agent.run(job, backup or "-", wanted, json.dumps(asdict(request)))

@@ -140,19 +140,24 @@ class Patching:
         return bool(reason)
 
     def _await_ready(self, out: str | None, seconds: float) -> Readiness:
-        patience = Patience(seconds)
+        return await_ready(lambda: self.readiness(out), seconds)
 
-        def poll() -> Readiness | NotYet:
-            found = self.readiness(out)
-            if found.is_transferring:
-                patience.saw("transfer", patience.elapsed)
-            return NotYet("; ".join(found.obstacles)) if found.obstacles else found
 
-        def give_up(reason: str) -> Readiness:
-            message = f"stopped, because the stack is not healthy: {reason}; see `galera-swarm status`"
-            raise OperationError(message)
+def await_ready(readiness: Callable[[], Readiness], seconds: float) -> Readiness:
+    """Wait until there is no obstacle; a running SST never times out. Raises OperationError."""
+    patience = Patience(seconds)
 
-        return patience.until(poll, who="waiting", gives_up=give_up)
+    def poll() -> Readiness | NotYet:
+        found = readiness()
+        if found.is_transferring:
+            patience.saw("transfer", patience.elapsed)
+        return NotYet("; ".join(found.obstacles)) if found.obstacles else found
+
+    def give_up(reason: str) -> Readiness:
+        message = f"stopped, because the stack is not healthy: {reason}; see `galera-swarm status`"
+        raise OperationError(message)
+
+    return patience.until(poll, who="waiting", gives_up=give_up)
 
 
 def _described(updates: Updates) -> str:

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     import socket
     import ssl
 
+    import paramiko
     import pymysql
     from pymysql.connections import Connection
 
@@ -62,27 +63,35 @@ def sql(
     user: str = "root",
     authority: str = "",
     for_scripts: bool = False,
+    host: str = "127.0.0.1",
+    seconds: float | None = None,
 ) -> Iterator["SqlConnection"]:
     """A connection to the member on this server, closed at the end of the block.
 
     authority: the CA certificate that verifies the member before it receives a password; by default the one
     stored on its server.
     for_scripts: allow several statements in a request, and responses that take hours.
+    host: another address, as the server sees it. seconds: for connecting and for each response.
     MariaDB's errors, including those inside the block, become NoSqlError (no answer), SqlDeniedError (wrong
     password), SqlBusyError (lock conflict) or GaleraError. Raises SshError if the SSH session is lost.
     """
     import pymysql
 
+    def channel() -> "paramiko.Channel":
+        return server.open_channel(host, port, seconds) if seconds else server.open_channel(host, port)
+
     authority = authority or verified_by(server)
-    connection = _client(user, password, _tls_over_channel(authority) if authority else None, for_scripts)
+    connection = _client(
+        user, password, _tls_over_channel(authority) if authority else None, for_scripts, seconds
+    )
     try:
         try:
-            _connect(connection, server, port)
+            _connect(connection, channel())
         except pymysql.err.OperationalError as exc:
             if authority or exc.args[0] not in _WITHOUT_TLS:
                 raise
-            connection = _client(user, password, _tls_over_channel(), for_scripts)
-            _connect_by_tls(connection, server, port, exc)
+            connection = _client(user, password, _tls_over_channel(), for_scripts, seconds)
+            _connect_by_tls(connection, channel(), exc)
         with suppress(pymysql.err.MySQLError):  # only on a read-only cluster is there such a role
             connection.query(f"SET ROLE {WRITER_ROLE}")
         yield connection
@@ -96,7 +105,9 @@ def sql(
             connection._force_close()  # type: ignore[attr-defined]
 
 
-def _client(user: str, password: str, tls: "ssl.SSLContext | None", for_scripts: bool) -> "SqlConnection":
+def _client(
+    user: str, password: str, tls: "ssl.SSLContext | None", for_scripts: bool, seconds: float | None
+) -> "SqlConnection":
     import pymysql
     from pymysql.constants import CLIENT
 
@@ -109,8 +120,8 @@ def _client(user: str, password: str, tls: "ssl.SSLContext | None", for_scripts:
         defer_connect=True,
         connect_timeout=10,
         client_flag=CLIENT.MULTI_STATEMENTS if for_scripts else 0,
-        read_timeout=_SCRIPT_SECONDS if for_scripts else SQL_SECONDS,
-        write_timeout=SQL_SECONDS,
+        read_timeout=seconds or (_SCRIPT_SECONDS if for_scripts else SQL_SECONDS),
+        write_timeout=seconds or SQL_SECONDS,
         ssl=tls,
         ssl_disabled=tls is None,
     )
@@ -123,14 +134,13 @@ def _tls_over_channel(authority: str = "") -> "ssl.SSLContext":
     return OverChannel(authority)
 
 
-def _connect(connection: "SqlConnection", server: Session, port: int) -> None:
-    channel = server.open_channel("127.0.0.1", port)
+def _connect(connection: "SqlConnection", channel: "paramiko.Channel") -> None:
     channel.settimeout(10.0)
     connection.connect(cast("socket.socket", channel))
 
 
 def _connect_by_tls(
-    connection: "SqlConnection", server: Session, port: int, refusal: "pymysql.err.OperationalError"
+    connection: "SqlConnection", channel: "paramiko.Channel", refusal: "pymysql.err.OperationalError"
 ) -> None:
     """Connect with TLS only because the server requires it: the SSH channel is already encrypted.
 
@@ -139,7 +149,7 @@ def _connect_by_tls(
     import pymysql
 
     try:
-        _connect(connection, server, port)
+        _connect(connection, channel)
     except pymysql.err.OperationalError as exc:
         raise (refusal if exc.args[0] == _NO_TLS else exc) from None
 

@@ -55,6 +55,11 @@ class Session:
         self._sudo = sudo
         self.name = name
 
+    @property
+    def is_open(self) -> bool:
+        """False once the connection is known to be closed or broken."""
+        return self._transport.is_active()
+
     def without_sudo(self) -> "Session":
         """The same connection, for commands of the user who logged in."""
         return Session(self._transport, self.name)
@@ -96,7 +101,7 @@ class Session:
             raise CommandFailedError(message)
         return done.stdout
 
-    def open_channel(self, host: str, port: int) -> "paramiko.Channel":
+    def open_channel(self, host: str, port: int, seconds: float | None = None) -> "paramiko.Channel":
         """A byte stream to an address as seen from the server, such as 127.0.0.1:3306.
 
         Raises UnreachableError if nothing listens there or the server's sshd forbids TCP forwarding, and
@@ -104,9 +109,10 @@ class Session:
         """
         from paramiko import ChannelException, SSHException
 
+        seconds = seconds or CHANNEL_TIMEOUT_SECONDS
         try:
             return self._transport.open_channel(
-                "direct-tcpip", (host, port), ("127.0.0.1", 0), timeout=CHANNEL_TIMEOUT_SECONDS
+                "direct-tcpip", (host, port), ("127.0.0.1", 0), timeout=seconds
             )
         except ChannelException as exc:
             message = f"no channel from {self.name} to {host}:{port}: {exc.text}"
@@ -114,7 +120,7 @@ class Session:
         except (SSHException, EOFError, OSError) as exc:
             message = f"the SSH session to {self.name} was interrupted before a channel to {host}:{port}"
             if self._transport.is_active():
-                message = f"{host}:{port} has not answered {self.name} within {CHANNEL_TIMEOUT_SECONDS:.0f} s"
+                message = f"{host}:{port} has not answered {self.name} within {seconds:.0f} s"
             raise ConnectionLostError(message) from exc
 
     @contextmanager

@@ -233,6 +233,7 @@ MODULES = (
     Module("address/connect", 2, 18, "operations/connect/", "address"),
     Module("address/patch", 5, 17, _PATCH, "address"),
     Module("address/virtual_ip", 4, 17, _VIRTUAL_IP, "address"),
+    Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
     Module(
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"

@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from operations.drill.crash import Victim, crash, kill
 from tests.e2e.cloud import docker, node_container
 from tests.e2e.ledger import Endpoint, ask, endpoints_of, synced, wsrep
 from tests.e2e.stack import await_condition
@@ -119,8 +120,14 @@ class Cluster:
 
     def kill(self, *members: Member) -> None:
         """kill -9 of the database process of each, as near together as the machine allows."""
-        for member in members:
-            self.on(member, "kill -9 $(pidof mariadbd)")
+        kill(self._victims(members))
+
+    def crash(self, *members: Member, timeout: float = PATIENCE_SECONDS) -> float:
+        """Kill them and wait until all members are Synced again; the seconds it took."""
+        return crash(self._victims(members), lambda: self.await_synced(timeout))
+
+    def _victims(self, members: Sequence[Member]) -> list[Victim]:
+        return [Victim(one.name, one.service, functools.partial(self.on, one)) for one in members]
 
     def start(self, *members: Member) -> None:
         """Ask the swarm for a task of each member, without waiting for it."""

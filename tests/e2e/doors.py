@@ -4,7 +4,6 @@ from typing import Any
 
 from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Endpoint, Ledger, ask
-from tests.e2e.stack import await_condition
 
 REFUSED_LIMIT_SECONDS = 20.0
 """Longest time without an acknowledged write on a busy machine; 3 s are for a quiet one (`make bench`)."""
@@ -32,12 +31,9 @@ def lose_the_writer(outputs: dict[str, Any]) -> None:
     cluster, password = Cluster.of(outputs), outputs["databaseRootPassword"]
     (old,) = writers(outputs)
     with Ledger(balancer_ports(outputs, "writer"), password, name="killed") as ledger:
-        await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
-        cluster.kill(next(member for member in cluster.members if member.name == old))
-        cluster.await_fallen()
-        cluster.await_synced()
-        enough = len(ledger.acknowledged) + 100
-        await_condition("a hundred more", lambda: len(ledger.acknowledged) >= enough, timeout=60)
+        ledger.await_writes(100)
+        cluster.crash(next(member for member in cluster.members if member.name == old))
+        ledger.await_writes(100)
     print(f"writer killed: {ledger.longest_pause_seconds:.1f} s without a write")
     (new,) = writers(outputs)
     assert new != old, "the writes went back to the member that returned"

@@ -26,7 +26,6 @@ def all_ended(stack: Stack, cluster: Cluster, place: Path, *names: str) -> None:
     spared = () if "members" in names else ("galera-members",)
     stack.edit_state(functools.partial(_ended, spared=spared))
     cluster.kill(*cluster.members)
-    cluster.await_fallen()
 
 
 def _ended(resource: dict[str, Any], spared: tuple[str, ...]) -> None:

@@ -25,10 +25,7 @@ class Witness:
 
     def await_writes(self, timeout: float = 60.0) -> float:
         """Wait for ten acknowledged rows from now on; the seconds it took."""
-        before = len(self.ledger.acknowledged)
-        return await_condition(
-            "ten acknowledged rows", lambda: len(self.ledger.acknowledged) >= before + 10, timeout, every=0.02
-        )
+        return self.ledger.await_writes(10, timeout)
 
 
 @contextmanager
@@ -39,9 +36,7 @@ def witnessed(cluster: Cluster, endpoints: list[Endpoint] | None = None) -> Iter
     """
     with Ledger(endpoints or cluster.endpoints, cluster.password) as ledger:
         witness = Witness(ledger)
-        await_condition(
-            "the first rows", lambda: len(ledger.acknowledged) >= ROWS_BEFORE, timeout=60, every=0.02
-        )
+        ledger.await_writes(ROWS_BEFORE)
         ledger.longest_pause_seconds = 0.0
         yield witness
         witness.await_writes()

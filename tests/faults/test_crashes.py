@@ -20,11 +20,7 @@ pytestmark = [pytest.mark.faults, pytest.mark.timeout(2700)]
 
 def test_one_member_killed(cluster: Cluster, measured: list[Figure]) -> None:
     with witnessed(cluster) as witness:
-        begun = time.monotonic()
-        cluster.kill(cluster.members[0])
-        cluster.await_fallen()
-        cluster.await_synced()
-        took = time.monotonic() - begun
+        took = cluster.crash(cluster.members[0])
     step = "one member kill -9"
     measured += [
         Figure(step=step, what="no write acknowledged", value=witness.longest_pause_seconds, target=3.0),
@@ -34,11 +30,7 @@ def test_one_member_killed(cluster: Cluster, measured: list[Figure]) -> None:
 
 def test_all_members_killed(cluster: Cluster, measured: list[Figure]) -> None:
     with witnessed(cluster) as witness:
-        begun = time.monotonic()
-        cluster.kill(*cluster.members)
-        cluster.await_fallen()
-        cluster.await_synced()
-        took = time.monotonic() - begun
+        took = cluster.crash(*cluster.members)
     _same_history(cluster)
     step = "all members kill -9"
     measured += [

@@ -59,9 +59,9 @@ class Site:
     def writing(self, name: str) -> Iterator[Ledger]:
         """A client writes to the virtual IP before, during and after the block, and loses no row."""
         with Ledger([WRITER], self.cluster.password, name=name) as ledger:
-            await_writes(ledger)
+            ledger.await_writes(seconds=120)
             yield ledger
-            await_writes(ledger)
+            ledger.await_writes(seconds=120)
         print(f"{name}: {len(ledger.refusals)} refusals, longest pause {ledger.longest_pause_seconds:.1f} s")
         for endpoint in self.cluster.endpoints:
             assert ledger.lost_on(endpoint) == set()
@@ -73,21 +73,15 @@ class Site:
         with self.writing("power") as ledger:
             try:
                 assert sandbox("fault", "node", lost.hostname, "crash").returncode == 0
-                await_writes(ledger)
+                ledger.await_writes(seconds=120)
             finally:
                 assert sandbox("fault", "node", lost.hostname, "boot").returncode == 0
             self.cluster.await_recovered(timeout=400)
         return ledger
 
 
-def await_writes(ledger: Ledger) -> None:
-    """Wait for twenty more acknowledged rows."""
-    enough = len(ledger.acknowledged) + 20
-    await_condition("writes at the virtual IP", lambda: len(ledger.acknowledged) >= enough, timeout=120)
-
-
 @contextmanager
-def deployed(name: str, keys: Path) -> Iterator[Site]:
+def deployed(name: str, keys: Path, **more: Any) -> Iterator[Site]:
     """Three servers that trust only their own network. `doctor` needs the config in the checkout."""
     bring_images(LoadBalancer().image)
     changes = {
@@ -97,7 +91,7 @@ def deployed(name: str, keys: Path) -> Iterator[Site]:
         "loadBalancer": {"enabled": True, "virtualIp": ADDRESS, "readerBalance": "source"},
     }
     try:
-        with temporary_stack(name, ROOT, **changes) as stack:
+        with temporary_stack(name, ROOT, **changes | more) as stack:
             stack.up(timeout=1500)
             outputs = stack.outputs()
             yield Site(stack, outputs, Cluster.of(outputs))

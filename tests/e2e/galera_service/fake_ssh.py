@@ -28,7 +28,7 @@ class FakeServer(Session):
         )
         return Completed(exit_status=done.returncode, stdout=done.stdout, stderr=done.stderr)
 
-    def open_channel(self, host: str, port: int) -> Any:
+    def open_channel(self, host: str, port: int, seconds: float | None = None) -> Any:
         return socket.create_connection((self._members.address(self._n), port))
 
 

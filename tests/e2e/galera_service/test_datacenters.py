@@ -8,13 +8,14 @@ from dataclasses import dataclass, field, replace
 import pymysql
 import pytest
 
+from operations.drill.ledger import is_alive
 from status.balancers import read_statistics
 from tests.e2e.cloud import build_image
 from tests.e2e.doors import behind
 from tests.e2e.galera_service.balancers import IMAGE, Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
-from tests.e2e.ledger import Endpoint, Ledger, connect, is_alive
+from tests.e2e.ledger import Endpoint, Ledger, connect
 from tests.e2e.wan import DELAY_MS, JITTER_MS, Host, Wan
 from tests.unit.settings.config import WAN_ENVIRONMENT
 

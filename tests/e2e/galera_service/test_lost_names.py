@@ -5,11 +5,12 @@ from contextlib import closing
 
 import pytest
 
+from operations.drill.ledger import is_alive
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE, Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
-from tests.e2e.ledger import connect, is_alive
+from tests.e2e.ledger import connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

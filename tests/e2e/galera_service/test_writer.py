@@ -8,11 +8,12 @@ import pymysql
 import pytest
 from pymysql.converters import escape_string
 
+from operations.drill.ledger import is_alive
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.balancers import IMAGE, Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
-from tests.e2e.ledger import Endpoint, Ledger, ask, connect, is_alive
+from tests.e2e.ledger import Endpoint, Ledger, ask, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 

@@ -28,7 +28,5 @@ def test_one_member_alone_needs_no_etcd(running_sandbox: None, tmp_path: Path) -
         alone = Cluster.of(made.outputs())
         assert alone.synced()
         with witnessed(alone):
-            alone.kill(*alone.members)
-            alone.await_fallen()
-            alone.await_synced(timeout=300)
+            alone.crash(*alone.members, timeout=300)
         assert alone.status(alone.members[0])["wsrep_cluster_state_uuid"] == alone.uuid

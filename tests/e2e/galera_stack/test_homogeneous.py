@@ -144,10 +144,8 @@ def test_certificates_of_equal_members_have_expired(
 def test_one_member_killed_then_all(cluster: Cluster) -> None:
     with witnessed(cluster) as witness:
         cluster.kill(cluster.members[1])
-        cluster.await_fallen()
         one = cluster.await_synced(PATIENCE)
         cluster.kill(*cluster.members)
-        cluster.await_fallen()
         whole = cluster.await_synced(PATIENCE)
     assert histories(cluster) == {cluster.uuid}
     pause = witness.longest_pause_seconds
@@ -190,10 +188,8 @@ def test_without_etcd_members_join_and_none_bootstraps(cluster: Cluster) -> None
         on_manager(cluster, f"docker service scale --detach {stores.format(0)}")
         try:
             cluster.kill(cluster.members[2])
-            cluster.await_fallen()
             cluster.await_synced(PATIENCE)  # a Primary is joined all the same
             cluster.kill(*cluster.members)
-            cluster.await_fallen()
             for member in cluster.members:
                 refusal = functools.partial(says, cluster, member, "etcd does not answer")
                 await_condition(f"the refusal of {member.name}", refusal, timeout=120)
@@ -317,7 +313,6 @@ def test_members_without_volumes(stack: Stack, cluster: Cluster) -> None:
         stack.up(timeout=1200)
         cluster.await_synced(PATIENCE)
         cluster.kill(cluster.members[-1])
-        cluster.await_fallen()
         cluster.await_synced(PATIENCE)
     mounts = "docker service inspect galera -f '{{.Spec.TaskTemplate.ContainerSpec.Mounts}}'"
     assert "volume" not in on_manager(cluster, mounts)

@@ -135,7 +135,6 @@ def test_the_rows_of_7c108cc_stay_and_no_server_is_touched(tmp_path: Path) -> No
         # The rest of the main path, for the older generation of servers and members.
         with witnessed(cluster):
             cluster.kill(*cluster.members)
-            cluster.await_fallen()
             cluster.await_recovered()
 
 

@@ -24,7 +24,7 @@ def test_a_line_agrees_with_its_module(module: Module) -> None:
     assert module.stack in {None, *STACK_MINUTES}
     text = (ROOT / module.path).read_text()
     takes_one = "stack: Stack" in text or "tests.e2e.address.site" in text
-    uses_shared_stack = takes_one and not re.search(r"(temporary|full)_stack\(", text)
+    uses_shared_stack = takes_one and not re.search(r"(temporary_stack|full_stack|deployed)\(", text)
     assert (module.stack is not None) == uses_shared_stack
     assert module.browser == ("tests.e2e.browser" in text)
     assert module.alone or "if answers():" not in text, "it skips its tests while a sandbox is up"

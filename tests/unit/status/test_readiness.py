@@ -6,10 +6,12 @@ from typing import Any, cast
 import pytest
 
 from client.outputs import Outputs
-from status import aerospike, balancers, consul, etcd_members
+from providers.replication import AgentReport
+from status import aerospike, balancers, checks, consul, etcd_members, readiness, replication
 from status.live import MemberNow, StackNow
 from status.readiness import Watch
 from status.services import VIEWS
+from tools.errors import ToolError
 
 NAMES = ("db-1", "db-2", "db-3")
 OUTPUTS = cast(
@@ -79,3 +81,28 @@ def test_every_quorum_counts_unless_its_server_is_the_drained_one(
 
 def test_a_service_that_never_ran_is_no_obstacle() -> None:
     assert Watch(OUTPUTS).judge(stack(service={"Replicas": "0/2"}), None).obstacles == []
+
+
+@pytest.mark.parametrize(
+    ("third", "state"), [({"member": {"is_read_only": True}}, ""), ({}, "following"), ({}, "copying")]
+)
+def test_a_standby_is_unfit_for_a_drill(
+    monkeypatch: pytest.MonkeyPatch, third: dict[str, Any], state: str
+) -> None:
+    monkeypatch.setattr(readiness, "ask_stack", lambda _: replicating(stack(**third), state))
+    with pytest.raises(ToolError, match="read-only or follows"):
+        Watch(OUTPUTS).fitness("prod")
+
+
+def test_a_drill_needs_a_healthy_status_and_may_follow_a_cutover(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = replicating(stack(), "detached")
+    monkeypatch.setattr(readiness, "ask_stack", lambda _: now)
+    assert not Watch(OUTPUTS).fitness("prod").obstacles
+    now = replace(now, checked=checks.NOT_RUNNING)
+    assert Watch(OUTPUTS).fitness("prod").obstacles == ["status reports a problem with writes"]
+
+
+def replicating(now: StackNow, state: str) -> StackNow:
+    agents = (AgentReport(server="db-1", state=state),) * bool(state)
+    shown = zip(VIEWS, now.shown, strict=True)
+    return replace(now, shown=tuple(agents if view is replication.VIEW else rows for view, rows in shown))

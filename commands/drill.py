@@ -1,0 +1,54 @@
+"""The command that rehearses failures on a deployed stack."""
+
+import json
+import sys
+from argparse import Namespace
+from contextlib import redirect_stdout
+
+from commands.command import JSON, YES, Command, switch
+from commands.confirmation import agrees
+from tools.errors import ToolError
+
+
+def _drill(options: Namespace) -> int:
+    from client.stack import DeployedStack
+    from operations.drill import report
+    from operations.drill.access import Access
+    from operations.drill.plan import plan, warning
+    from operations.drill.run import drill
+    from operations.patch.rolling import SETTLE_SECONDS, await_ready
+    from settings.default_tls import member_environments
+    from status.readiness import Watch
+
+    stack = DeployedStack(options.stack)
+    outputs = stack.outputs(show_secrets=True)
+    steps = plan(outputs, member_environments(stack.resources()), safe=options.safe)
+    if all(one.skipped for one in steps):
+        message = "no step suits this stack: " + "; ".join(f"{one.name}: {one.skipped}" for one in steps)
+        raise ToolError(message)
+    watch = Watch(outputs)
+    await_ready(lambda: watch.fitness(stack.name), SETTLE_SECONDS)
+    print(warning(stack.name, steps), file=sys.stderr)
+    if not agrees(options, stack.name, "start the drill"):
+        message = "nothing was changed"
+        raise ToolError(message)
+    access = Access(outputs, outputs["databaseRootPassword"])
+    with redirect_stdout(sys.stderr):
+        result = drill(stack.name, access, steps, lambda: watch.readiness(None))
+    if options.json:
+        print(json.dumps(report.document(stack.name, result.outcomes), indent=2))
+    else:
+        print(f"\n{report.table(result.outcomes)}")
+    return report.exit_status(result.outcomes) or int(not result.is_clean)
+
+
+COMMANDS = (
+    Command(
+        name="drill",
+        summary="Kill members, reboot a server and restore a table, and measure write pauses and lost rows",
+        details="It causes an outage unless --safe is given, and writes only to a database of its own.\n"
+        "Exit code 0: no row was lost. 2: a row was lost, or a step did not recover. 1: it could not finish.",
+        options=(switch("--safe", "run only the steps that keep every quorum", "SAFE"), JSON, YES),
+        run=_drill,
+    ),
+)

@@ -1,0 +1,1 @@
+"""`drill`: failures on purpose, under a client that writes. Tests and benchmarks use its parts too."""

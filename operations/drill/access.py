@@ -1,0 +1,127 @@
+"""How the drill reaches the database: through SSH, since the workstation may have no route to it."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from typing import TYPE_CHECKING
+
+from client.hosts import targets
+from client.members import SSH_SECONDS, members_of
+from client.outputs import Outputs
+from operations.drill.crash import Victim
+from operations.drill.ledger import CLIENT_TIMEOUT_SECONDS
+from providers.galera.sql import rows, sql
+from providers.galera.tls_files import verified_by
+from providers.ssh import Session, Target, connect
+
+if TYPE_CHECKING:
+    from providers.galera.sql import SqlConnection
+
+
+class Link:
+    """An SSH session that is opened again after it has broken, as when its jump host reboots."""
+
+    def __init__(self, target: Target) -> None:
+        self._target, self._stack = target, ExitStack()
+        self._session: Session | None = None
+        self.logins = 0
+
+    def session(self) -> Session:
+        """Raises SshError."""
+        if not (self._session and self._session.is_open):
+            self.close()
+            self._session = self._stack.enter_context(connect(self._target, deadline_seconds=SSH_SECONDS))
+            self.logins += 1
+        return self._session
+
+    def shell(self, command: str) -> str:
+        """The output of a command that has to succeed."""
+        return self.session().must(command, doing="a step of the drill")
+
+    def close(self) -> None:
+        """End the session, if there is one."""
+        self._stack.close()
+
+
+class Access:
+    """The members of a stack, as root. All methods raise SshError or GaleraError."""
+
+    def __init__(self, outputs: Outputs, password: str) -> None:
+        self.outputs, self.password = outputs, password
+        self.members = {one.name: one for one in members_of(outputs)}
+        self._ports = {one["member"]: int(one["port"]) for one in outputs["database"]["endpoints"]}
+
+    @contextmanager
+    def sql_on(self, member: str) -> Iterator["SqlConnection"]:
+        """A connection with autocommit to that very member."""
+        with (
+            connect(self.members[member].target, deadline_seconds=SSH_SECONDS) as server,
+            sql(server, self._ports[member], self.password) as connection,
+        ):
+            connection.autocommit(True)
+            yield connection
+
+    @contextmanager
+    def victims(self, names: Sequence[str]) -> Iterator[list[Victim]]:
+        """Each has a session of its own, so that all can be killed at once."""
+        links = {name: Link(self.members[name].target) for name in names}
+        try:
+            yield [Victim(name, self.members[name].service, link.shell) for name, link in links.items()]
+        finally:
+            for link in links.values():
+                link.close()
+
+
+class Client:
+    """Connects from a server of the stack to the address that applications use.
+
+    holder: the server with the virtual IP, which the client stays away from. member: the last one it reached.
+    """
+
+    def __init__(self, access: Access, holder: str | None) -> None:
+        outputs, servers = access.outputs, {name: one.server for name, one in access.members.items()}
+        balancer = outputs.get("loadBalancer", {})
+        if address := balancer.get("virtualIp"):
+            server = min(servers.values(), key=lambda name: name == holder)
+            listed = [(server, address, balancer["writer"][0]["port"])]
+        elif balancer:
+            listed = [(one["server"], one["host"], one["port"]) for one in balancer["writer"]]
+        else:
+            listed = [
+                (servers[one["member"]], one["host"], one["port"]) for one in outputs["database"]["endpoints"]
+            ]
+        # Only the members' servers have the CA that verifies them. One more address is enough to fail over.
+        listed = [one for one in listed if one[0] in servers.values()][:2]
+        self._routes = [(Link(targets(outputs)[server]), host, int(port)) for server, host, port in listed]
+        self._password, self._authority = access.password, ""
+        self.address, self.member = "{1}:{2}".format(*self._routes[0]), ""
+
+    def __enter__(self) -> "Client":
+        """Logs in beforehand, so that no login counts as a pause."""
+        for link, _, _ in self._routes:
+            self._authority = verified_by(link.session())
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for link, _host, _port in self._routes:
+            link.close()
+
+    @property
+    def was_cut_off(self) -> bool:
+        """Whether SSH has broken, so that a pause says nothing about the cluster."""
+        return any(link.logins > 1 for link, _, _ in self._routes)
+
+    @contextmanager
+    def connect(self, refusals: int) -> Iterator["SqlConnection"]:
+        """For `Ledger.writing`."""
+        link, host, port = self._routes[refusals % len(self._routes)]
+        with sql(
+            link.session(),
+            port,
+            self._password,
+            authority=self._authority,
+            host=host,
+            seconds=CLIENT_TIMEOUT_SECONDS,
+        ) as connection:
+            connection.autocommit(True)
+            self.member = rows(connection, "SELECT @@wsrep_node_name")[0][0]
+            yield connection

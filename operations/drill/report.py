@@ -1,0 +1,70 @@
+"""The result of a drill: a table, JSON (docs/reference/json.md) and the exit status."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from client.consistency import printable
+
+PASSED, SLOW, SKIPPED, INCOMPLETE, FAILED = "passed", "slow", "skipped", "incomplete", "failed"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Outcome:
+    """One step. rows: the acknowledged ones that were looked for. lost: those that any member lacks.
+
+    A figure is None if it was not measured.
+    """
+
+    step: str
+    result: str
+    detail: str
+    pause: float | None = None
+    target: float | None = None
+    rows: int | None = None
+    lost: int | None = None
+
+
+def exit_status(outcomes: Sequence[Outcome]) -> int:
+    """2 if the stack has failed a step, 1 if a step proved nothing, otherwise 0."""
+    results = {one.result for one in outcomes}
+    return 2 if FAILED in results else int(INCOMPLETE in results)
+
+
+def document(stack: str, outcomes: Sequence[Outcome]) -> dict[str, Any]:
+    """For `--json`."""
+    steps = [
+        {
+            "name": one.step,
+            "result": one.result,
+            "pauseSeconds": one.pause,
+            "targetSeconds": one.target,
+            "rows": one.rows,
+            "lostRows": one.lost,
+            "detail": one.detail,
+        }
+        for one in outcomes
+    ]
+    return {"format": 1, "stack": stack, "passed": exit_status(outcomes) == 0, "steps": steps}
+
+
+def table(outcomes: Sequence[Outcome]) -> str:
+    """A line for each step, and the verdict."""
+    cells = [("STEP", "RESULT", "WRITE PAUSE", "TARGET", "ROWS LOST", "TARGET", "DETAIL")] + [
+        (
+            one.step,
+            one.result,
+            "-" if one.pause is None else f"{one.pause:.1f} s",
+            "-" if one.target is None else f"{one.target:.0f} s",
+            "-" if one.lost is None else f"{one.lost} of {one.rows}",
+            "-" if one.result == SKIPPED else "0",
+            printable(one.detail),
+        )
+        for one in outcomes
+    ]
+    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
+    lines = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in cells]
+    results = [one.result for one in outcomes]
+    counts = ", ".join(f"{results.count(result)} {result}" for result in dict.fromkeys(results))
+    verdict = ("No row was lost, and the stack recovered", "THE DRILL IS INCOMPLETE", "THE DRILL FAILED")
+    return "\n".join([*lines, "", f"{verdict[exit_status(outcomes)]}. Steps: {counts}."])

@@ -1,0 +1,143 @@
+"""A whole drill: its database, its silence, the steps in order, and the cleanup after any end."""
+
+import secrets
+import signal
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+
+from client.readiness import Readiness
+from operations.drill.access import Access
+from operations.drill.plan import Step
+from operations.drill.report import FAILED, INCOMPLETE, SKIPPED, Outcome, exit_status
+from operations.drill.steps import ERRORS, Steps
+from operations.errors import OperationError
+from operations.planned_work import planned_work
+from providers.galera.sql import rows
+from providers.patience import START_SECONDS, Patience
+from tools.progress import step as progress
+
+#: A random suffix follows, so the drill never takes over a database that exists.
+PREFIX = "galera_swarm_drill_"
+
+
+class Signals:
+    """While it is entered, Ctrl-C, SIGTERM and SIGHUP interrupt only what is `interruptible`, and once."""
+
+    def __init__(self) -> None:
+        self._is_pending = self._is_armed = False
+
+    def __enter__(self) -> "Signals":
+        # An ignored one stays so, as under `nohup`.
+        numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+        heeded = [one for one in numbers if signal.getsignal(one) != signal.SIG_IGN]
+        self._before = {number: signal.signal(number, self._handle) for number in heeded}
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for number, handler in self._before.items():
+            signal.signal(number, handler)
+
+    @contextmanager
+    def interruptible(self) -> Iterator[None]:
+        """Raises KeyboardInterrupt, also for a signal that came before."""
+        self._is_armed = True
+        try:
+            if self._is_pending:
+                self._handle()
+            yield
+        finally:
+            self._is_armed = False
+
+    def _handle(self, *_: object) -> None:
+        self._is_pending = True
+        if self._is_armed:
+            self._is_armed = False
+            raise KeyboardInterrupt
+
+
+class _UnsuccessfulError(Exception):
+    """Ends the silence at once, so that the damage is reported."""
+
+
+@dataclass(frozen=True)
+class Result:
+    """is_clean: the drill's databases were dropped."""
+
+    outcomes: list[Outcome]
+    is_clean: bool
+
+
+def drill(stack: str, access: Access, plan: Sequence[Step], readiness: Callable[[], Readiness]) -> Result:
+    """Raises one of `ERRORS` if it cannot begin, and KeyboardInterrupt after cleaning up."""
+    steps = Steps(stack=stack, access=access, database=PREFIX + secrets.token_hex(6), readiness=readiness)
+    stops = any(one.stops for one in plan)
+    with (
+        Signals() as signals,
+        suppress(_UnsuccessfulError),
+        planned_work(access.outputs, "drill", stops_database=stops),
+    ):
+        try:
+            _create(steps)
+            with signals.interruptible():
+                outcomes = run_steps(plan, steps.run)
+        finally:
+            is_clean = _clean_up(steps)
+        if exit_status(outcomes):
+            raise _UnsuccessfulError
+    return Result(outcomes, is_clean)
+
+
+def run_steps(plan: Sequence[Step], run: Callable[[Step], Outcome]) -> list[Outcome]:
+    """No further failure is injected into a stack whose state is in doubt."""
+    outcomes: list[Outcome] = []
+    for step in plan:
+        stopped = [
+            f"the drill stopped at {one.step}" for one in outcomes if one.result in (FAILED, INCOMPLETE)
+        ]
+        if reason := step.skipped or "".join(stopped):
+            outcomes.append(Outcome(step=step.name, result=SKIPPED, detail=reason))
+            continue
+        with suppress(_UnsuccessfulError), progress(step.name):
+            outcomes.append(run(step))
+            if exit_status(outcomes):
+                raise _UnsuccessfulError
+    return outcomes
+
+
+def _create(steps: Steps) -> None:
+    with steps.access.sql_on(next(iter(steps.access.members))) as connection:
+        for (name,) in rows(connection, "SHOW DATABASES"):
+            if name.startswith(PREFIX):
+                _tell(f"warning: the database {name!r} may be left from a killed drill; if so, drop it")
+        rows(connection, f"CREATE DATABASE {steps.database}")
+        rows(connection, f"CREATE TABLE {steps.database}.entries (n INT PRIMARY KEY) ENGINE = InnoDB")
+
+
+def _clean_up(steps: Steps) -> bool:
+    """Waits for a cluster that is still recovering. A member that is away drops them when it rejoins."""
+    names, reason = (steps.database, steps.request.into), ""
+    _tell(f"cleaning up; if the cluster is down, this waits for it for up to {START_SECONDS // 60} minutes")
+    try:
+        steps.stop_restore()
+        for _ in Patience(START_SECONDS).pauses():
+            for member in steps.access.members:
+                try:
+                    with steps.access.sql_on(member) as connection:
+                        for name in names:
+                            rows(connection, f"DROP DATABASE IF EXISTS {name}")
+                        if not {name for (name,) in rows(connection, "SHOW DATABASES")} & {*names}:
+                            return True
+                except ERRORS as exc:
+                    reason = str(exc)
+    except OperationError as exc:
+        reason = str(exc)
+    statements = "; ".join(f"DROP DATABASE IF EXISTS {name}" for name in names)
+    _tell(f'the cleanup failed: {reason}\nrun: galera-swarm sql --stack {steps.stack} -e "{statements}"')
+    return False
+
+
+def _tell(text: str) -> None:
+    with suppress(OSError):  # after SIGHUP the terminal is gone
+        print(text, file=sys.stderr, flush=True)
