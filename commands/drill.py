@@ -22,17 +22,18 @@ def _drill(options: Namespace) -> int:
 
     stack = DeployedStack(options.stack)
     outputs = stack.outputs(show_secrets=True)
-    steps = plan(outputs, member_environments(stack.resources()), safe=options.safe)
+    watch = Watch(outputs)
+    await_ready(lambda: watch.fitness(stack.name), SETTLE_SECONDS)
+    access = Access(outputs, outputs["databaseRootPassword"])
+    environments = member_environments(stack.resources())
+    steps = plan(outputs, environments, safe=options.safe, logs_commits=access.logs_commits())
     if all(one.skipped for one in steps):
         message = "no step suits this stack: " + "; ".join(f"{one.name}: {one.skipped}" for one in steps)
         raise ToolError(message)
-    watch = Watch(outputs)
-    await_ready(lambda: watch.fitness(stack.name), SETTLE_SECONDS)
     print(warning(stack.name, steps), file=sys.stderr)
     if not agrees(options, stack.name, "start the drill"):
         message = "nothing was changed"
         raise ToolError(message)
-    access = Access(outputs, outputs["databaseRootPassword"])
     with redirect_stdout(sys.stderr):
         result = drill(stack.name, access, steps, lambda: watch.readiness(None))
     if options.json:

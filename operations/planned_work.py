@@ -6,17 +6,19 @@ and a metric with which the rule `KeepsRestarting` leaves out the restarts of th
 
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from client.alertmanager import (
     Alertmanager,
+    AlertmanagerError,
     alertmanager_on,
     monitoring_server,
     server_time,
     timestamp,
 )
 from client.outputs import Outputs
+from operations.errors import OperationError
 from providers.ssh import Session, SshError
 from tools.errors import ToolError
 
@@ -24,7 +26,7 @@ from tools.errors import ToolError
 #: and an evaluation to see that everything is back.
 LEASE_SECONDS, SETTLE_SECONDS = 300, 120
 RENEW_SECONDS, RETRY_SECONDS = 60.0, 5.0
-_RETRIES_UNTIL_WARNING = 8
+_RETRIES_UNTIL_WARNING, _RETRIES_IF_REQUIRED = 8, 3
 #: What restarting one member, service or server at a time can cause.
 ROLLING = (
     *("MemberDown", "MembersUnseen", "ClusterTooSmall", "DonorForLong"),
@@ -42,18 +44,25 @@ echo 'galera_swarm_planned_until_seconds {until}' >planned.$$ && mv planned.$$ p
 
 @contextmanager
 def planned_work(
-    outputs: Outputs, command: str, *, server: str | None = None, stops_database: bool = False
+    outputs: Outputs,
+    command: str,
+    *,
+    server: str | None = None,
+    stops_database: bool = False,
+    also: Sequence[str] = (),
+    required: bool = False,
 ) -> Iterator[None]:
     """Silence what `galera-swarm COMMAND` causes while the block runs. An exception ends the silence at once.
 
-    server: alerts about other servers are still sent. stops_database: all members stop.
+    server: alerts about other servers are still sent. stops_database: all members stop. also: more alerts.
     Without monitoring it does nothing. If Alertmanager is unreachable it warns, and keeps trying.
+    required: instead it raises OperationError, so the block begins only under an active silence.
     """
     if "monitoring" not in outputs:
         yield
         return
     is_single = len(outputs["database"]["endpoints"]) == 1
-    alerts = (*ROLLING, *(OUTAGE if stops_database or is_single else ()))
+    alerts = (*ROLLING, *(OUTAGE if stops_database or is_single else ()), *also)
     lease, ended = _Lease(outputs, command, alerts, server), threading.Event()
 
     def keep(failure: str) -> None:
@@ -64,10 +73,20 @@ def planned_work(
             if failure and not lease.silence and retries == _RETRIES_UNTIL_WARNING:
                 print(f"warning: alerts are not silenced yet: {failure}", file=sys.stderr)
 
-    keeper = threading.Thread(target=keep, args=(lease.set(LEASE_SECONDS),), daemon=True)
+    failure = lease.set(LEASE_SECONDS)
+    for _ in range(_RETRIES_IF_REQUIRED * required):
+        if failure:
+            ended.wait(RETRY_SECONDS)
+            failure = lease.set(LEASE_SECONDS)
+    keeper = threading.Thread(target=keep, args=(failure,), daemon=True)
     keeper.start()
     has_succeeded = False
     try:
+        if failure and required:
+            message = (
+                f"alerts could not be silenced, so nothing was changed: {failure}; see `galera-swarm status`"
+            )
+            raise OperationError(message)
         yield
         has_succeeded = True
     finally:
@@ -125,6 +144,9 @@ class _Lease:
             if known["id"] == self.silence:
                 silence |= {"id": known["id"], "startsAt": known["startsAt"]}
         self.silence = manager.api("POST", "silences", silence)["silenceID"]
+        if (state := manager.api("GET", f"silence/{self.silence}")["status"]["state"]) != "active":
+            message = f"Alertmanager reports the silence as {state}"
+            raise AlertmanagerError(message)
 
 
 def _write_metric(server: Session, until: int) -> None:

@@ -60,6 +60,14 @@ class Access:
             connection.autocommit(True)
             yield connection
 
+    def logs_commits(self) -> bool:
+        """Whether every member writes its log at each commit, so that the commit survives SIGKILL."""
+        for member in self.members:
+            with self.sql_on(member) as connection:
+                if int(rows(connection, "SELECT @@innodb_flush_log_at_trx_commit")[0][0]) == 0:
+                    return False
+        return True
+
     @contextmanager
     def victims(self, names: Sequence[str]) -> Iterator[list[Victim]]:
         """Each has a session of its own, so that all can be killed at once."""

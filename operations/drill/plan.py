@@ -1,56 +1,72 @@
 """Which steps suit a stack, and their targets from docs/explanation/guarantees.md."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from client.hosts import hosts
 from client.outputs import Outputs
 from client.readiness import fragile
+from operations.errors import OperationError
 
 #: Seconds of paused writes: one member or server fails, the same with long timeouts, and all members crash.
 FAST_SECONDS, TOLERANT_SECONDS, OUTAGE_SECONDS = 3.0, 10.0, 45.0
+#: The alerts of the services that `fragile` names.
+QUORUM_ALERTS = {
+    "the swarm": "SwarmWithoutQuorum",
+    "etcd": "EtcdWithoutQuorum",
+    "Consul": "ConsulWithoutLeader",
+}
 
 
 @dataclass(frozen=True)
 class Step:
-    """skipped: why it does not run. stops: the database loses its quorum."""
+    """skipped: why it does not run. stops: the database loses its quorum. endangers: services that may."""
 
     name: str
     skipped: str = ""
     target: float | None = None
     stops: bool = False
+    endangers: Sequence[str] = ()
 
 
-def plan(outputs: Outputs, environments: Sequence[Mapping[str, Any]], *, safe: bool) -> list[Step]:
-    """All steps in their order. environments: of the members' services, as deployed."""
+def plan(
+    outputs: Outputs, environments: Sequence[Mapping[str, Any]], *, safe: bool, logs_commits: bool = True
+) -> list[Step]:
+    """All steps in their order. environments: the members', as deployed. Raises OperationError."""
+    if not any(environments):
+        message = "the state does not show whether the members' data survives a kill; run `galera-swarm up`"
+        raise OperationError(message)
     counts = {name: len(host.members) for name, host in hosts(outputs).items()}
     total = sum(counts.values())
     is_tolerant = any("GALERA_EXTRA_SILENCE_SECONDS" in one for one in environments)
     is_ephemeral = any(one.get("GALERA_STORAGE") == "ephemeral" for one in environments)
+    caution = "--safe was given" if safe else "database.storage is ephemeral" if is_ephemeral else ""
 
     def failure(name: str, lost: int, lacking: str = "") -> Step:
         if lacking:
             return Step(name, lacking)
         if 2 * lost < total:
             return Step(name, target=TOLERANT_SECONDS if is_tolerant else FAST_SECONDS)
-        if safe or is_ephemeral:
-            why = "--safe was given" if safe else "database.storage is ephemeral"
-            return Step(name, f"the database would lose its quorum, and {why}")
+        if caution:
+            return Step(name, f"the database would lose its quorum, and {caution}")
         return Step(name, target=OUTAGE_SECONDS if name == "kill-all" else None, stops=True)
 
     alone = "the stack has one member" if total == 1 else ""
     # Any server may hold the virtual IP by then.
     weak = sorted({service for services in fragile(outputs).values() for service in services})
     no_reboot = "" if outputs.get("loadBalancer", {}).get("virtualIp") else "the stack has no virtual IP"
-    if safe and weak and not no_reboot:
-        no_reboot = f"{' and '.join(weak)} cannot spare a server, and --safe was given"
+    # A swarm that regains its quorum may replace containers, and ephemeral data goes with them.
+    if caution and weak and not no_reboot:
+        no_reboot = f"{' and '.join(weak)} cannot spare a server, and {caution}"
+    reboot = failure("reboot", max(counts.values()), no_reboot)
+    lossy = "" if logs_commits else "with innodb_flush_log_at_trx_commit = 0 it would lose your last commits"
     is_mariadb = "checks" in outputs or "MariaDB" in outputs["database"].get("version", "")
     return [
         failure("kill-reader", 1, alone),
         failure("kill-writer", 1, alone),
-        failure("kill-all", total),
-        failure("reboot", max(counts.values()), no_reboot),
+        failure("kill-all", total, lossy),
+        reboot if reboot.skipped else replace(reboot, endangers=weak),
         Step("restore-table", "" if outputs.get("backup", {}).get("agents") else "backups are off"),
         Step("compare", alone or ("" if is_mariadb else "the comparison needs MariaDB")),
     ]
@@ -64,6 +80,8 @@ def warning(stack: str, steps: Sequence[Step]) -> str:
         lines.append("Killing a member breaks its clients' connections, and pauses all writes.")
     if any(one.name == "reboot" for one in due):
         lines.append("The server with the virtual IP reboots, with everything else that runs on it.")
+    if weak := [service for one in due for service in one.endangers]:
+        lines.append(f"That may stop {' and '.join(weak)} until the server is back.")
     if stopping := [one.name for one in due if one.stops]:
         lines.append(f"THE DATABASE WILL BE DOWN during {', '.join(stopping)}; --safe leaves that out.")
     return "\n".join(lines)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from client.readiness import Readiness
 from operations.drill.access import Access
-from operations.drill.plan import Step
+from operations.drill.plan import QUORUM_ALERTS, Step
 from operations.drill.report import FAILED, INCOMPLETE, SKIPPED, Outcome, exit_status
 from operations.drill.steps import ERRORS, Steps
 from operations.errors import OperationError
@@ -23,7 +23,7 @@ PREFIX = "galera_swarm_drill_"
 
 
 class Signals:
-    """While it is entered, Ctrl-C, SIGTERM and SIGHUP interrupt only what is `interruptible`, and once."""
+    """While it is entered, Ctrl-C, SIGTERM and SIGHUP interrupt only what is `interruptible`, once each."""
 
     def __init__(self) -> None:
         self._is_pending = self._is_armed = False
@@ -73,15 +73,16 @@ def drill(stack: str, access: Access, plan: Sequence[Step], readiness: Callable[
     """Raises one of `ERRORS` if it cannot begin, and KeyboardInterrupt after cleaning up."""
     steps = Steps(stack=stack, access=access, database=PREFIX + secrets.token_hex(6), readiness=readiness)
     stops = any(one.stops for one in plan)
+    also = [alert for one in plan for service, alert in QUORUM_ALERTS.items() if service in one.endangers]
     with (
         Signals() as signals,
         suppress(_UnsuccessfulError),
-        planned_work(access.outputs, "drill", stops_database=stops),
+        planned_work(access.outputs, "drill", stops_database=stops, also=also, required=True),
     ):
         try:
             _create(steps)
-            with signals.interruptible():
-                outcomes = run_steps(plan, steps.run)
+            # For each step anew: an interrupt that a library has swallowed must still prevent the next one.
+            outcomes = run_steps(plan, signals.interruptible()(steps.run))
         finally:
             is_clean = _clean_up(steps)
         if exit_status(outcomes):

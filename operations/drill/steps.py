@@ -63,7 +63,8 @@ class Steps:
             outcome = replace(outcome, detail=detail, pause=None if client.was_cut_off else pause)
             return self._judged(outcome)
         except ERRORS as exc:
-            result = INCOMPLETE if isinstance(exc, NotCarriedOutError) else outcome.result
+            # The waits report a server that stays away. Any other SSH error may be the workstation's.
+            result = INCOMPLETE if isinstance(exc, NotCarriedOutError | SshError) else outcome.result
             return replace(outcome, result=result, detail=" ".join(str(exc).split()))
 
     def _act(self, name: str, client: Client) -> str:

@@ -65,6 +65,15 @@ def silences(site: Site) -> dict[str, str]:
     return {one["id"]: one["matchers"][0]["value"] for one in active if one["comment"].endswith("drill")}
 
 
+def await_healthy(site: Site) -> None:
+    """After a crash of all members, a new backup may follow the recovery."""
+
+    def is_healthy() -> bool:
+        return subprocess.run(site.command("status"), capture_output=True, check=False).returncode == 0
+
+    await_condition("a healthy status", is_healthy, timeout=400, every=3)
+
+
 def only(site: Site, step: str, **changes: Any) -> Result:
     """One step, in this process, as if the stack had these outputs."""
     watch = Watch(cast("Outputs", site.outputs))
@@ -74,10 +83,11 @@ def only(site: Site, step: str, **changes: Any) -> Result:
 
 def test_it_changes_nothing_without_consent_or_on_an_unhealthy_stack(site: Site) -> None:
     cluster, before = site.cluster, site.cluster.containers()
-    unasked = subprocess.run(site.command("drill"), input="", capture_output=True, text=True, check=False)
-    assert unasked.returncode == 1
-    assert "WILL BE DOWN during kill-all" in unasked.stderr, unasked.stderr
-    assert "no terminal" in unasked.stderr
+    for flush in (0, 1):
+        cluster.ask(cluster.members[1], f"SET GLOBAL innodb_flush_log_at_trx_commit = {flush}")
+        unasked = subprocess.run(site.command("drill"), input="", capture_output=True, text=True, check=False)
+        assert (unasked.returncode, "no terminal" in unasked.stderr) == (1, True), unasked.stderr
+        assert ("WILL BE DOWN during kill-all" in unasked.stderr) == bool(flush), unasked.stderr
     cluster.ask(cluster.members[2], "SET GLOBAL wsrep_desync = ON")
     try:
         assert "not healthy: galera-3 is Donor/Desynced" in site.run("drill", "--yes", status=1)
@@ -90,7 +100,8 @@ def test_sigterm_during_an_outage_leaves_no_database_and_no_silence(site: Site) 
     cluster = site.cluster
     run = EngineRun(site.command("drill", "--yes"))
     try:
-        run.wait_for("the first step", lambda: run.said("kill-reader"))
+        # The whole line: the warning before the drill names the step too.
+        run.wait_for("the first step", lambda: "kill-reader …" in run.lines)
         os.killpg(run.process.pid, signal.SIGSTOP)  # so that it kills no member meanwhile
         (alerts,) = silences(site).values()
         assert "NoPrimary" in alerts
@@ -103,6 +114,7 @@ def test_sigterm_during_an_outage_leaves_no_database_and_no_silence(site: Site) 
     assert run.process.returncode == 130, "\n".join(run.lines)
     cluster.await_recovered()
     assert (databases(site), silences(site)) == (set(), {})
+    await_healthy(site)
 
 
 def test_a_whole_drill(site: Site) -> None:
@@ -128,7 +140,7 @@ def test_a_whole_drill(site: Site) -> None:
     assert f"rebooted {rebooted.hostname}" in rows["reboot"][6]
     assert databases(site) == set()
     assert cluster.ask(rebooted, f"SELECT * FROM {DECOY}.entries") == []
-    site.run("status")
+    await_healthy(site)
 
 
 def test_ctrl_c_during_the_restore_stops_the_agents_job(site: Site) -> None:

@@ -4,7 +4,7 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from typing import Any, cast
 
@@ -19,9 +19,11 @@ from operations.drill.crash import NotCarriedOutError, Victim, crash
 from operations.drill.plan import Step, plan, warning
 from operations.drill.report import Outcome
 from operations.errors import OperationError
+from providers.ssh import SshError
 from settings.model.database import Database
 
 ALL = ["kill-reader", "kill-writer", "kill-all", "reboot", "restore-table", "compare"]
+MEMBER = {"GALERA_CLUSTER_NAME": "galera"}
 
 
 def outputs(members: int = 3, managers: int = 3, **changes: Any) -> Outputs:
@@ -47,21 +49,29 @@ def outputs(members: int = 3, managers: int = 3, **changes: Any) -> Outputs:
         (outputs(1), {}, False, ["kill-reader", "kill-writer", "compare"]),
         (outputs(managers=1), {}, True, ["kill-all", "reboot"]),
         (outputs(), {"GALERA_STORAGE": "ephemeral"}, False, ["kill-all"]),
+        (outputs(managers=1), {"GALERA_STORAGE": "ephemeral"}, False, ["kill-all", "reboot"]),
         (outputs(loadBalancer={}), {}, False, ["reboot"]),
         (outputs(backup={"kind": "directory"}), {}, False, ["restore-table"]),
         (outputs(database={"version": "8.4.5-5.1"}), {}, False, ["compare"]),
     ],
 )
 def test_what_is_skipped(stack: Outputs, environment: dict[str, str], safe: bool, skipped: list[str]) -> None:
-    found = plan(stack, [environment], safe=safe)
+    found = plan(stack, [MEMBER | environment], safe=safe)
     assert [one.name for one in found] == ALL
     assert [one.name for one in found if one.skipped] == skipped
     assert ("WILL BE DOWN" in warning("prod", found)) == ("kill-all" not in skipped)
 
 
+def test_all_members_are_not_killed_if_that_may_lose_the_users_data() -> None:
+    found = plan(outputs(), [MEMBER], safe=False, logs_commits=False)
+    assert [one.name for one in found if one.skipped] == ["kill-all"]
+    with pytest.raises(OperationError, match="does not show"):
+        plan(outputs(), [{}], safe=False)
+
+
 @pytest.mark.parametrize(("wan", "seconds"), [(False, 3), (True, 10)])
 def test_the_targets_follow_the_members_timeouts(wan: bool, seconds: int) -> None:
-    found = plan(outputs(), [galera_environment(Database(), wan=wan)], safe=False)
+    found = plan(outputs(), [MEMBER | galera_environment(Database(), wan=wan)], safe=False)
     assert [one.target for one in found] == [seconds, seconds, 45, seconds, None, None]
 
 
@@ -194,6 +204,42 @@ def test_no_pause_is_reported_after_ssh_broke(cluster: FakeCluster) -> None:
     cluster.was_cut_off = True
     (outcome,) = drill(cluster, Step("kill-writer", target=3))
     assert (outcome.pause, outcome.lost) == (None, 0)
+
+
+def test_a_workstation_that_loses_ssh_proves_nothing(cluster: FakeCluster) -> None:
+    def unplug() -> None:
+        message = "no route"
+        raise SshError(message)
+
+    cluster.after_kill = unplug
+    assert [one.result for one in drill(cluster, Step("kill-reader"))] == ["incomplete"]
+
+
+def test_it_needs_a_silence_that_covers_the_quorums_it_warns_of(
+    cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fake_planned_work(*_: object, also: list[str], required: bool, stops_database: bool) -> None:
+        message = f"{also} {required} {stops_database}"
+        raise OperationError(message)
+
+    monkeypatch.setattr(run, "planned_work", fake_planned_work)
+    found = plan(outputs(managers=1), [MEMBER], safe=False)
+    assert "may stop the swarm" in warning("prod", found)
+    with pytest.raises(OperationError, match=r"\['SwarmWithoutQuorum'\] True True"):
+        drill(cluster, *found)
+    assert cluster.killed == []
+
+
+def test_an_interrupt_that_was_swallowed_prevents_the_next_step(cluster: FakeCluster) -> None:
+    def obstacles() -> list[str]:
+        if cluster.killed:
+            with suppress(KeyboardInterrupt):
+                signal.raise_signal(signal.SIGTERM)
+        return []
+
+    with pytest.raises(KeyboardInterrupt):
+        drill(cluster, Step("kill-reader"), Step("kill-all"), obstacles=obstacles)
+    assert cluster.killed == ["c"]
 
 
 def test_a_reboot_that_did_not_happen_fails(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,6 +9,8 @@ import pytest
 
 from client.alertmanager import AlertmanagerError, timestamp
 from operations import planned_work as module
+from operations.drill.plan import QUORUM_ALERTS
+from operations.errors import OperationError
 from operations.planned_work import LEASE_SECONDS, OUTAGE, ROLLING, SETTLE_SECONDS, planned_work
 from tests.e2e.stack import await_condition
 from tests.unit.docs.test_manual import ALERTS
@@ -19,7 +21,7 @@ OUTPUTS: Any = {"monitoring": {"server": "db-3"}, "database": {"endpoints": [{},
 class FakeAlertmanager:
     def __init__(self) -> None:
         self.now, self.until, self.is_down = 1000, 0, False
-        self.forgets = False
+        self.forgets, self.state = False, "active"
         self.firing: list[str] = []
         self.silences: dict[str, Any] = {}
 
@@ -31,6 +33,8 @@ class FakeAlertmanager:
             self.silences, self.forgets = {}, False
         if path.startswith("alerts"):
             return [{"labels": {"alertname": name}} for name in self.firing]
+        if method == "GET" and path.startswith("silence/"):
+            return {"status": {"state": self.state}}
         if method == "DELETE":
             del self.silences[path.partition("/")[2]]
         if method == "POST":
@@ -64,7 +68,7 @@ def manager(monkeypatch: pytest.MonkeyPatch) -> FakeAlertmanager:
 
 
 def test_the_silenced_alerts_exist() -> None:
-    assert {*ROLLING, *OUTAGE} <= set(ALERTS)
+    assert {*ROLLING, *OUTAGE, *QUORUM_ALERTS.values()} <= set(ALERTS)
 
 
 def test_work_on_one_server_hides_neither_another_server_nor_an_outage(manager: FakeAlertmanager) -> None:
@@ -118,6 +122,27 @@ def test_an_alertmanager_that_is_down_or_forgets_stops_no_work(
         await_condition("another one", lambda: manager.mutes("MemberDown"), 60, 0.01)
         manager.is_down = True
     assert manager.ends() == [timestamp(1000 + LEASE_SECONDS)]
+
+
+@pytest.mark.parametrize(
+    ("is_down", "state", "why"), [(True, "active", "is down"), (False, "pending", "as pending")]
+)
+def test_work_that_requires_its_silence_does_not_begin_without_it(
+    manager: FakeAlertmanager, is_down: bool, state: str, why: str
+) -> None:
+    manager.is_down, manager.state = is_down, state
+    with pytest.raises(OperationError, match=why), planned_work(OUTPUTS, "drill", required=True):
+        pytest.fail("the work began")
+    assert manager.ends() == []
+
+
+def test_a_required_silence_is_tried_again(
+    manager: FakeAlertmanager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    outages = iter([True, True])
+    monkeypatch.setattr(module, "_write_metric", lambda *_: setattr(manager, "is_down", next(outages, False)))
+    with planned_work(OUTPUTS, "drill", also=["EtcdWithoutQuorum"], required=True):
+        assert manager.mutes("EtcdWithoutQuorum")
 
 
 def test_without_monitoring_nothing_happens(manager: FakeAlertmanager) -> None:
