@@ -81,7 +81,7 @@ def drill(stack: str, access: Access, plan: Sequence[Step], readiness: Callable[
     ):
         try:
             _create(steps)
-            # For each step anew: an interrupt that a library has swallowed must still prevent the next one.
+            # For each step again: an interrupt that a library has swallowed must still prevent the next one.
             outcomes = run_steps(plan, signals.interruptible()(steps.run))
         finally:
             is_clean = _clean_up(steps)

@@ -121,9 +121,9 @@ def test_a_whole_drill(site: Site) -> None:
     cluster, before = site.cluster, site.cluster.containers()
     for member in cluster.members:
         cluster.on(member, "touch /run/same-boot")
-    said = site.run("drill", "--yes")
-    print(said)
-    rows = {cells[0]: cells for line in said.splitlines() if len(cells := re.split(r"  +", line)) == 7}
+    printed = site.run("drill", "--yes")
+    print(printed)
+    rows = {cells[0]: cells for line in printed.splitlines() if len(cells := re.split(r"  +", line)) == 7}
     del rows["STEP"]
     assert {name: cells[3] for name, cells in rows.items()} == {
         **dict.fromkeys(("kill-reader", "kill-writer", "reboot"), "10 s"),
