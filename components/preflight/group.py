@@ -117,7 +117,6 @@ class Group:
             server_id = _new_id(server, private_ip, server_id)
         # A disk that is missing at a reboot must not make host preparation run again.
         is_measured = server and (name in self._new or server.facts.one("disk") == "mounted")
-        mounts = _encrypted_mounts(server, before.get("encryptedMounts"))
         record = {
             "login": login.as_output(),
             "serverId": server_id,
@@ -126,7 +125,6 @@ class Group:
             "mtu": self.mtu,
             "dataDisk": self._entries[name].data_disk or "",
             "diskGb": server.facts.disk_gb if server and is_measured else before.get("diskGb"),
-            **({"encryptedMounts": mounts} if mounts else {}),
             "ports": [str(port) for port in ports_of(self._settings.config, name)],
             "order": order_of(self._settings.config),
         }
@@ -170,9 +168,6 @@ class Group:
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
-        if locked := rules.locked_disk(server, disk_of(settings, name), thorough=thorough):
-            yield locked
-            return  # the other checks would judge the empty mount point
         members = sum(one.server.name == name for one in settings.members)
         yield from hardware.room(server, self._sizes, {} if is_new else self._sizes_before, members)
         if is_new or thorough:
@@ -184,7 +179,6 @@ class Group:
         if is_new:
             yield from rules.ownership(server, settings.stack)
             yield from rules.data_disk(server, disk_of(settings, name))
-            yield from rules.unmounted(server, disk_of(settings, name))
             yield from rules.ports(server, [] if server.facts.claim else ports_of(settings.config, name))
             yield from rules.routes(server, settings)
             if not self._entries[name].private_ip:
@@ -193,7 +187,6 @@ class Group:
             return
         if record := self._records.get(name):
             yield from rules.unchanged(server, record, disk_of(settings, name))
-            yield from rules.unguarded(server) if thorough else ()
             if thorough or settings.database.auto_size is not False:
                 yield from hardware.changed(server, record, settings)
             yield from rules.ports(
@@ -213,15 +206,6 @@ class Group:
             source, {one: self._ips[one.name] for one in others}, self.mtu, self._settings, skip_ports=closed
         )
         return found + (reach.registries(source, self._settings) if is_new or thorough else [])
-
-
-def _encrypted_mounts(server: Contact | None, before: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
-    """`version` rises whenever Docker would not wait for one of them, so that `up` sets the wait up again."""
-    if server is None:
-        return before
-    paths = list(server.facts.all("encrypted-mount"))
-    version = int(before["version"] if before else 0) + bool(server.facts.all("unguarded-mount"))
-    return {"paths": paths, "version": version} if paths else None
 
 
 def _new_id(server: Contact, private_ip: str, former: str) -> str:

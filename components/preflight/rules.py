@@ -10,7 +10,6 @@ from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from providers.existing import UNINSTALL
-from providers.existing.mounts import HOW_TO_MOUNT
 from settings import Settings
 from settings.ports import OpenPort
 from settings.sizing import SYSTEM_MB
@@ -91,9 +90,6 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     elif found.startswith("ours") and found != f"ours {plan.filesystem}":
         problem = f"dataDisk {device} holds data of an earlier deployment on {found.split()[1]}"
         yield Finding(name, "disk", problem, f"set host.dataDisk.filesystem to {found.split()[1]}")
-    elif "crypto_LUKS" in found:
-        fix = "unlock it, and name the opened device, /dev/mapper/NAME"
-        yield Finding(name, "disk", f"dataDisk {device} holds a LUKS container", fix)
     elif found.split(" ")[0] not in ("blank", "ours", "interrupted", "undecided"):
         fix = f"name another disk, or erase it with `wipefs -a {device}` if nothing on it is needed"
         yield Finding(name, "disk", f"dataDisk {device} holds {found.removeprefix('foreign ')}", fix)
@@ -103,29 +99,6 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     elif facts.info.get("DockerRootDir", DATA_ROOT) != DATA_ROOT:
         problem = f"Docker keeps its data in {facts.info['DockerRootDir']}, so dataDisk would stay unused"
         yield Finding(name, "disk", problem, "remove dataDisk")
-
-
-def locked_disk(server: Contact, plan: DiskPlan, *, thorough: bool) -> Finding | None:
-    """Docker waits for a mount, and every call to it would hang. Of a plain disk, only `doctor` says so."""
-    is_encrypted = server.facts.all("encrypted-mount") or plan.device.startswith("/dev/mapper/")
-    if (awaited := server.facts.all("awaited-mount")) and (thorough or is_encrypted):
-        return Finding(server.name, "disk", f"Docker waits for {', '.join(awaited)}", HOW_TO_MOUNT)
-    return None
-
-
-def unmounted(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
-    """A new server's data would not go to an empty mount point. A data disk replaces its line in fstab."""
-    for path in server.facts.all("unmounted"):
-        if path != DATA_ROOT or plan.filesystem == "none":
-            problem = f"{path} is in /etc/fstab but not mounted, so Docker would write to the disk below"
-            yield Finding(server.name, "disk", problem, "stop Docker and mount it, or delete that line")
-
-
-def unguarded(server: Contact) -> Iterator[Finding]:
-    """Docker will wait for each encrypted filesystem at the next boot."""
-    if paths := ", ".join(server.facts.all("unguarded-mount")):
-        problem = f"after a reboot Docker would not wait properly for {paths}"
-        yield Finding(server.name, "disk", problem, "run `galera-swarm up`")
 
 
 def ports(server: Contact, wanted: Sequence[OpenPort]) -> Iterator[Finding]:

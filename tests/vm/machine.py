@@ -3,7 +3,6 @@
 import shutil
 import socket
 import subprocess
-from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -33,12 +32,11 @@ def is_open(address: str, port: int, seconds: float = 2.0) -> bool:
 class VirtualMachine(MemoryDriver):
     """The first server that is ordered becomes a machine with the files of `image`. It has no internet.
 
-    A reboot ends QEMU, and `boot` starts it again. `packages` are installed before the first boot.
+    A reboot ends QEMU, and `boot` starts it again.
     """
 
-    def __init__(self, image: str, room: Path, packages: Sequence[str] = ()) -> None:
+    def __init__(self, image: str, room: Path) -> None:
         super().__init__()
-        self._packages = packages
         self._image, self._room, self._cleanup = image, room, ExitStack()
         self._qemu: subprocess.Popen[bytes] | None = None
 
@@ -108,11 +106,8 @@ class VirtualMachine(MemoryDriver):
     def _install(self) -> None:
         spec, room, tree = self.spec, self._room, self._room / "tree"
         tree.mkdir()
-        install = ("install", "-y", "-qq", "--no-install-recommends", *self._packages)
-        container = docker("create", "--network=none", "--entrypoint=apt-get", self._image, *install)
+        container = docker("create", self._image)
         try:
-            if self._packages:
-                _run("docker", "start", "--attach", container)
             _run("bash", "-o", "pipefail", "-c", 'docker export "$0" | tar -x -C "$1"', container, tree)
         finally:
             docker("rm", container)
