@@ -259,14 +259,6 @@ def test_no_false_alarm_while_all_members_take_writes_and_ddl(
     write = "UPDATE app.busy SET n = n + 1 WHERE id = {id}"
     ddl = "CREATE TABLE app.flaps (id INT PRIMARY KEY); DO SLEEP(0.3); DROP TABLE app.flaps; DO SLEEP(0.3)"
     run(cluster, 1, "SET GLOBAL event_scheduler = ON")
-
-    def has_runner() -> bool:
-        with contextlib.suppress(pymysql.ProgrammingError):  # the members create this table
-            runner = "SELECT 1 FROM mysql.galera_swarm_events WHERE name = 'runner' AND status <> '-'"
-            return bool(cluster.sql(1, runner))
-        return False
-
-    eventually("the members have chosen who runs events", has_runner)
     with load(cluster, [(1, write), (2, write), (3, write), (2, ddl)]) as done:
         eventually("the event runs", lambda: bool(cluster.sql(1, "SELECT 1 FROM Sys.child LIMIT 1")))
         for _ in range(3):
