@@ -65,6 +65,7 @@ see_configuration() { # sets wished, and configured if that value applies
 look_after_events() {
     pace=5
     if [[ ! -e $data_dir/mysql/${register#*.}.ibd ]]; then
+        configured="" # a new register starts switched on; a stale OFF would undo the manual switch that created it
         if [[ $wished != ON ]]; then # events were never enabled: only check occasionally
             [[ $wished != DISABLED ]] && is_switched_on || return 0
             wished=ON known=ON

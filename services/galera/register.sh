@@ -26,20 +26,26 @@ make_register() {
 readonly see_events="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM ($events_here) e;"
 readonly see_registered="REPLACE INTO mysql.galera_swarm_seen SELECT db, name, status FROM $register WHERE db <> '';"
 
+# Writes to the register that read the server's events commit in a statement of their own. With autocommit, they would
+# hold the table lock on mysql.event while they wait for their turn to commit; an earlier DROP DATABASE or ALTER EVENT
+# needs that lock, and Galera does not resolve this deadlock. Unlike BEGIN, this setting outlasts a rollback.
+readonly begin_writes="SET autocommit = 0;" commit_writes="COMMIT; SET autocommit = 1;"
+
 # Records the events that users changed on this member since the last poll. SLAVESIDE_DISABLED means changed
 # elsewhere.
-readonly register_said="
+readonly register_said="$begin_writes
     INSERT INTO $register SELECT e.* FROM ($events_here) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
         LEFT JOIN mysql.galera_swarm_seen n ON n.db = e.db AND n.name = e.name
         WHERE e.status <> 'SLAVESIDE_DISABLED' AND (s.name IS NULL OR e.altered > s.altered
             OR (e.altered = s.altered AND n.status <> e.status))
         ON DUPLICATE KEY UPDATE status = VALUES(status), altered = VALUES(altered), ran = GREATEST($register.ran, VALUES(ran));
-    $see_events"
+    $see_events $commit_writes"
 
 # Records which events the runner has started, and removes dropped events.
-readonly register_begun="
+readonly register_begun="$begin_writes
     UPDATE $register s JOIN ($events_here) e ON s.db = e.db AND s.name = e.name SET s.ran = e.ran WHERE e.ran > s.ran;
-    DELETE FROM $register WHERE db <> '' AND (db, name) NOT IN (SELECT e.db, e.name FROM ($events_here) e);"
+    DELETE FROM $register WHERE db <> '' AND (db, name) NOT IN (SELECT e.db, e.name FROM ($events_here) e);
+    $commit_writes"
 
 readonly read_register="
     SELECT 'register', @@global.event_scheduler, r.status, r.ran, COALESCE(w.status, '-'),
@@ -58,7 +64,8 @@ switch_scheduler() { # ON | OFF
         WHERE db = '' AND name = 'runner';"
 }
 
-# One session serves all polls, since starting a client would cost more than the queries.
+# One session serves all polls, since starting a client would cost more than the queries. It overrides settings with
+# which COMMIT would end it, or a write would replicate in the middle of a statement (see begin_writes).
 begin_session() {
     local client begun
     client=$(program mariadb mysql) || return 1
@@ -67,7 +74,8 @@ begin_session() {
     exec {from}< <(as_mysql "$client" --defaults-file="$run_dir/events.cnf" --connect-timeout=4 \
         --default-character-set=utf8mb4 --unbuffered --force -NB <"$run_dir/events.in" 2>&1)
     exec {into}>"$run_dir/events.in"
-    ask_server "SET SESSION time_zone = '+00:00', lock_wait_timeout = 5, sql_mode = '';
+    ask_server "SET SESSION time_zone = '+00:00', lock_wait_timeout = 5, sql_mode = '', completion_type = 0;
+        SET SESSION wsrep_trx_fragment_size = 0;
         SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;
         CREATE TEMPORARY TABLE mysql.galera_swarm_seen (db VARCHAR(64) CHARACTER SET utf8mb3 COLLATE utf8mb3_bin,
             name VARCHAR(64) CHARACTER SET utf8mb3 COLLATE utf8mb3_general_ci, status VARCHAR(64), PRIMARY KEY (db, name));"

@@ -258,7 +258,8 @@ def test_no_false_alarm_while_all_members_take_writes_and_ddl(
     app("CREATE TABLE busy (id INT PRIMARY KEY, n INT); INSERT INTO busy SELECT seq, 0 FROM seq_1_to_500")
     write = "UPDATE app.busy SET n = n + 1 WHERE id = {id}"
     ddl = "CREATE TABLE app.flaps (id INT PRIMARY KEY); DO SLEEP(0.3); DROP TABLE app.flaps; DO SLEEP(0.3)"
-    run(cluster, 1, "SET GLOBAL event_scheduler = ON")
+    run(cluster, 1, "SET GLOBAL event_scheduler = ON")  # on the member that bootstrapped with it off
+    eventually("a member runs the events", lambda: "now runs the cluster's events" in cluster.log(1))
     with load(cluster, [(1, write), (2, write), (3, write), (2, ddl)]) as done:
         eventually("the event runs", lambda: bool(cluster.sql(1, "SELECT 1 FROM Sys.child LIMIT 1")))
         for _ in range(3):

@@ -149,6 +149,18 @@ def test_the_scheduler_is_one_switch_for_the_cluster(members: Members) -> None:
     goes_on(members, 1)
 
 
+def test_a_slow_drop_database_ends_while_an_event_starts(members: Members) -> None:
+    """DROP DATABASE needs mysql.event last. A write that waits behind it must not hold that table."""
+    members.sql(1, "CREATE EVENT jobs.frequent ON SCHEDULE EVERY 1 SECOND DO DO 1")
+    members.sql(1, "CREATE DATABASE doomed")
+    for n in range(40):
+        members.sql(1, f"CREATE TABLE doomed.t{n} (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 20")
+    members.sql(1, "DROP DATABASE doomed", seconds=40)
+    members.sql(1, "DROP EVENT jobs.frequent", seconds=20)
+    assert {members.sql(n, "SHOW DATABASES LIKE 'doomed'") for n in (1, 2, 3)} == {()}
+    assert not any("ERROR 1205" in members.log(n) for n in (1, 2, 3))
+
+
 def test_tables_that_differ_are_named_and_can_be_converted(members: Members) -> None:
     """By the statements of docs/how-to/import-data.md."""
     members.sql(1, "CREATE DATABASE shop")
