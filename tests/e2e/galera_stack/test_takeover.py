@@ -162,7 +162,20 @@ def scraped(outputs: dict[str, Any], at: float) -> dict[tuple[str, str], str]:
 
 
 def await_all_scraped(outputs: dict[str, Any]) -> None:
-    await_condition("all targets up", lambda: set(scraped(outputs, time.time()).values()) == {"1"}, 180, 2)
+    """Asks for the current targets. After a restart, a query returns former ones for five more minutes."""
+    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    failing: list[str] = []
+
+    def all_up() -> bool:
+        targets = figures.ask("targets")["activeTargets"]
+        failing[:] = [f"{one['labels']} {one['lastError']}" for one in targets if one["health"] != "up"]
+        return any(one["labels"]["job"] == "member" for one in targets) and not failing
+
+    try:
+        await_condition("all targets up", all_up, 180, 2)
+    except AssertionError as error:
+        error.add_note("\n".join(failing))
+        raise
 
 
 @pytest.mark.long
