@@ -93,8 +93,3 @@ def parse_findings(lines: Iterable[str]) -> Findings:
         failure=failure,
         incidents=tuple(incidents),
     )
-
-
-def printable(text: str) -> str:
-    """Names and statements are the users' text: control characters must not reach a terminal."""
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)

@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 from rich.table import Table
 from rich.text import Text
 
-from client.consistency import printable
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
+from services.agent_common.masking import printable
 from status.view import View
 
 #: How long an agent may take to answer, in seconds.

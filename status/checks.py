@@ -6,9 +6,10 @@ from typing import Any
 
 from rich.text import Text
 
-from client.consistency import Difference, Findings, printable
+from client.consistency import Difference, Findings
 from providers.containers import require_container
 from providers.ssh import Session
+from services.agent_common.masking import printable
 from services.checks.checks_agent.report import FILE, Report, parse_report
 from status.consistency import iso_time, utc_time
 

@@ -6,7 +6,8 @@ from typing import Any
 
 from rich.text import Text
 
-from client.consistency import Findings, Incident, printable
+from client.consistency import Findings, Incident
+from services.agent_common.masking import printable
 
 _SHOWN = 10
 

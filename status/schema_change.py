@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from client.consistency import printable
+from services.agent_common.masking import printable
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -10,13 +10,13 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from client.consistency import printable
 from client.hosts import targets
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.backup_agent import ask_agent
 from providers.patience import Patience
 from providers.ssh import Completed, Session, SshError, Target, connect
+from services.agent_common.masking import printable
 
 _SSH_SECONDS = 20.0
 #: The notes and warnings that a database server logs when it starts on restored data.

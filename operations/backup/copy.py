@@ -14,7 +14,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from client.consistency import printable
 from client.hosts import targets
 from client.outputs import Outputs
 from operations.backup import copy_source
@@ -33,7 +32,7 @@ from operations.backup.copy_source import Source
 from operations.backup.listing import moment, shown
 from operations.errors import OperationError
 from providers.ssh import SshError, connect
-from services.agent_common.masking import without_secrets
+from services.agent_common.masking import printable, without_secrets
 from services.backup.backup_agent.catalogue import Keep
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.restic import MISSING, WRONG_PASSWORD

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 
-from client.consistency import printable
 from operations.backup.agents import Agent, say, whose_turn
 from operations.backup.target import planned, target
 from operations.errors import OperationError
 from providers.ssh import SshError
+from services.agent_common.masking import printable
 
 _PART = r"`(?:[^`]|``)+`|[^`.]+"
 _LONGEST_NAME = 64

@@ -8,10 +8,10 @@ from typing import NamedTuple
 
 from rich.table import Table
 
-from client.consistency import printable
 from operations.backup.agents import OUTDATED, Agent, ask_any, say
 from operations.errors import OperationError
 from providers.patience import size_text
+from services.agent_common.masking import printable
 
 
 @dataclass(frozen=True, kw_only=True)

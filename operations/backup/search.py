@@ -5,11 +5,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from client.consistency import printable
 from operations.backup.agents import Agent, archive_now, ask_any, say, whose_turn
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
+from services.agent_common.masking import printable
 
 _SHOWN_LENGTH = 160
 _ROW = "{:19}  {:18}  {:19}  {:12}  {}"

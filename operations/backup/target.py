@@ -3,11 +3,11 @@
 import re
 from dataclasses import dataclass
 
-from client.consistency import printable
 from operations.backup.agents import Agent, archive_now, ask_any
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
+from services.agent_common.masking import printable
 
 _GTID = re.compile(r"\d+-\d+-\d+")
 

@@ -4,11 +4,12 @@ import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
 
-from client.consistency import PROGRAM, Incident, printable
+from client.consistency import PROGRAM, Incident
 from client.members import SSH_SECONDS, Answer, Member, failure_of, in_member, members_of, query_all
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.ssh import connect
+from services.agent_common.masking import printable
 
 #: For a member to hand over its clients, stop, and come back as a joiner.
 RESTART_SECONDS = 600

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from client.consistency import printable
+from services.agent_common.masking import printable
 from services.checks.checks_agent.checksums import ABSENT, Item
 from services.checks.checks_agent.verdict import Observation, Verdict
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from client.consistency import printable
+from services.agent_common.masking import printable
 
 PASSED, SLOW, SKIPPED, INCOMPLETE, FAILED = "passed", "slow", "skipped", "incomplete", "failed"
 

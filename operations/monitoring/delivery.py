@@ -18,10 +18,10 @@ from client.alertmanager import (
     server_time,
     timestamp,
 )
-from client.consistency import printable
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.containers import require_container
+from services.agent_common.masking import printable
 from tools.progress import say, step
 
 #: This alert has its own route, without the usual delays (components/monitoring/messages.py).

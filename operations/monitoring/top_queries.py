@@ -7,13 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
-from client.consistency import printable
 from client.members import SSH_SECONDS, Member, members_of
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.galera.errors import GaleraError
 from providers.galera.sql import rows, sql
 from providers.ssh import SshError, connect
+from services.agent_common.masking import printable
 from tools.progress import duration
 
 _DIGESTS = """
