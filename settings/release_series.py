@@ -21,14 +21,14 @@ class Series:
     """A release series, such as MariaDB 11.8.
 
     end: its end-of-life, if announced. then: the series to upgrade to; the next one if none may be skipped.
-    via: the release of this series that must run first. `mended`: the first release with the fix for the
+    via: the release of this series that must run first. fixed: the first release with the fix for the
     product's vulnerability.
     """
 
     end: date | None = None
     then: str = ""
     via: str = ""
-    mended: Release = ()
+    fixed: Release = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,8 +36,8 @@ class Product:
     """A product that a stack runs.
 
     title: its name. key: the configuration key of its image. source: upstream's page with the dates. image: a
-    reference with `{}` for the series. lines: its series, by their first two numbers. `hole`: the
-    vulnerability of releases before `Series.mended`.
+    reference with `{}` for the series. lines: its series, by their first two numbers. vulnerability: the
+    flaw of releases before `Series.fixed`.
     """
 
     title: str
@@ -45,11 +45,11 @@ class Product:
     source: str
     image: str
     lines: Mapping[str, Series]
-    hole: str = ""
+    vulnerability: str = ""
 
 
 def _series(end: str = "", then: str = "", fixed: str = "", via: str = "") -> Series:
-    return Series(end=date.fromisoformat(end) if end else None, then=then, via=via, mended=_numbers(fixed))
+    return Series(end=date.fromisoformat(end) if end else None, then=then, via=via, fixed=_numbers(fixed))
 
 
 def _numbers(text: str) -> Release:
@@ -63,7 +63,7 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         key="database.image",
         source="https://mariadb.org/about/#maintenance-policy",
         image="mariadb:{}",
-        hole="remote command execution on every member by a joining peer (MDEV-39721)",
+        vulnerability="remote command execution on every member by a joining peer (MDEV-39721)",
         lines={
             "10.6": _series("2026-07-06", "10.11", "10.6.27"),
             "10.7": _series("2023-02-09", "10.11"),
@@ -134,7 +134,7 @@ PRODUCTS: Final[Mapping[str, Product]] = {
         key="etcd.image",
         source="https://etcd.io/blog/",
         image="quay.io/coreos/etcd:v{}",
-        hole="unauthenticated memory exhaustion (CVE-2026-73500)",
+        vulnerability="unauthenticated memory exhaustion (CVE-2026-73500)",
         lines={
             "3.6": _series(then="3.7.4", fixed="3.6.14", via="3.6.17"),
             "3.7": _series(fixed="3.7.1"),
@@ -195,10 +195,10 @@ def concerns(product: Product, release: str, today: date, *, is_new: bool = Fals
         way = [product.image.format(one) for one in _way(product, series, today)]
         write = way[-1] if is_new else ", then ".join(way)
         yield f"{product.title} {name} {when} ({product.source}): use {write}"
-    if len(numbers) > 2 and numbers < series.mended:
-        fixed = product.image.format(".".join(map(str, series.mended)))
+    if len(numbers) > 2 and numbers < series.fixed:
+        fixed = product.image.format(".".join(map(str, series.fixed)))
         exact = ".".join(map(str, numbers))
-        yield f"{product.title} {exact} is vulnerable to {product.hole}; use {fixed} or newer"
+        yield f"{product.title} {exact} is vulnerable to {product.vulnerability}; use {fixed} or newer"
 
 
 def is_later(image: str, other: str) -> bool:

@@ -38,7 +38,6 @@ NAMES_IN = {
     "sandbox/cli/faults.py": r"\bmend\b",
     "services/backup/backup_agent/notebook.py": r"\n(born|proof)  ",
     "settings/model/load_balancer.py": r"\bDoor\b",
-    "settings/release_series.py": r"\b(mended|hole)\b",
     "settings/running.py": r"def told",
     "settings/parse.py": r"running\.told",
     "status/upkeep.py": r"running\.told",
