@@ -36,7 +36,9 @@ def members(
 ) -> Iterator[Members]:
     """Three members bootstrapped with a dump, whose events are enabled in the data of each."""
     for made in closed_at_the_end(Members(tmp_path_factory.mktemp("events")), request):
-        (made.scratch / "user.cnf").write_text("[mysqld]\nevent_scheduler = ON\n")
+        # With streaming replication, a write would wait for its turn before its COMMIT.
+        streaming = "wsrep_trx_fragment_unit = rows\nwsrep_trx_fragment_size = 1\n"
+        (made.scratch / "user.cnf").write_text(f"[mysqld]\nevent_scheduler = ON\n{streaming}")
         scripts = f"{NOTES}/birth/initdb.d"
         made.in_volume(1, f"mkdir -p {scripts} && cat >{scripts}/10-jobs.sql <<'END'\n{DUMP}\nEND")
         made.bootstrap(1, 2, 3)
