@@ -134,9 +134,10 @@ def test_after_an_interrupted_restore_the_same_command_restores_again(
         restored(pair, agents, monkeypatch, backup=backup)
     assert "restore --resume" in agents.do(1, "ask", "health")
     agents.follow_a_restore()
-    assert int(last_gtid(pair).split("-")[2]) < int(noted.split("-")[2])
-    for number in range(100, 200):
-        pair.sql(1, f"INSERT INTO r.t VALUES ({number}, 'new')")
+    behind = int(noted.split("-")[2]) - int(last_gtid(pair).split("-")[2])
+    print(f"the new timeline is {behind} transactions behind")
+    assert behind > 0
+    run(pair, *(f"REPLACE INTO r.t VALUES (100, 'new {number}')" for number in range(behind + 1)))
 
     with pytest.raises(OperationError, match="is ambiguous") as refusal:
         planned(agents.named(1, 2), "-", noted)
