@@ -54,6 +54,11 @@ class Answer:
         state = self.facts.get("wsrep_local_state_comment") or self.facts.get("phase") or "starting"
         return "stalled" if "stalled" in self.notes and state != "Donor/Desynced" else state
 
+    @property
+    def seniors(self) -> list[str]:
+        """The members of its view, oldest first."""
+        return by_seniority(self.facts.get("view_now", "").partition(" ")[2])
+
     def report(self, name: Literal["reason", "incident"]) -> Report | None:
         """Why it does not serve now, or its last stall. Members of earlier releases report neither."""
         return parse_report(line) if (line := self.facts.get(name)) else None
@@ -133,6 +138,11 @@ def parse_answer(text: str) -> Answer:
     return Answer(notes=notes, facts=facts, tables=tuple(tables), findings=parse_findings(findings))
 
 
+def is_writer(name: str, answer: Answer) -> bool:
+    """Whether a member's own answer shows that it takes the writes. Otherwise `writer_of` decides."""
+    return answer.serves and ("writer" in answer.facts or answer.seniors[:1] == [name])
+
+
 def writer_of(answers: Mapping[str, Answer]) -> str | None:
     """The member that takes the writes; None when no member accepts queries.
 
@@ -143,5 +153,5 @@ def writer_of(answers: Mapping[str, Answer]) -> str | None:
     if not serving:
         return None
     claiming = [name for name in serving if "writer" in answers[name].facts]
-    seniors = by_seniority(answers[serving[0]].facts.get("view_now", "").partition(" ")[2])
+    seniors = answers[serving[0]].seniors
     return next(name for name in (*claiming, *seniors, *serving) if name in serving)

@@ -8,6 +8,7 @@ from typing import Any, cast
 
 from client.outputs import Outputs
 from client.pulumi import pulumi
+from client.state_file import stored_outputs
 from tools.errors import ToolError
 
 _NAMESPACE = "galera-swarm:"
@@ -22,6 +23,9 @@ class DeployedStack:
 
     def all_outputs(self, *, show_secrets: bool = False) -> dict[str, Any]:
         """Every output as JSON; empty when the stack does not exist."""
+        backend = self.environment.get("PULUMI_BACKEND_URL")
+        if not show_secrets and (stored := stored_outputs(backend, self.name)) is not None:
+            return stored
         try:
             return dict(self._json("stack", "output", "--json", *["--show-secrets"] * show_secrets))
         except ToolError as exc:

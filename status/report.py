@@ -68,12 +68,13 @@ def collect(stack: DeployedStack) -> Report:
 
 def _config(stack: DeployedStack) -> dict[str, Any] | str:
     """The configuration, or why it cannot be read; the status is still useful without it."""
-    import status.upkeep  # noqa: F401 - takes half a second to load, which overlaps with the queries here
-
     try:
-        return stack.config()
+        sections = stack.config()
     except ToolError as exc:
         return exc.problem
+    import status.upkeep  # noqa: F401 - takes half a second to load, which overlaps with the queries here
+
+    return sections
 
 
 def _cloud(sections: dict[str, Any] | str) -> dict[str, Any] | str:

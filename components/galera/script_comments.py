@@ -64,7 +64,7 @@ _KEYWORD = re.compile(r"(case|esac)(?=[\s;&|)<>]|\Z)")
 _BEFORE_COMMAND = re.compile(r"(?:\A|[\n;&|(){!]|\b(?:if|then|else|elif|while|until|do))[ \t]*\Z")
 _END_OF_LINE = re.compile(r"[ \t]*(?:(?<![^ \t\n])#[^\n]*)?(?:\n|\Z)")
 #: Nothing in it can change the context.
-_PLAIN = re.compile(r"\w+|<<<|.", re.S)
+_PLAIN = re.compile(r"""(?:[-\w=/.,:\[\]]+|[ \t]+(?=[-\w"$\[])(?!case|esac))+|<<<|.""", re.S)
 _OPENS = (("$((", (_ARITHMETIC, _ARITHMETIC)), ("$(", (_PARENS,)), ("${", (_BRACES,)))
 
 

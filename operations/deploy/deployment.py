@@ -8,16 +8,12 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeAlias
 
+from client.state_file import latest
 from operations.deploy.docker_objects import IMMUTABLE
 
 #: A resource in the state, or the inputs of its provider.
 Properties: TypeAlias = Mapping[str, Any]
 _KEY_FILE = re.compile(r'"keyFile": "[^"]*"')
-
-
-def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
-    """The deployment in the file of a stack's state."""
-    return (checkpoint.get("checkpoint") or {}).get("latest") or {}
 
 
 def pending_operations(checkpoint: Mapping[str, Any]) -> list[Any]:

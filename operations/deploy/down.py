@@ -4,10 +4,11 @@ import shutil
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from client.state_file import state_directory
 from operations.deploy import kept_data, swarm_runs
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.exclusive import changing
-from operations.deploy.recovery import stacks_with_resources, state_directory
+from operations.deploy.recovery import stacks_with_resources
 from operations.deploy.sandbox import sandbox
 from operations.deploy.stack_config import DIRECTORY
 from tools.checkout import ROOT, VENV

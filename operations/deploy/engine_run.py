@@ -9,15 +9,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from client.pulumi import pulumi
-from operations.deploy.deployment import latest
+from client.state_file import checkpoint_file, latest, state_directory
 from operations.deploy.display import failure, run_verbosely, run_with_progress
 from operations.deploy.events import RunEvents
 from operations.deploy.processes import python, supervise
 from operations.deploy.recovery import (
-    checkpoint_file,
     recover,
     stacks_with_resources,
-    state_directory,
     take_back,
 )
 from operations.deploy.stack_config import effective_config, project_directory

@@ -15,7 +15,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from operations.deploy.recovery import state_directory
+from client.state_file import state_directory
 from operations.deploy.servers import stack_outputs
 from tools.checkout import PROJECT, stack_config
 from tools.environment import backend_in_use

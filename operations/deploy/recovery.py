@@ -20,10 +20,10 @@ from pathlib import Path
 from typing import Any
 
 from client.pulumi import pulumi
+from client.state_file import checkpoint_file, latest, state_directory
 from operations.deploy.deployment import (
     adopt,
     deleted_already,
-    latest,
     pending_operations,
     restore,
     superseded,
@@ -81,19 +81,6 @@ def take_back(
         exported = json.loads(pulumi(environment, "stack", "export", "--stack", stack))
         if restore(exported["deployment"], wanted_names(preview)):
             pulumi(environment, "stack", "import", "--stack", stack, stdin=json.dumps(exported))
-
-
-def state_directory(backend: str | None) -> Path | None:
-    """The directory of a `file://` backend; none for any other."""
-    if backend is None or not backend.startswith("file://"):
-        return None
-    return Path(backend.removeprefix("file://").split("?")[0]).expanduser() / ".pulumi"
-
-
-def checkpoint_file(directory: Path, stack: str) -> Path | None:
-    """The file that holds a stack's state, if the stack exists."""
-    file = directory / "stacks" / PROJECT / f"{stack}.json"
-    return file if file.exists() else None
 
 
 def stacks_with_resources(directory: Path) -> list[str]:

@@ -10,7 +10,7 @@ import os
 import re
 from pathlib import Path
 
-from operations.deploy.recovery import checkpoint_file
+from client.state_file import checkpoint_file
 from tools.checkout import DEV_STACK, ROOT, STATE, stack_config
 from tools.errors import ToolError
 from tools.progress import say

@@ -11,7 +11,6 @@ from contextlib import AbstractContextManager, suppress
 from threading import Thread
 
 from operations.errors import OperationError
-from providers.galera.sql import ROOTS_FILE
 
 #: Gives the command line that runs a program in the member's container; valid inside its block.
 InMember = Callable[..., AbstractContextManager[list[str]]]
@@ -29,6 +28,8 @@ def local_client() -> str | None:
 
 def run_local_client(program: str, in_member: InMember, options: Sequence[str]) -> int:
     """Connects it to the member's Unix socket, through SSH. The password travels through a pipe."""
+    from providers.galera.sql import ROOTS_FILE  # loads Pulumi's SDK, which a script does not need
+
     with in_member("cat", ROOTS_FILE) as command:
         secret = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=False)
     if secret.returncode:

@@ -13,7 +13,6 @@ from client.hosts import Host, hosts
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.containers import SERVICE_LABEL, find_container, list_containers
-from settings.logs import DIRECTORY
 
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 #: Ends a script with its stdin, that is with the SSH session.
@@ -51,7 +50,7 @@ file=$(cat .galera-swarm/slow-log 2>/dev/null) older=$(ls .galera-swarm/slow-log
 file=${file#/var/lib/mysql/}
 case $file in /*) fail "writes its slow log to $file, outside its volume; remove that name from myCnf" ;; esac
 """,
-    "audit": f'file=.galera-swarm/logs{DIRECTORY}/audit.log; older=$(ls -r "$file".* 2>/dev/null)',
+    "audit": 'file=.galera-swarm/logs$directory/audit.log; older=$(ls -r "$file".* 2>/dev/null)',
 }
 
 
@@ -79,13 +78,19 @@ def show_logs(outputs: Outputs, name: str, *, since: int, follow: bool) -> int:
 
 def show_server_log(outputs: Outputs, name: str, kind: str, *, follow: bool) -> int:
     """Print a member's `slow` or `audit` log with its rotated files; otherwise as `show_logs`."""
+    from settings.logs import DIRECTORY  # the settings take a second to load
+
     servers = {member: host for host in hosts(outputs).values() for member in host.members}
     if name not in servers:
         message = f"{name} is not a member; there are {kind} logs only of {', '.join(servers)}"
         raise OperationError(message)
     container = find_container(servers[name].members[name], stopped=True)
     script = _SERVER_LOG.format(
-        name=name, kind=kind, container=container, find=_FIND[kind], follow="-F" * follow
+        name=name,
+        kind=kind,
+        container=container,
+        find=f"directory={DIRECTORY}; {_FIND[kind]}",
+        follow="-F" * follow,
     )
     return _show([(servers[name], script)], follow=follow)
 

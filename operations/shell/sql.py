@@ -19,7 +19,7 @@ from threading import Thread
 from typing import IO
 
 from client.hosts import hosts
-from client.members import Member, members_of, query_all, writer_of
+from client.members import Member, is_writer, members_of, query_all, writer_of
 from client.outputs import Outputs
 from operations.errors import OperationError
 from operations.shell.local_client import InMember, local_client, run_local_client
@@ -159,7 +159,10 @@ def _chosen(members: list[Member], name: str) -> Member:
             message = f"the stack has no member {name}; its members are {', '.join(by_name)}"
             raise OperationError(message)
         return by_name[name]
-    answers = dict(zip(by_name, query_all(members), strict=True))
+    (first,) = query_all(members[:1])
+    if is_writer(members[0].name, first):
+        return members[0]
+    answers = dict(zip(by_name, [first, *query_all(members[1:])], strict=True))
     writer = writer_of(answers)
     if writer is None:
         states = "; ".join(f"{one}: {answer.failure or answer.state}" for one, answer in answers.items())

@@ -1,5 +1,8 @@
 """SSH, our only access to the servers. Host keys are recorded at first contact and verified from then on."""
 
+from typing import TYPE_CHECKING
+
+from providers import lazy
 from providers.ssh.connection import connect, presented_host_key
 from providers.ssh.errors import (
     AccessDeniedError,
@@ -10,11 +13,15 @@ from providers.ssh.errors import (
     SshError,
     UnreachableError,
 )
-from providers.ssh.host_key import HostKey, HostKeyArgs, HostKeyProvider
 from providers.ssh.local_end import local_end
 from providers.ssh.login import Login
 from providers.ssh.session import Completed, Session
 from providers.ssh.target import SshInputs, Target
+
+if TYPE_CHECKING:
+    from providers.ssh.host_key import HostKey, HostKeyArgs, HostKeyProvider
+else:
+    __getattr__ = lazy.exports(__file__)
 
 __all__ = [
     "AccessDeniedError",

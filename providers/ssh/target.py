@@ -3,16 +3,17 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypedDict
-
-import pulumi
+from typing import TYPE_CHECKING, Any, TypedDict
 
 from providers.ssh.agent import read_key
 
+if TYPE_CHECKING:
+    import pulumi
+
 
 class _SshInputsRequired(TypedDict):
-    host: pulumi.Input[str]
-    privateKey: pulumi.Input[str]
+    host: "pulumi.Input[str]"
+    privateKey: "pulumi.Input[str]"
 
 
 class SshInputs(_SshInputsRequired, total=False):
@@ -24,12 +25,12 @@ class SshInputs(_SshInputsRequired, total=False):
     Wrapping the whole object as a secret would hide changes of the address in previews.
     """
 
-    port: pulumi.Input[int]
-    user: pulumi.Input[str]
-    hostKey: pulumi.Input[str]
-    keyFile: pulumi.Input[str]
-    jump: pulumi.Input[Mapping[str, Any]]
-    tunnel: pulumi.Input[Sequence[str] | None]
+    port: "pulumi.Input[int]"
+    user: "pulumi.Input[str]"
+    hostKey: "pulumi.Input[str]"
+    keyFile: "pulumi.Input[str]"
+    jump: "pulumi.Input[Mapping[str, Any]]"
+    tunnel: "pulumi.Input[Sequence[str] | None]"
 
 
 @dataclass(frozen=True, kw_only=True)

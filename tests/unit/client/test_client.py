@@ -1,12 +1,15 @@
 """The client of a deployed stack, on a fake `pulumi` program."""
 
 import json
+import subprocess
+import sys
 
 import pytest
 
 from client.hosts import hosts
-from client.members import Answer, parse_answer, writer_of
+from client.members import Answer, is_writer, parse_answer, writer_of
 from client.stack import DeployedStack
+from tools.checkout import PROJECT, ROOT
 from tools.errors import ToolError
 
 SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
@@ -83,3 +86,37 @@ def test_outputs_of_the_first_release_name_one_member_for_each_server():
 def test_the_writer(answers, writer):
     parsed = [Answer(failure="silent") if text is None else parse_answer(VIEW + text) for text in answers]
     assert writer_of({f"galera-{n}": one for n, one in enumerate(parsed, 1)}) == writer
+
+
+@pytest.mark.parametrize(
+    ("name", "answer", "expected"),
+    [
+        ("galera-2", SYNCED, True),
+        ("galera-1", SYNCED, False),
+        ("galera-1", SYNCED + "writer=yes", True),
+        ("galera-2", SYNCED.replace("Primary", "non-Primary") + "writer=yes", False),
+    ],
+)
+def test_one_answer_can_identify_the_writer(name, answer, expected):
+    assert is_writer(name, parse_answer(VIEW + answer)) == expected
+
+
+def test_outputs_are_read_from_a_state_file_as_pulumi_prints_them(stack, tmp_path):
+    secret = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "ciphertext": "v1:x"}
+    root = {"type": "pulumi:pulumi:Stack", "outputs": {"password": secret, "users": [{"a": secret, "b": 2}]}}
+    file = tmp_path / ".pulumi" / "stacks" / PROJECT / "dev.json"
+    file.parent.mkdir(parents=True)
+    file.write_text(json.dumps({"checkpoint": {"latest": {"resources": [root]}}}))
+    environment = {**stack({"from": "pulumi"}).environment, "PULUMI_BACKEND_URL": f"file://{tmp_path}?x=y"}
+    deployed = DeployedStack("dev", environment)
+    assert deployed.all_outputs() == {"password": "[secret]", "users": [{"a": "[secret]", "b": 2}]}
+    assert deployed.all_outputs(show_secrets=True) == {"from": "pulumi"}
+    assert DeployedStack("other", environment).all_outputs() == {"from": "pulumi"}
+    file.write_text("{")
+    assert deployed.all_outputs() == {"from": "pulumi"}
+
+
+def test_the_quick_commands_load_neither_pulumi_nor_the_settings():
+    code = "import sys; from operations.shell import logs, sql, ssh; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True).split()
+    assert {"pulumi", "settings", "paramiko"} & set(loaded) == set()

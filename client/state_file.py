@@ -1,0 +1,46 @@
+"""Reads a stack's state in a `file://` backend directly, which saves the start of Pulumi."""
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from tools.checkout import PROJECT
+
+#: The key and value with which Pulumi marks an object as a secret.
+_SECRET = ("4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270")
+
+
+def state_directory(backend: str | None) -> Path | None:
+    """The directory of a `file://` backend; none for any other."""
+    if backend is None or not backend.startswith("file://"):
+        return None
+    return Path(backend.removeprefix("file://").split("?")[0]).expanduser() / ".pulumi"
+
+
+def checkpoint_file(directory: Path, stack: str) -> Path | None:
+    """The file that holds a stack's state, if the stack exists."""
+    file = directory / "stacks" / PROJECT / f"{stack}.json"
+    return file if file.exists() else None
+
+
+def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
+    """The deployment in the file of a stack's state."""
+    return (checkpoint.get("checkpoint") or {}).get("latest") or {}
+
+
+def stored_outputs(backend: str | None, stack: str) -> dict[str, Any] | None:
+    """What `pulumi stack output --json` prints; None where only Pulumi can tell."""
+    directory = state_directory(backend)
+    if directory is None or not directory.is_absolute() or not (file := checkpoint_file(directory, stack)):
+        return None
+    try:
+        resources = latest(json.loads(file.read_bytes(), object_hook=_masked)).get("resources") or ()
+    except (OSError, ValueError):
+        return None
+    roots = (one for one in resources if one["type"] == "pulumi:pulumi:Stack" and not one.get("parent"))
+    return next((one.get("outputs") or {} for one in roots), None)
+
+
+def _masked(value: dict[str, Any]) -> object:
+    return "[secret]" if _SECRET in value.items() else value
