@@ -44,6 +44,7 @@ nav:
       - how-to/credentials.md
       - how-to/upgrade.md
       - how-to/existing-servers.md
+      - how-to/encrypted-disks.md
       - how-to/servers.md
       - how-to/datacenters.md
       - how-to/patch.md

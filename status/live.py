@@ -3,13 +3,14 @@
 import json
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from client.consistency import Findings
 from client.hosts import Host, hosts
 from client.members import members_of, query
 from client.outputs import BackupAgent, Outputs
+from providers.existing.mounts import AWAITED_MOUNTS, HOW_TO_MOUNT
 from providers.galera.evidence import last_words
 from providers.galera.reports import DISK_FULL, Report
 from providers.replication import agent_name
@@ -96,6 +97,7 @@ class StackNow:
 class _Answer:
     hostname: str
     problem: str = ""
+    is_reachable: bool = True
     nodes: tuple[dict[str, Any], ...] = ()
     services: tuple[dict[str, Any], ...] = ()
     members: tuple[MemberNow, ...] = ()
@@ -127,7 +129,7 @@ def _ask_servers(outputs: Outputs) -> StackNow:
     return StackNow(
         lacks_leader=lacks_leader,
         checked=checks.newest([a.checked for a in answers]) if "checks" in outputs else None,
-        answering=frozenset(a.hostname for a in answers if not a.problem),
+        answering=frozenset(a.hostname for a in answers if a.is_reachable),
         nodes=next((a.nodes for a in answers if a.nodes), ()),
         services=next((a.services for a in answers if a.services), ()),
         members=tuple(member for a in answers for member in a.members),
@@ -142,9 +144,17 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
     found = ((view, view.places(outputs)) for view in VIEWS)
     places = {view: there[hostname] for view, there in found if hostname in there}
     endpoints = tls_endpoints(outputs).get(hostname, ())
+    unknown = _Answer(
+        hostname=hostname,
+        members=tuple(MemberNow(member=member, server=hostname) for member in members),
+        rows={view: view.silent(hostname, place) for view, place in places.items()},
+        certificates=tuple(ShownNow(service=service, server=hostname) for service, _, _ in endpoints),
+    )
     try:
         with connect(host.target(), deadline_seconds=PATIENCE_SECONDS) as session:
             nodes = _listed(session, "node")
+            if not nodes and (awaited := _awaited_mounts(session)):
+                return replace(unknown, problem=f"Docker on {hostname} waits for {awaited}: {HOW_TO_MOUNT}")
             return _Answer(
                 hostname=hostname,
                 is_swarm_silent=nodes is None,
@@ -160,14 +170,11 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
                 else None,
             )
     except SshError as fault:
-        unreachable = tuple(MemberNow(member=member, server=hostname) for member in members)
-        return _Answer(
-            hostname=hostname,
-            problem=str(fault),
-            members=unreachable,
-            rows={view: view.silent(hostname, place) for view, place in places.items()},
-            certificates=tuple(ShownNow(service=service, server=hostname) for service, _, _ in endpoints),
-        )
+        return replace(unknown, problem=str(fault), is_reachable=False)
+
+
+def _awaited_mounts(session: Session) -> str:
+    return ", ".join(session.run(AWAITED_MOUNTS, timeout_seconds=PATIENCE_SECONDS).stdout.splitlines())
 
 
 def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:

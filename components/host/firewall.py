@@ -20,7 +20,7 @@ PROGRAM_PATH = "/usr/local/sbin/galera-swarm-firewall"
 
 CONTAINER_BRIDGES = ("docker0", "docker_gwbridge", "br-+")
 """The interfaces behind which containers have addresses of their own, as Docker names them: the default
-network, the swarm's way out, and the networks that users make.
+network, the swarm's gateway bridge, and the networks that users make.
 """
 
 PRIVATE_NETWORKS = ("10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16")
@@ -30,9 +30,9 @@ interface may be its only one, and face the internet.
 
 
 def firewall(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan | None = None) -> Part:
-    """Installs the program, its start at boot, and runs it.
+    """Installs the firewall script, enables it at boot, and runs it.
 
-    Its value `firewall_closes` tells the engine's part whether the engine must not start without it.
+    Its value `firewall_closes` tells the Docker step whether Docker must wait for the rules.
     """
     return Part(
         title="firewall",
@@ -48,8 +48,9 @@ def firewall(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan | None
 
 
 def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan | None = None) -> str:
-    """The program's text for one server. Where the firewall is switched off nothing is filtered, and what an
-    earlier one closed is open again. Raises RunError where the trusted networks leave the server's own out.
+    """The firewall script of one server. With the firewall off, it removes the rules of earlier runs.
+
+    Raises RunError if the trusted networks do not include the server's own.
     """
     public, private = _closed_addresses(plan, facts)
     trusted = sorted(set(plan.trusted_subnets))

@@ -15,6 +15,7 @@ from components.host.features import kernel_checks
 from components.host.firewall import PROGRAM_PATH
 from components.host.packages import family_check
 from components.host.script import STATE_DIR, assignment, shell
+from providers.existing.mounts import AWAITED_MOUNTS, DROP_INS, ENCRYPTED_MOUNTS, MOUNT_MARK
 
 #: Interfaces of containers and virtual machines, whose addresses no other server reaches.
 _LOCAL_INTERFACE = re.compile(r"docker|br-[0-9a-f]{12}$|veth|virbr|cni|podman|lxcbr|lxdbr")
@@ -32,12 +33,14 @@ class Address(NamedTuple):
 
 
 def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False) -> str:
-    """For `bash -s` as root. It shares its functions with host preparation, so that both judge alike."""
+    """A script for `bash -s` as root. It shares functions with host preparation, so that both agree."""
     plan = HostPlan(disk=disk, encrypted_overlay=encrypted)
     parts = [family_check(), kernel_checks(plan), engine_control(plan.engine), disk_check(disk)]
     values = {name: value for part in parts for name, value in part.values.items()}
     values |= {"state_dir": STATE_DIR, "firewall_path": PROGRAM_PATH, "images": images}
     values |= {"engine_repository": plan.engine.repository}
+    values |= {"mounts_file": ENCRYPTED_MOUNTS, "awaited_mounts": AWAITED_MOUNTS}
+    values |= {"mount_mark": MOUNT_MARK, "mounts_drop_in": DROP_INS[-1]}
     lines = [assignment(name, value) for name, value in values.items()]
     functions = [*(part.functions for part in parts), shell("disk_grow"), shell("facts")]
     return "\n".join([*lines, *functions, "tell_facts </dev/null\n"])
@@ -47,27 +50,27 @@ def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False)
 class Facts:
     """The output of `facts_script`: for each key its values."""
 
-    told: Mapping[str, Sequence[str]]
+    reported: Mapping[str, Sequence[str]]
 
     @classmethod
     def parse(cls, output: str) -> "Facts":
-        """From the script's lines."""
-        told: dict[str, list[str]] = {}
+        """Parse the script's output."""
+        reported: dict[str, list[str]] = {}
         for line in output.splitlines():
             key, _, value = line.partition(" ")
-            told.setdefault(key, []).extend([value.strip()] if value.strip() else [])
-        return cls(told)
+            reported.setdefault(key, []).extend([value.strip()] if value.strip() else [])
+        return cls(reported)
 
     def all(self, key: str) -> Sequence[str]:
         """Every value of a key."""
-        return self.told.get(key, ())
+        return self.reported.get(key, ())
 
     def one(self, key: str) -> str:
-        """Its first value; empty without any."""
+        """The first value of a key; empty if there is none."""
         return next(iter(self.all(key)), "")
 
     def number(self, key: str) -> int:
-        """Its first value as a number; 0 without any."""
+        """The first value of a key as a number; 0 if there is none."""
         return int(self.one(key) or 0)
 
     @cached_property
@@ -88,7 +91,7 @@ class Facts:
 
     @property
     def docker_version(self) -> str:
-        """Of the running daemon, or else of the package that `up` would install; empty if unknown."""
+        """The version of the running daemon, or else of the package to install; empty if unknown."""
         return str(self.info.get("ServerVersion") or self.one("offered"))
 
     def is_counting(self, client: str) -> bool:
@@ -102,7 +105,7 @@ class Facts:
 
     @property
     def addresses(self) -> list[Address]:
-        """Those that another server could reach."""
+        """The addresses that another server could reach."""
         found = [Address(ip, name, int(mtu)) for ip, name, mtu in map(str.split, self.all("address"))]
         return [one for one in found if not _LOCAL_INTERFACE.match(one.interface)]
 

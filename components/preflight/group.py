@@ -1,4 +1,4 @@
-"""The servers that answered, judged together and against what the stack has recorded of them."""
+"""Preflight checks that compare the reachable servers with each other and with the stack's records."""
 
 import hashlib
 import json
@@ -39,7 +39,7 @@ class Surveyed:
 
     @property
     def public_ip(self) -> str:
-        """The address of SSH, unless that is a name or private."""
+        """The SSH address, unless it is a host name or a private address."""
         address = self.login.address
         if not is_address(address) or ip_address(address).is_loopback or self.login.jump:
             return ""
@@ -108,7 +108,7 @@ class Group:
         return found
 
     def surveyed(self, name: str) -> Surveyed:
-        """Of a server that is down, what was recorded."""
+        """For a server that is down, the recorded values."""
         server, before = self._contacts.get(name), self._records.get(name, {})
         login = server.login if server else Login.from_output(before["login"])
         private_ip = self._ips[name] if server else before["privateIp"]
@@ -117,6 +117,7 @@ class Group:
             server_id = _new_id(server, private_ip, server_id)
         # A disk that is missing at a reboot must not make host preparation run again.
         is_measured = server and (name in self._new or server.facts.one("disk") == "mounted")
+        mounts = _encrypted_mounts(server, before.get("encryptedMounts"))
         record = {
             "login": login.as_output(),
             "serverId": server_id,
@@ -125,6 +126,7 @@ class Group:
             "mtu": self.mtu,
             "dataDisk": self._entries[name].data_disk or "",
             "diskGb": server.facts.disk_gb if server and is_measured else before.get("diskGb"),
+            **({"encryptedMounts": mounts} if mounts else {}),
             "ports": [str(port) for port in ports_of(self._settings.config, name)],
             "order": order_of(self._settings.config),
         }
@@ -135,7 +137,7 @@ class Group:
         return record is not None and server.facts.claim.get("id") == record["serverId"]
 
     def _private_ip(self, server: Contact) -> str:
-        """Empty where the server has no such address, or several and nothing to choose by."""
+        """Empty if the server has no suitable address, or several that are equally suitable."""
         own = [address.ip for address in server.facts.addresses]
         if given := self._entries[server.name].private_ip:
             return given if given in own else ""
@@ -143,7 +145,7 @@ class Group:
         return next((ip for ip in (recorded, server.arrival) if ip in own), own[0] if len(own) == 1 else "")
 
     def _twin(self, server: Contact) -> Finding | None:
-        """A machine that is listed a second time; the entry that the stack runs on counts as the first."""
+        """Reports a machine that is listed twice. The entry that the stack already uses is kept."""
         for other in sorted(self._contacts.values(), key=lambda one: one.name in self._new):
             if other is server:
                 break
@@ -168,6 +170,9 @@ class Group:
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
+        if locked := rules.locked_disk(server, disk_of(settings, name), thorough=thorough):
+            yield locked
+            return  # the other checks would judge the empty mount point
         members = sum(one.server.name == name for one in settings.members)
         yield from hardware.room(server, self._sizes, {} if is_new else self._sizes_before, members)
         if is_new or thorough:
@@ -179,6 +184,7 @@ class Group:
         if is_new:
             yield from rules.ownership(server, settings.stack)
             yield from rules.data_disk(server, disk_of(settings, name))
+            yield from rules.unmounted(server, disk_of(settings, name))
             yield from rules.ports(server, [] if server.facts.claim else ports_of(settings.config, name))
             yield from rules.routes(server, settings)
             if not self._entries[name].private_ip:
@@ -187,6 +193,7 @@ class Group:
             return
         if record := self._records.get(name):
             yield from rules.unchanged(server, record, disk_of(settings, name))
+            yield from rules.unguarded(server) if thorough else ()
             if thorough or settings.database.auto_size is not False:
                 yield from hardware.changed(server, record, settings)
             yield from rules.ports(
@@ -208,7 +215,16 @@ class Group:
         return found + (reach.registries(source, self._settings) if is_new or thorough else [])
 
 
+def _encrypted_mounts(server: Contact | None, before: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
+    """`version` rises whenever Docker would not wait for one of them, so that `up` sets the wait up again."""
+    if server is None:
+        return before
+    paths = list(server.facts.all("encrypted-mount"))
+    version = int(before["version"] if before else 0) + bool(server.facts.all("unguarded-mount"))
+    return {"paths": paths, "version": version} if paths else None
+
+
 def _new_id(server: Contact, private_ip: str, former: str) -> str:
-    """The same in preview and in up, and never the id that this name had before."""
+    """A server ID that preview and `up` agree on, and that differs from this name's previous ID."""
     seed = json.dumps([server.name, server.login.host_key, server.facts.one("machine"), private_ip, former])
     return str(10**8 + int(hashlib.sha256(seed.encode()).hexdigest(), 16) % (9 * 10**8))

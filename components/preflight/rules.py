@@ -1,4 +1,4 @@
-"""What the facts of one server must be like. Pure functions: nothing here contacts anything."""
+"""Preflight checks of a single server's facts. They are pure functions, and contact nothing."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from ipaddress import IPv4Network, ip_address
@@ -10,11 +10,12 @@ from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from providers.existing import UNINSTALL
+from providers.existing.mounts import HOW_TO_MOUNT
 from settings import Settings
 from settings.ports import OpenPort
 from settings.sizing import SYSTEM_MB
 
-#: Seconds. Certificates go by this workstation's clock, point-in-time recovery by the servers'.
+#: Seconds. Certificates depend on this workstation's clock, point-in-time recovery on the servers'.
 CLOCK_WARNING, CLOCK_LIMIT = 2, 60
 #: MB for a member beside its buffer pool.
 MEMBER_MB = 256
@@ -48,7 +49,7 @@ def system(server: Contact) -> Iterator[Finding]:
 
 
 def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -> Iterator[Finding]:
-    """Room for the members on the server."""
+    """The server has enough memory for its members."""
     members = sum(one.server.name == server.name for one in settings.members)
     needed = members * (settings.database.memory_mb or pool_mb + MEMBER_MB)
     total, available = server.facts.number("memory"), server.facts.number("available")
@@ -62,7 +63,7 @@ def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -
 
 
 def free_space(server: Contact, *, gets_disk: bool = False) -> Iterator[Finding]:
-    """Room where Docker keeps its data. containerd's image store is elsewhere, and stays off a data disk."""
+    """Docker's data directory has free space, and so has containerd's, which is never on a data disk."""
     facts = server.facts
     places = {} if gets_disk else {"Docker's data": facts.number("free")}
     if facts.one("free-for-containerd") and "containerd.snapshotter" in str(facts.info.get("DriverStatus")):
@@ -90,6 +91,9 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     elif found.startswith("ours") and found != f"ours {plan.filesystem}":
         problem = f"dataDisk {device} holds data of an earlier deployment on {found.split()[1]}"
         yield Finding(name, "disk", problem, f"set host.dataDisk.filesystem to {found.split()[1]}")
+    elif "crypto_LUKS" in found:
+        fix = "unlock it, and name the opened device, /dev/mapper/NAME"
+        yield Finding(name, "disk", f"dataDisk {device} holds a LUKS container", fix)
     elif found.split(" ")[0] not in ("blank", "ours", "interrupted", "undecided"):
         fix = f"name another disk, or erase it with `wipefs -a {device}` if nothing on it is needed"
         yield Finding(name, "disk", f"dataDisk {device} holds {found.removeprefix('foreign ')}", fix)
@@ -101,8 +105,31 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
         yield Finding(name, "disk", problem, "remove dataDisk")
 
 
+def locked_disk(server: Contact, plan: DiskPlan, *, thorough: bool) -> Finding | None:
+    """Docker waits for a mount, so every call would hang. Only `doctor` reports an unencrypted disk."""
+    is_encrypted = server.facts.all("encrypted-mount") or plan.device.startswith("/dev/mapper/")
+    if (awaited := server.facts.all("awaited-mount")) and (thorough or is_encrypted):
+        return Finding(server.name, "disk", f"Docker waits for {', '.join(awaited)}", HOW_TO_MOUNT)
+    return None
+
+
+def unmounted(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
+    """A new server's data would not go to an empty mount point. A data disk replaces its line in fstab."""
+    for path in server.facts.all("unmounted"):
+        if path != DATA_ROOT or plan.filesystem == "none":
+            problem = f"{path} is in /etc/fstab but not mounted, so Docker would write to the disk below"
+            yield Finding(server.name, "disk", problem, "stop Docker and mount it, or delete that line")
+
+
+def unguarded(server: Contact) -> Iterator[Finding]:
+    """Docker will wait for each encrypted filesystem at the next boot."""
+    if paths := ", ".join(server.facts.all("unguarded-mount")):
+        problem = f"after a reboot Docker would not wait properly for {paths}"
+        yield Finding(server.name, "disk", problem, "run `galera-swarm up`")
+
+
 def ports(server: Contact, wanted: Sequence[OpenPort]) -> Iterator[Finding]:
-    """Nobody else serves the ports that the stack is about to open."""
+    """No other program listens on the ports that the stack is about to open."""
     in_swarm = _swarm_state(server) != "inactive"
     for port in wanted:
         user = server.facts.user_of(port.number, port.protocol)
@@ -129,7 +156,7 @@ def ownership(server: Contact, stack: str) -> Iterator[Finding]:
 
 
 def routes(server: Contact, settings: Settings) -> Iterator[Finding]:
-    """The swarm's networks cover nothing that the server talks to."""
+    """The swarm's subnets overlap none of the server's addresses and routes."""
     ours = {"network.subnet": settings.network.subnet, "swarm.addressPool": settings.swarm.address_pool}
     for line in server.facts.all("route"):
         if not line[0].isdigit():
@@ -160,7 +187,7 @@ def public_by_default(server: Contact, chosen: str, settings: Settings) -> Itera
 
 
 def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterator[Finding]:
-    """What the stack's own settings ask of a new server."""
+    """A new server meets the requirements that follow from the stack's settings."""
     name, facts = server.name, server.facts
     if settings.database.mode == "homogeneous" and facts.one("hostname") != name:
         problem = f"mode homogeneous names members after the host name, which is {facts.one('hostname')}"
@@ -189,7 +216,7 @@ def suitability(server: Contact, private_ip: str, settings: Settings) -> Iterato
 
 
 def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Iterator[Finding]:
-    """What is fixed once a server is prepared."""
+    """Settings that cannot change on a prepared server are unchanged."""
     was = record.get("dataDisk")
     if server.facts.one("prepared") and bool(was) != (disk.filesystem != "none"):
         fix = f"set dataDisk back to {was}" if was else "remove dataDisk again"
@@ -199,7 +226,7 @@ def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Ite
 
 
 def firewall(server: Contact, settings: Settings) -> Iterator[Finding]:
-    """The rules of a prepared server are still in place."""
+    """The firewall rules of a prepared server are still in place."""
     if settings.host.firewall and server.facts.one("prepared") and not server.facts.one("filtered"):
         problem = "the stack's firewall rules are gone, so its ports may be open to everybody"
         first = "install nftables and " if "firewalld" in server.facts.all("firewall") else ""

@@ -14,6 +14,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from providers.arguments import inputs_of, props_of
 from providers.existing.mirrors import add_mirrors
+from providers.existing.mounts import wait_for_mounts
 from providers.ssh import (
     AccessDeniedError,
     HostKeyChangedError,
@@ -87,8 +88,12 @@ class ExistingServerProvider(StatelessProvider):
         return CreateResult(str(props["server_id"]), outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The server is contacted only for a new peer or other mirrors, so that it may be down otherwise."""
-        if set(_news["peers"]) - set(_olds["peers"]) or changed(_olds.get("mirrors"), _news.get("mirrors")):
+        """The server is contacted only for a new peer, mirror or mount, so that it may be down otherwise."""
+        if (
+            set(_news["peers"]) - set(_olds["peers"])
+            or changed(_olds.get("mirrors"), _news.get("mirrors"))
+            or changed(_olds["record"].get("encryptedMounts"), _news["record"].get("encryptedMounts"))
+        ):
             _claim(_news)
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
@@ -130,6 +135,8 @@ def _claim(props: Mapping[str, Any]) -> None:
             _CLAIM + peers + mark + _APPLY_PEERS, doing="claiming the server", stdin=_uninstall_script()
         )
         add_mirrors(server, props.get("mirrors") or (), _STATE)
+        if mounts := props["record"].get("encryptedMounts"):
+            wait_for_mounts(server, mounts["paths"])
 
 
 def _uninstall_script() -> str:

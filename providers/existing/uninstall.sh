@@ -5,6 +5,8 @@ set -uo pipefail
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 state=/var/lib/galera-swarm
+mounts=$state/encrypted-mounts
+mount_mark=.galera-swarm-mounted
 data_root=/var/lib/docker
 daemon_json=/etc/docker/daemon.json
 firewall=/usr/local/sbin/galera-swarm-firewall
@@ -53,7 +55,7 @@ remove_swarm_objects() {
 remove_boot_order() {
   local unit directory
   for directory in /etc/systemd/system/{docker,containerd}.service.d; do
-    rm -f "$directory/10-galera-swarm.conf"
+    rm -f "$directory"/{10-galera-swarm,20-galera-swarm-mounts}.conf
     rmdir "$directory" 2>/dev/null
   done
   if runs_systemd; then systemctl daemon-reload; fi
@@ -163,11 +165,15 @@ main() {
   [ -e "$state/claim" ] || fail "galera-swarm has not claimed this server"
   exec 9>>"$state/host.lock"
   flock -w 600 9 || fail "a host preparation is still running"
+  # On a locked disk the server would stay in the swarm, and other containers would go unseen.
+  [ ! -e "$mounts" ] || engine_runs || xargs -I @ test -e "@/$mount_mark" <"$mounts" ||
+    fail "a filesystem listed in $mounts is not mounted; unlock and mount it, or delete its line if the disk is lost"
   [ ! -x "$virtual_ip" ] || "$virtual_ip" remove
   note_replaced_engine
   free_automatic_updates
   remove_swarm_objects "$@"
   remove_boot_order
+  [ ! -e "$mounts" ] || { xargs -I @ rm -f "@/$mount_mark" <"$mounts"; rm -f "$mounts"; }
   remove_firewall
   [ ! -s "$state/joined-group" ] || xargs gpasswd -d <"$state/joined-group" >/dev/null 2>&1
   restore_daemon_json

@@ -52,7 +52,7 @@ class Site:
         self.file.set("servers.existing", listed)
 
     def run(self, commands: str, status: int = 0) -> str:
-        program = f'{shlex.quote(sys.executable)} -m galera_swarm "$1" --stack {NAME} "${{@:2}}"'
+        program = f'{shlex.quote(sys.executable)} -m galera_swarm "$1" --stack {self.file.name} "${{@:2}}"'
         done = subprocess.run(
             ["bash", "-ec", f"galera-swarm() {{ {program}; }}\n{commands}"],
             cwd=ROOT,

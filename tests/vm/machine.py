@@ -3,6 +3,7 @@
 import shutil
 import socket
 import subprocess
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -32,11 +33,12 @@ def is_open(address: str, port: int, seconds: float = 2.0) -> bool:
 class VirtualMachine(MemoryDriver):
     """The first server that is ordered becomes a machine with the files of `image`. It has no internet.
 
-    A reboot ends QEMU, and `boot` starts it again.
+    A reboot ends QEMU, and `boot` starts it again. `packages` are installed before the first boot.
     """
 
-    def __init__(self, image: str, room: Path) -> None:
+    def __init__(self, image: str, room: Path, packages: Sequence[str] = ()) -> None:
         super().__init__()
+        self._packages = packages
         self._image, self._room, self._cleanup = image, room, ExitStack()
         self._qemu: subprocess.Popen[bytes] | None = None
 
@@ -69,6 +71,7 @@ class VirtualMachine(MemoryDriver):
         room, taps = self._room, [f"{plan.bridge}-vm" for plan in PLANS]
         command = [
             *(QEMU, "-accel", "tcg,tb-size=512", "-machine", "pc", "-cpu", "Westmere"),
+            *("-smp", str(min(self.spec.cpus, 2))),
             *("-m", str(self.spec.memory_mb), "-nodefaults", "-no-reboot", "-display", "none"),
             *("-chardev", f"file,id=console,path={room}/console.log,append=on", "-serial", "chardev:console"),
             *("-monitor", "stdio", "-kernel", f"{room}/vmlinuz", "-initrd", f"{room}/initrd.img"),
@@ -106,8 +109,11 @@ class VirtualMachine(MemoryDriver):
     def _install(self) -> None:
         spec, room, tree = self.spec, self._room, self._room / "tree"
         tree.mkdir()
-        container = docker("create", self._image)
+        install = ("install", "-y", "-qq", "--no-install-recommends", *self._packages)
+        container = docker("create", "--network=none", "--entrypoint=apt-get", self._image, *install)
         try:
+            if self._packages:
+                _run("docker", "start", "--attach", container)
             _run("bash", "-o", "pipefail", "-c", 'docker export "$0" | tar -x -C "$1"', container, tree)
         finally:
             docker("rm", container)

@@ -5,6 +5,7 @@
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 tell() { sed "s/^/$1 /"; }
+runs_systemd() { [ -d /run/systemd/system ]; }
 
 tell_system() {
   local tool
@@ -17,7 +18,7 @@ tell_system() {
   tell machine </etc/machine-id
   tell claim <"$state_dir/claim"
   [ ! -s "$state_dir/prepared" ] || echo yes | tell prepared
-  [ ! -d /run/systemd/system ] || timedatectl show -p NTPSynchronized --value | tell synchronized
+  ! runs_systemd || timedatectl show -p NTPSynchronized --value | tell synchronized
   awk '/^MemTotal:/ { print "memory", int($2 / 1024) } /^MemAvailable:/ { print "available", int($2 / 1024) }' /proc/meminfo
   getconf _NPROCESSORS_ONLN | tell cores
   for tool in ip ss flock ping; do command -v "$tool" >/dev/null || echo "$tool" | tell lacks; done
@@ -36,6 +37,33 @@ tell_network() {
   sed -n 's/^src=\([^ ]*\) .*/counted \1/p' /proc/net/xt_recent/*
   # Only where it was installed: listing rules would load kernel modules.
   [ ! -x "$firewall_path" ] || { iptables -w 5 -S INPUT; nft list tables; } | grep -e '-j GALERA-SWARM-INPUT' -e 'inet galera-swarm$' | tell filtered
+}
+
+# The mount points of those paths that lie on dm-crypt, also through LVM or RAID, and those that fstab has in vain.
+# The root filesystem cannot be late, and Docker's unit requires a data disk already.
+mounts_of() {
+  local path
+  for path; do
+    path="$(readlink -m "$path")"
+    until [ "${path:-/}" = / ] || mountpoint -q "$path"; do
+      ! findmnt --fstab -M "$path" >/dev/null || echo "unmounted $path"
+      path="$(dirname "$path")"
+    done
+    if [ "${path:-/}" = / ] || { [ "$disk_plan" != none ] && [ "$path" -ef "$data_root" ]; }; then continue; fi
+    ! lsblk -snro TYPE "$(findmnt -nvo SOURCE -M "$path" | tail -n 1)" | grep -qx crypt || echo "encrypted-mount $path"
+  done
+}
+
+# What is listed stays: a locked disk cannot be seen.
+tell_mounts() {
+  local key path
+  runs_systemd || return 0
+  { grep . "$mounts_file" | tell encrypted-mount; mounts_of "$@"; } | sort -u | while read -r key path; do
+    echo "$key $path"
+    [ "$key" = encrypted-mount ] || continue
+    grep -qxF "$path" "$mounts_file" && [ -e "$path/$mount_mark" ] && [ -e "$mounts_drop_in" ] || echo "unguarded-mount $path"
+  done
+  eval "$awaited_mounts" | tell awaited-mount
 }
 
 # A docker command would start a daemon that is stopped, through its socket.
@@ -58,6 +86,7 @@ tell_engine() {
   fi
   find "$root/volumes" -mindepth 3 -maxdepth 3 -name grastate.dat -printf '%P\n' | cut -d / -f 1 | tell galera-volume
   (cd "$root/volumes" && grep -H . -- */_data/.galera-swarm/view) | tell view
+  tell_mounts "${root:-$data_root}"{,/volumes} /var/lib/containerd
   until [ -d "$root" ]; do root="$(dirname "$root")"; done
   df -P -B1048576 "$root" | awk 'NR == 2 { print "free", $4 }'
   # A data disk is measured as a device, since it is not mounted at first.

@@ -11,7 +11,7 @@ RUN rm /usr/sbin/reboot /usr/sbin/poweroff /usr/sbin/halt /usr/local/sbin/node-*
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
         apparmor dbus initramfs-tools linux-image-cloud-amd64 systemd systemd-resolved systemd-sysv systemd-timesyncd udev \
     && apt-get clean \
-    && apt-get install -y --no-install-recommends --download-only btrfs-progs chrony docker-cli docker.io iptables \
+    && apt-get install -y --no-install-recommends --download-only btrfs-progs chrony cryptsetup-bin docker-cli docker.io e2fsprogs iptables \
     && apt-cache gencaches \
     && echo update_initramfs=no >/etc/initramfs-tools/update-initramfs.conf \
     && find /etc/apparmor.d -maxdepth 1 -type f -delete \

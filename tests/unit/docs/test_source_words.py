@@ -24,7 +24,6 @@ NAMES = re.compile(
 #: Further stored or released names, by the start of the paths that define or use them.
 NAMES_IN = {
     "components/galera/": r"\b(waves|proofs|unless_born)\b",
-    "components/preflight/facts.py": r"\btold\b",
     "components/security_group.py": r"\bdoors\(",
     "components/stack.py": r"[Oo]nlooker",
     "components/swarm_service.py": r"\b[Pp]roof\b",

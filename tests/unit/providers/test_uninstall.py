@@ -9,7 +9,7 @@ from providers import existing
 
 SCRIPT = Path(existing.__file__).with_name("uninstall.sh").read_text().rpartition("\nmain ")[0]
 FAKES = """
-state=. data_root=. daemon_json=daemon.json
+state=. mounts=mounts data_root=. daemon_json=daemon.json
 stop_engine() { echo stop >>calls; }
 ip() { :; }
 dpkg() {

@@ -11,6 +11,7 @@ from rich.console import Console
 
 from client.stack import DeployedStack
 from commands.main import main
+from providers.existing.mounts import AWAITED_MOUNTS
 from providers.ssh import Completed, Session, Target, UnreachableError
 from status import alerts, live, show
 from status.live import StackNow, ask_stack
@@ -36,6 +37,10 @@ def ok(stdout: str) -> Completed:
     return Completed(exit_status=0, stdout=stdout, stderr="")
 
 
+#: Each docker command hangs until its time is up.
+LOCKED = Completed(exit_status=124, stdout="", stderr="")
+
+
 class FakeServer(Session):
     """A server that returns the given answer for its member; the first one is a manager."""
 
@@ -43,7 +48,9 @@ class FakeServer(Session):
         self.name, self._member = name, member
 
     def run(self, command: str, **_how: Any) -> Completed:
-        if "docker node ls" in command:
+        if command == AWAITED_MOUNTS:
+            return ok("/var/lib/docker\n" if self._member is LOCKED else "")
+        if "docker node ls" in command and self._member is not LOCKED:
             rows = [{"Hostname": host, "Status": "Ready", "Availability": "Active"} for host in HOSTS]
             return (
                 ok("\n".join(map(json.dumps, rows)))
@@ -117,6 +124,14 @@ def shown(given: dict[str, Any], now: StackNow) -> list[str]:
         for part in screen("dev", given, now):
             console.print(part)
     return [" ".join(line.split()) for line in lines.get().splitlines()]
+
+
+def test_a_locked_disk_is_named_and_not_taken_for_a_swarm_without_a_leader(servers: dict[str, Any]) -> None:
+    servers |= {"10.0.0.1": LOCKED, "10.0.0.2": ok(SYNCED), "10.0.0.3": ok(SYNCED)}
+    now = ask_stack(outputs())
+    assert [one.partition(":")[0] for one in now.problems] == ["Docker on db-1 waits for /var/lib/docker"]
+    assert [one.state for one in now.members] == ["unreachable", "Synced", "Synced"]
+    assert now.answering == set(HOSTS)
 
 
 DIFFERS = "finding=compared\t1798288049\tgalera-1,galera-2\nfinding=differs\ttable\t`a`.`[t]`\tgalera-2\n"

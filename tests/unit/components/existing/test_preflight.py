@@ -39,6 +39,7 @@ PROBLEMS: list[tuple[dict[str, Any], dict[str, Any], str]] = [
     ({"disk": "missing"}, DISK, "dataDisk /dev/sdb is not a disk there"),
     ({"disk": "used"}, DISK, "dataDisk /dev/sdb is in use"),
     ({"disk": "foreign a xfs filesystem labelled photos"}, DISK, "holds a xfs filesystem labelled photos"),
+    ({"disk": "foreign a crypto_LUKS filesystem"}, DISK, "holds a LUKS container. Fix: unlock it"),
     ({"disk": "swap"}, DISK, "dataDisk /dev/sdb holds swap"),
     ({"galera-volume": "galera-data"}, {}, "set database.rootPassword and database.monitorPassword"),
     ({"disk": "ours btrfs"}, DISK, "set host.dataDisk.filesystem to btrfs"),
