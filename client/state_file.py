@@ -31,7 +31,9 @@ def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
 
 def stored_outputs(backend: str | None, stack: str) -> dict[str, Any] | None:
     """What `pulumi stack output --json` prints; None where only Pulumi can tell."""
-    directory = state_directory(backend)
+    # Another parameter, such as `prefix`, may move the state.
+    is_plain = (backend or "").partition("?")[2] in ("", "metadata=skip")
+    directory = state_directory(backend) if is_plain else None
     if directory is None or not directory.is_absolute() or not (file := checkpoint_file(directory, stack)):
         return None
     try:

@@ -107,11 +107,13 @@ def test_outputs_are_read_from_a_state_file_as_pulumi_prints_them(stack, tmp_pat
     file = tmp_path / ".pulumi" / "stacks" / PROJECT / "dev.json"
     file.parent.mkdir(parents=True)
     file.write_text(json.dumps({"checkpoint": {"latest": {"resources": [root]}}}))
-    environment = {**stack({"from": "pulumi"}).environment, "PULUMI_BACKEND_URL": f"file://{tmp_path}?x=y"}
+    environment = {**stack({"from": "pulumi"}).environment, "PULUMI_BACKEND_URL": f"file://{tmp_path}"}
     deployed = DeployedStack("dev", environment)
     assert deployed.all_outputs() == {"password": "[secret]", "users": [{"a": "[secret]", "b": 2}]}
     assert deployed.all_outputs(show_secrets=True) == {"from": "pulumi"}
     assert DeployedStack("other", environment).all_outputs() == {"from": "pulumi"}
+    moved = environment | {"PULUMI_BACKEND_URL": f"file://{tmp_path}?prefix=team/"}
+    assert DeployedStack("dev", moved).all_outputs() == {"from": "pulumi"}
     file.write_text("{")
     assert deployed.all_outputs() == {"from": "pulumi"}
 
