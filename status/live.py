@@ -174,7 +174,8 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
 
 
 def _awaited_mounts(session: Session) -> str:
-    return ", ".join(session.run(AWAITED_MOUNTS, timeout_seconds=PATIENCE_SECONDS).stdout.splitlines())
+    command = f"systemctl -q is-active docker || {AWAITED_MOUNTS}"
+    return ", ".join(session.run(command, timeout_seconds=PATIENCE_SECONDS).stdout.splitlines())
 
 
 def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:

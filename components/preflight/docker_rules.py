@@ -73,6 +73,9 @@ def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
     if facts.info.get("LoggingDriver") == "json-file" and not facts.one("logs-rotate"):
         problem = "its daemon does not rotate container logs (log-opts max-size)"
         yield Finding(name, "Docker", problem, by_hand, is_warning=True)
+    if facts.one("at-boot") == "disabled":
+        problem, fix = "it is disabled, so it does not start after a reboot", "run `systemctl enable docker`"
+        yield Finding(name, "Docker", problem, fix, is_warning=True)
     flags = facts.one("dockerd").replace("--config-file=/etc/docker/daemon.json", "")
     if host.registry_mirrors and ("--registry-mirror" in flags or "--config-file" in flags):
         problem = "its daemon takes mirrors from its command line or another file than daemon.json"

@@ -15,7 +15,7 @@ from components.host.features import kernel_checks
 from components.host.firewall import PROGRAM_PATH
 from components.host.packages import family_check
 from components.host.script import STATE_DIR, assignment, shell
-from providers.existing.mounts import AWAITED_MOUNTS, DROP_INS, ENCRYPTED_MOUNTS, MOUNT_MARK
+from providers.existing.mounts import AWAITED_MOUNTS, DOCKER_DROP_IN, ENCRYPTED_MOUNTS, MOUNT_MARK
 
 #: Interfaces of containers and virtual machines, whose addresses no other server reaches.
 _LOCAL_INTERFACE = re.compile(r"docker|br-[0-9a-f]{12}$|veth|virbr|cni|podman|lxcbr|lxdbr")
@@ -40,7 +40,7 @@ def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False)
     values |= {"state_dir": STATE_DIR, "firewall_path": PROGRAM_PATH, "images": images}
     values |= {"engine_repository": plan.engine.repository}
     values |= {"mounts_file": ENCRYPTED_MOUNTS, "awaited_mounts": AWAITED_MOUNTS}
-    values |= {"mount_mark": MOUNT_MARK, "mounts_drop_in": DROP_INS[-1]}
+    values |= {"mount_mark": MOUNT_MARK, "mounts_drop_in": DOCKER_DROP_IN}
     lines = [assignment(name, value) for name, value in values.items()]
     functions = [*(part.functions for part in parts), shell("disk_grow"), shell("facts")]
     return "\n".join([*lines, *functions, "tell_facts </dev/null\n"])

@@ -170,7 +170,7 @@ class Group:
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
-        if locked := rules.locked_disk(server, disk_of(settings, name), thorough=thorough):
+        if locked := rules.locked_disk(server, thorough=thorough):
             yield locked
             return  # the other checks would judge the empty mount point
         members = sum(one.server.name == name for one in settings.members)

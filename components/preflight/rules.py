@@ -10,7 +10,7 @@ from components.host.plan import DATA_ROOT, Feature
 from components.preflight.contact import SUPPORTED_SYSTEMS, Contact
 from components.preflight.finding import Finding
 from providers.existing import UNINSTALL
-from providers.existing.mounts import HOW_TO_MOUNT
+from providers.existing.mounts import ENCRYPTED_MOUNTS, HOW_TO_MOUNT
 from settings import Settings
 from settings.ports import OpenPort
 from settings.sizing import SYSTEM_MB
@@ -105,12 +105,16 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
         yield Finding(name, "disk", problem, "remove dataDisk")
 
 
-def locked_disk(server: Contact, plan: DiskPlan, *, thorough: bool) -> Finding | None:
+def locked_disk(server: Contact, *, thorough: bool) -> Finding | None:
     """Docker waits for a mount, so every call would hang. Only `doctor` reports an unencrypted disk."""
-    is_encrypted = server.facts.all("encrypted-mount") or plan.device.startswith("/dev/mapper/")
-    if (awaited := server.facts.all("awaited-mount")) and (thorough or is_encrypted):
-        return Finding(server.name, "disk", f"Docker waits for {', '.join(awaited)}", HOW_TO_MOUNT)
-    return None
+    facts = server.facts
+    awaited = ", ".join(facts.all("awaited-mount"))
+    if not awaited or not (thorough or facts.all("encrypted-mount") or facts.one("encrypted-disk")):
+        return None
+    if facts.info:
+        problem = f"{awaited} is not mounted, so Docker would not start after a reboot"
+        return Finding(server.name, "disk", problem, f"mount it, or delete its line from {ENCRYPTED_MOUNTS}")
+    return Finding(server.name, "disk", f"Docker waits for {awaited}", HOW_TO_MOUNT)
 
 
 def unmounted(server: Contact, plan: DiskPlan) -> Iterator[Finding]:

@@ -10,21 +10,25 @@ from collections.abc import Sequence
 
 from providers.ssh import Session
 
-#: One mount point a line. The owner may edit it, and the preflight reads it back.
-ENCRYPTED_MOUNTS = "/var/lib/galera-swarm/encrypted-mounts"
+_STATE = "/var/lib/galera-swarm"
+#: One mount point a line; other lines are ignored. The owner may edit it, and the preflight reads it back.
+ENCRYPTED_MOUNTS = f"{_STATE}/encrypted-mounts"
 #: An empty file in each of them.
 MOUNT_MARK = ".galera-swarm-mounted"
-DROP_INS = tuple(
-    f"/etc/systemd/system/{unit}.service.d/20-galera-swarm-mounts.conf" for unit in ("containerd", "docker")
+#: They sort after the owner's drop-ins, in which an `ExecStartPre` may unlock the device.
+CONTAINERD_DROP_IN, DOCKER_DROP_IN = (
+    f"/etc/systemd/system/{unit}.service.d/zz-galera-swarm-mounts.conf" for unit in ("containerd", "docker")
 )
+# The claim tells a list that the owner has deleted from a list on a filesystem that is not mounted yet.
+_ALL_MOUNTED = f"test -e {_STATE}/claim && grep -s ^/ {ENCRYPTED_MOUNTS} | xargs -I @ test -e @/{MOUNT_MARK}"
 _DROP_IN = f"""[Service]
 TimeoutStartSec=infinity
-ExecStartPre=/bin/sh -c 'until xargs -I @ test -e @/{MOUNT_MARK} <{ENCRYPTED_MOUNTS}; do sleep 1; done'
+ExecStartPre=/bin/sh -c 'until {_ALL_MOUNTED}; do sleep 1; done'
 """
-#: Prints the mount points that Docker waits for: these, and that of a data disk. A filesystem that a running
-#: Docker has only lacks its mark.
+#: Prints the mount points that Docker waits for, or will at its next start: these, and that of a data disk.
+#: A filesystem that a running Docker has only lacks its mark.
 AWAITED_MOUNTS = f"""{{
-grep . {ENCRYPTED_MOUNTS} | while read -r path; do
+grep ^/ {ENCRYPTED_MOUNTS} | while read -r path; do
   [ -e "$path/{MOUNT_MARK}" ] || {{ mountpoint -q "$path" && systemctl -q is-active docker; }} || echo "$path"
 done
 sed -n 's/^RequiresMountsFor=//p' /etc/systemd/system/docker.service.d/10-galera-swarm.conf |
@@ -33,8 +37,20 @@ sed -n 's/^RequiresMountsFor=//p' /etc/systemd/system/docker.service.d/10-galera
 HOW_TO_MOUNT = "attach or unlock the disk, and mount it (docs/how-to/encrypted-disks.md)"
 
 
+def note_encrypted_disk(server: Session, device: str) -> None:
+    """Record on the server whether its data disk is on dm-crypt, which cannot be seen while it is locked."""
+    server.must(
+        f"! lsblk -snro TYPE {shlex.quote(device)} | grep -qx crypt || touch {_STATE}/encrypted-disk",
+        doing="checking whether its data disk is encrypted",
+    )
+
+
 def wait_for_mounts(server: Session, mounts: Sequence[str]) -> None:
-    """From their next start on, Docker and containerd wait for these. Raises CommandFailedError."""
+    """From its next start on, Docker waits for these. Raises CommandFailedError.
+
+    containerd waits only if it keeps its data there. It is enabled even where Docker is not, and would hold
+    up a unit that unlocks the device late in the boot.
+    """
     server.must(
         f"""set -e; umask 022
 put() {{ mkdir -p "${{1%/*}}"; cat >"$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${{1%/*}}"; }}
@@ -44,7 +60,12 @@ for path in {shlex.join(mounts)}; do
   put "$path/{MOUNT_MARK}" </dev/null
 done
 printf '%s\\n' {shlex.join(mounts)} | put {ENCRYPTED_MOUNTS}
-for path in {shlex.join(DROP_INS)}; do printf %s {shlex.quote(_DROP_IN)} | put "$path"; done
+drop_in() {{ printf %s {shlex.quote(_DROP_IN)} | put "$1"; }}
+drop_in {DOCKER_DROP_IN}
+rm -f {CONTAINERD_DROP_IN}
+for path in {shlex.join(mounts)}; do
+  case "$(readlink -m /var/lib/containerd)/" in "$path"/*) drop_in {CONTAINERD_DROP_IN} ;; esac
+done
 systemctl daemon-reload""",
         doing="making Docker wait for its encrypted disk",
     )

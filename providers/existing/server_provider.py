@@ -14,7 +14,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from providers.arguments import inputs_of, props_of
 from providers.existing.mirrors import add_mirrors
-from providers.existing.mounts import wait_for_mounts
+from providers.existing.mounts import note_encrypted_disk, wait_for_mounts
 from providers.ssh import (
     AccessDeniedError,
     HostKeyChangedError,
@@ -135,6 +135,8 @@ def _claim(props: Mapping[str, Any]) -> None:
             _CLAIM + peers + mark + _APPLY_PEERS, doing="claiming the server", stdin=_uninstall_script()
         )
         add_mirrors(server, props.get("mirrors") or (), _STATE)
+        if device := props["record"].get("dataDisk"):
+            note_encrypted_disk(server, device)
         if mounts := props["record"].get("encryptedMounts"):
             wait_for_mounts(server, mounts["paths"])
 

@@ -55,7 +55,7 @@ remove_swarm_objects() {
 remove_boot_order() {
   local unit directory
   for directory in /etc/systemd/system/{docker,containerd}.service.d; do
-    rm -f "$directory"/{10-galera-swarm,20-galera-swarm-mounts}.conf
+    rm -f "$directory"/{10-galera-swarm,zz-galera-swarm-mounts}.conf
     rmdir "$directory" 2>/dev/null
   done
   if runs_systemd; then systemctl daemon-reload; fi
@@ -160,20 +160,30 @@ remove_engine() {
   [ -e "$state/before/repository" ] || rm -f /etc/yum.repos.d/docker-ce.repo
 }
 
+listed_mounts() { grep -s ^/ "$mounts" || :; }
+
+# On a locked disk the server would stay in the swarm, and other containers would go unseen.
+refuse_locked_disk() {
+  ! engine_runs || return 0
+  listed_mounts | xargs -I @ test -e "@/$mount_mark" ||
+    fail "a filesystem listed in $mounts is not mounted; unlock and mount it, or delete its line if the disk is lost"
+  [ ! -e "$state/encrypted-disk" ] || [ -e "$data_root/.galera-swarm-disk" ] ||
+    fail "the encrypted data disk is not mounted; unlock it, or delete $state/encrypted-disk if the disk is lost"
+}
+
 main() {
   [ "$(id -u)" -eq 0 ] || fail "run this as root"
   [ -e "$state/claim" ] || fail "galera-swarm has not claimed this server"
   exec 9>>"$state/host.lock"
   flock -w 600 9 || fail "a host preparation is still running"
-  # On a locked disk the server would stay in the swarm, and other containers would go unseen.
-  [ ! -e "$mounts" ] || engine_runs || xargs -I @ test -e "@/$mount_mark" <"$mounts" ||
-    fail "a filesystem listed in $mounts is not mounted; unlock and mount it, or delete its line if the disk is lost"
+  refuse_locked_disk
   [ ! -x "$virtual_ip" ] || "$virtual_ip" remove
   note_replaced_engine
   free_automatic_updates
   remove_swarm_objects "$@"
   remove_boot_order
-  [ ! -e "$mounts" ] || { xargs -I @ rm -f "@/$mount_mark" <"$mounts"; rm -f "$mounts"; }
+  listed_mounts | xargs -I @ rm -f "@/$mount_mark"
+  rm -f "$mounts" "$state/encrypted-disk"
   remove_firewall
   [ ! -s "$state/joined-group" ] || xargs gpasswd -d <"$state/joined-group" >/dev/null 2>&1
   restore_daemon_json

@@ -116,6 +116,7 @@ def test_up_on_an_opened_device(server: Server, site: Site) -> None:
     with timed("up"):
         assert "1 of 1 members Synced" in site.run("galera-swarm up")
     assert server.ssh("findmnt -no SOURCE /var/lib/docker") == "/dev/mapper/data"
+    server.ssh("test -e /var/lib/galera-swarm/encrypted-disk")
     (member,), password = site.members()
     ask(member, password, "CREATE TABLE demo.kept (id INT PRIMARY KEY) SELECT 1 AS id", 120)
 
@@ -156,7 +157,7 @@ def test_after_a_reboot_docker_waits_for_both_and_nothing_is_lost(server: Server
     server.ssh(BIND)  # too early: it binds an empty directory
     assert f"db-1: disk: Docker waits for {VOLUMES}." in site.run("galera-swarm up 2>&1", status=1)
     assert "is not mounted" in server.ssh("! galera-swarm-uninstall 2>&1")
-    assert server.ssh(f"ls -A {VOLUMES}; ! pidof dockerd containerd") == ""
+    assert server.ssh(f"ls -A {VOLUMES}; ! pidof dockerd") == ""
     assert not is_open(SERVER.private_ip, 3306)
 
     with timed("unlock to Synced"):

@@ -58,11 +58,12 @@ mounts_of() {
 tell_mounts() {
   local key path
   runs_systemd || return 0
-  { grep . "$mounts_file" | tell encrypted-mount; mounts_of "$@"; } | sort -u | while read -r key path; do
+  { grep ^/ "$mounts_file" | tell encrypted-mount; mounts_of "$@"; } | sort -u | while read -r key path; do
     echo "$key $path"
     [ "$key" = encrypted-mount ] || continue
     grep -qxF "$path" "$mounts_file" && [ -e "$path/$mount_mark" ] && [ -e "$mounts_drop_in" ] || echo "unguarded-mount $path"
   done
+  [ ! -e "$state_dir/encrypted-disk" ] || echo yes | tell encrypted-disk
   eval "$awaited_mounts" | tell awaited-mount
 }
 
@@ -78,6 +79,7 @@ tell_engine() {
     timeout 20 docker ps --format '{{.Names}} {{.Ports}}' | tell container
     for image in "${images[@]}"; do timeout 20 docker image inspect -f x "$image" >/dev/null || echo "$image" | tell missing-image; done
     root="$(timeout 20 docker info -f '{{.DockerRootDir}}')"
+    ! runs_systemd || systemctl is-enabled docker.service | tell at-boot
     stat -L -c 'socket-group %G' /var/run/docker.sock
     df -P -B1048576 /var/lib/containerd | awk 'NR == 2 { print "free-for-containerd", $4 }'
     ! grep -qs max-size /etc/docker/daemon.json || echo yes | tell logs-rotate

@@ -43,3 +43,20 @@ def test_only_a_docker_that_up_installed_is_stopped_and_removed(
     done = subprocess.run(["bash", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=True)
     assert (tmp_path / "calls").read_text().splitlines() == calls
     assert f"installed for the stack: {calls[-1]}" in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("files", "refusal"),
+    [
+        ({"mounts": "/locked"}, "a filesystem listed in mounts is not mounted"),
+        ({"mounts": "# /locked"}, ""),
+        ({"encrypted-disk": ""}, "the encrypted data disk is not mounted"),
+        ({"encrypted-disk": "", ".galera-swarm-disk": ""}, ""),
+    ],
+)
+def test_a_locked_disk_is_refused(tmp_path: Path, files: dict[str, str], refusal: str) -> None:
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    script = f"{SCRIPT}\n{FAKES}engine_runs() {{ false; }}; refuse_locked_disk"
+    done = subprocess.run(["bash", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr.partition(";")[0]) == (bool(refusal), refusal)

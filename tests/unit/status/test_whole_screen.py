@@ -48,7 +48,7 @@ class FakeServer(Session):
         self.name, self._member = name, member
 
     def run(self, command: str, **_how: Any) -> Completed:
-        if command == AWAITED_MOUNTS:
+        if command.endswith(AWAITED_MOUNTS):
             return ok("/var/lib/docker\n" if self._member is LOCKED else "")
         if "docker node ls" in command and self._member is not LOCKED:
             rows = [{"Hostname": host, "Status": "Ready", "Availability": "Active"} for host in HOSTS]

@@ -103,6 +103,7 @@ def test_each_problem_is_reported_once(
         ({"offered": "29.1.3"}, {}, "`up` would install 29.1.3, which can lose DNS names"),
         ({"firewall": "firewalld"}, {"network.encrypted": True}, "a reload of firewalld can remove"),
         (with_docker(LoggingDriver="json-file"), {}, "does not rotate container logs"),
+        (with_docker() | {"at-boot": "disabled"}, {}, "does not start after a reboot"),
         (with_docker(), {"host.dns": ["10.0.0.53"]}, "so host.dns will not apply"),
         ({"route": "172.16.0.0/16 via 10.0.0.254 dev eth1"}, {}, "overlaps its route to 172.16.0.0/16"),
         (
