@@ -17,6 +17,8 @@ QEMU = "qemu-system-x86_64"
 #: Emulation on a busy machine needs minutes for what a server does in seconds.
 BOOT_SECONDS = 900
 DATA_DISK = "virtio-blk-pci,drive=data,id=data-disk,addr=5"
+#: With random addresses QEMU translates every program again at each start: five times slower for scripts.
+_FOR_SPEED = "mitigations=off norandmaps init_on_alloc=0 transparent_hugepage=never"
 
 
 def _run(*command: str | Path) -> None:
@@ -71,11 +73,10 @@ class VirtualMachine(MemoryDriver):
         room, taps = self._room, [f"{plan.bridge}-vm" for plan in PLANS]
         command = [
             *(QEMU, "-accel", "tcg,tb-size=512", "-machine", "pc", "-cpu", "Westmere"),
-            *("-smp", str(min(self.spec.cpus, 2))),
             *("-m", str(self.spec.memory_mb), "-nodefaults", "-no-reboot", "-display", "none"),
             *("-chardev", f"file,id=console,path={room}/console.log,append=on", "-serial", "chardev:console"),
             *("-monitor", "stdio", "-kernel", f"{room}/vmlinuz", "-initrd", f"{room}/initrd.img"),
-            *("-append", "root=/dev/vda ro quiet console=ttyS0 net.ifnames=0 mitigations=off"),
+            *("-append", f"root=/dev/vda ro quiet console=ttyS0 net.ifnames=0 {_FOR_SPEED}"),
             *("-drive", f"file={room}/root.raw,format=raw,if=none,id=root,cache=unsafe"),
             *("-drive", f"file={room}/data.raw,format=raw,if=none,id=data,cache=unsafe"),
             *("-device", "virtio-blk-pci,drive=root,addr=4", "-device", "virtio-rng-pci,addr=6"),

@@ -74,7 +74,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         public_ip=SERVER.public_ip,
         private_ip=SERVER.private_ip,
         memory_mb=4096,
-        cpus=2,  # an emulated core is too slow for the member and its checks together
+        cpus=1,
         disks_gb=(25, 10),
         ssh_public_keys=((room / "key.pub").read_text(),),
         user_data="",
