@@ -316,9 +316,7 @@ def test_a_single_server_runs_a_private_image_and_survives_a_reboot(site: Site) 
 def test_the_next_up_starts_from_the_kept_data_and_delete_data_deletes_it(site: Site) -> None:
     site.run("down", "--yes")
     bring_images(Backup().image, Backup().store_image, Backup().agent_image, timeout=2700)
-    site.file.set("database.image", Database().effective_image)  # the private registry is gone
-    site.file.set("host.registryAuth", [])
-    site.file.set("backup.enabled", True)
+    site.run("config", "set", "backup.enabled", "true")  # keeps the passwords that `down` has stored
     screen = site.run("up")
     assert ("1 of 1 members Synced" in screen, "backup.passwordStored" in screen) == (True, True)
     site.run("backup")
