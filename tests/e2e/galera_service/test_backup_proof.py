@@ -135,7 +135,6 @@ def test_after_an_interrupted_restore_the_same_command_restores_again(
     assert "restore --resume" in agents.do(1, "ask", "health")
     agents.follow_a_restore()
     behind = int(noted.split("-")[2]) - int(last_gtid(pair).split("-")[2])
-    print(f"the new timeline is {behind} transactions behind")
     assert behind > 0
     run(pair, *(f"REPLACE INTO r.t VALUES (100, 'new {number}')" for number in range(behind + 1)))
 
