@@ -123,8 +123,9 @@ class VirtualMachine(MemoryDriver):
             "etc/hostname": "delivered\n",
             "etc/hosts": "127.0.0.1 localhost\n",
             "etc/resolv.conf": "nameserver 127.0.0.53\n",
-            # A member keeps the emulated core busy, and parallel SSH logins would time out behind it.
+            # A member keeps the emulated core busy, and parallel SSH logins would time out or be dropped.
             "etc/systemd/system/ssh.service.d/first.conf": "[Service]\nCPUWeight=10000\n",
+            "etc/ssh/sshd_config.d/slow.conf": "MaxStartups 100\n",
             "root/.ssh/authorized_keys": "\n".join([*spec.ssh_public_keys, ""]),
         }
         for number, address in enumerate((spec.private_ip, spec.public_ip)):
