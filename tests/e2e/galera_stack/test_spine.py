@@ -62,7 +62,7 @@ def test_neighbours_reach_only_published_ports(stack: Stack) -> None:
         f"docker network create own; {run} {IMAGE} TCP-LISTEN:7777,fork /dev/null",
     )
     try:
-        assert only_published_ports_answer(stack.outputs()) == {"galera", "own"}
+        assert only_published_ports_answer(stack.outputs()) == {"cluster-checks", "galera", "own"}
     finally:
         on_node("spine-2", "docker rm -f own; docker network rm own")
 
