@@ -157,6 +157,8 @@ def _socket(target: Target, seconds: float) -> socket.socket:
     if target.tunnel:
         return open_tunnel(target.tunnel)
     sock = socket.create_connection((target.host, target.port), timeout=seconds)
+    # Each command is several small packets, and Nagle's algorithm would hold each for a delayed ACK.
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if hasattr(socket, "TCP_USER_TIMEOUT"):  # only Linux has it
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, _SILENT_PEER_SECONDS * 1000)
     return sock
