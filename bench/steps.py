@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from bench import event_log, phases
 from bench.backups import backups, replay, restore_test
+from bench.commands import commands
 from bench.crowd import crowd
 from bench.database.binary_log import binary_log
 from bench.database.contest import contest
@@ -183,6 +184,7 @@ ALONE = (
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
     Step("rows", "sysbench while cluster-checks compares rows", row_comparison),
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
+    Step("commands", "status, preview, up and down beside 0.3.0; sql, ssh and logs beside ssh", commands),
     Step("backup", "backup and restore of 2 GiB, beside mariadb-backup, zstd and openssl", backups),
     Step("replay", "ten minutes of sysbench writes, and their replay from the archive", replay),
     Step("restore-test", "sysbench writes with and without a restore test beside them", restore_test),

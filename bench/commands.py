@@ -1,0 +1,134 @@
+"""Everyday commands on a stack with load balancers and backups, beside release 0.3.0 and plain `ssh`."""
+
+import io
+import resource
+import statistics
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+import yaml
+
+from bench.stage import Stage
+from client.hosts import hosts
+from client.stack import DeployedStack
+from providers.containers import require_container
+from tests.e2e.cloud import bring_images, sandbox_up
+from tests.e2e.full_stack import images_of
+from tests.e2e.galera_stack.test_takeover import IMAGES
+from tests.e2e.stack import ROOT, EngineFailedError, dev_config
+from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME, VENV
+
+RELEASE = "fbccfe4"
+PAIRS = 5
+#: What a user would run on the server for `sql -e` and `logs`. The monitor account needs no password.
+_BY_HAND = {
+    ("ssh", "galera-1", "true"): "true",
+    ("logs", "galera-1"): f'{require_container("galera-1")}; docker logs "$c"',
+    ("sql", "-e", "SELECT 1"): f'{require_container("galera-1")}; docker exec "$c"'
+    " mariadb --defaults-file=/dev/shm/galera-swarm/monitor.cnf -e 'SELECT 1'",
+}
+
+
+@dataclass(frozen=True)
+class Cost:
+    """Seconds of one command: on the clock, and of the processor on the workstation."""
+
+    wall: float
+    cpu: float
+
+
+def commands(stage: Stage) -> None:
+    """The two stacks run side by side. Today's `up` and `down` have the other stack's load against them."""
+    config = dev_config() | {"loadBalancer": {"enabled": True}, "backup": {"enabled": True}}
+    today = _git("stash", "create").decode().strip() or "HEAD"
+    with sandbox_up(), _project(RELEASE, "old", config) as old, _project(today, "new", config) as new:
+        bring_images(*IMAGES[RELEASE][:4], *images_of(config))
+
+        def compare(what: str, words: Sequence[str], target: float, pairs: int = PAIRS) -> None:
+            sides = (partial(_command, old, *words), partial(_command, new, *words))
+            _note(stage, f"{what}, for {RELEASE}'s", [(sides[0](), sides[1]()) for _ in range(pairs)], target)
+
+        for project in (old, new):
+            _command(project, "preview")  # compiles the modules
+        compare("first up", ["up"], 0.7, pairs=1)
+        compare("status", ["status"], 0.5)
+        compare("unchanged preview", ["preview"], 0.6)
+        compare("unchanged up", ["up"], 0.6)
+        for words, script in _BY_HAND.items():
+            plain, ours = _plain_ssh(new, script), partial(_command, new, *words)
+            _note(stage, f"{words[0]}, for plain ssh", [(plain(), ours()) for _ in range(2 * PAIRS)], 2.5)
+        last, first = _command(new, "down", "--yes"), _command(old, "down", "--yes")
+        _note(stage, f"down, for {RELEASE}'s", [(first, last)], 0.7)
+
+
+def _note(stage: Stage, what: str, pairs: Sequence[tuple[Cost, Cost]], target: float) -> None:
+    sides = [
+        f"{statistics.median(one.wall for one in side):.2f} s"
+        f" ({statistics.median(one.cpu for one in side):.2f} s of CPU)"
+        for side in zip(*pairs, strict=True)
+    ]
+    ratio = statistics.median(ours.wall / theirs.wall for theirs, ours in pairs)
+    stage.note("commands", what, ratio, unit="times", target=target, note=f"{sides[1]} for {sides[0]}")
+
+
+@contextmanager
+def _project(commit: str, prefix: str, config: dict[str, object]) -> Iterator[Path]:
+    """A checkout whose dev stack has this configuration, and is destroyed at the end.
+
+    It uses this checkout's Pulumi and sandbox, so its own setup and sandbox commands do nothing.
+    """
+    with tempfile.TemporaryDirectory() as directory:
+        place = Path(directory)
+        with tarfile.open(fileobj=io.BytesIO(_git("archive", commit))) as files:
+            files.extractall(place, filter="data")
+        (place / ".tools").mkdir()
+        for installed in (VENV, PULUMI_HOME, BIN, BUILT_PLUGINS):
+            (place / installed.relative_to(ROOT)).symlink_to(installed)
+        (place / "sandbox" / "__main__.py").write_text("")
+        with (place / "tools" / "install" / "steps.py").open("a") as steps:
+            steps.write("Step.is_done = lambda self: True\n")
+        servers = {**dev_config()["servers"], "hostnamePrefix": prefix}
+        sections = {f"galera-swarm:{name}": one for name, one in {**config, "servers": servers}.items()}
+        (place / "Pulumi.dev.yaml").write_text(yaml.safe_dump({"config": sections}))
+        try:
+            yield place
+        finally:
+            _command(place, "down", "--yes")
+
+
+def _plain_ssh(project: Path, script: str) -> Callable[[], Cost]:
+    backend = {"PULUMI_BACKEND_URL": f"file://{project / '.pulumi-state'}"}
+    login = next(iter(hosts(DeployedStack("dev", backend).outputs()).values())).login
+    return partial(_cost, ["ssh", *login.openssh_options(project), *login.destination, script], project)
+
+
+def _command(project: Path, *words: str) -> Cost:
+    return _cost([sys.executable, "tools/cli", *words], project)
+
+
+def _cost(command: Sequence[str], project: Path) -> Cost:
+    begun, used = time.monotonic(), _cpu()
+    done = subprocess.run(
+        command, cwd=project, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
+    if done.returncode != 0:
+        message = f"{' '.join(command[1:])} failed:\n{done.stdout}\n{done.stderr}"
+        raise EngineFailedError(message)
+    return Cost(time.monotonic() - begun, _cpu() - used)
+
+
+def _cpu() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def _git(*words: str) -> bytes:
+    return subprocess.check_output(["git", *words], cwd=ROOT)
