@@ -73,7 +73,9 @@ class VirtualMachine(MemoryDriver):
         room, taps = self._room, [f"{plan.bridge}-vm" for plan in PLANS]
         command = [
             *(QEMU, "-accel", "tcg,tb-size=512", "-machine", "pc", "-cpu", "Westmere"),
-            *("-m", str(self.spec.memory_mb), "-nodefaults", "-no-reboot", "-display", "none"),
+            # One emulated core is saturated by an idle stack, and then commands time out.
+            *("-smp", "2", "-m", str(self.spec.memory_mb)),
+            *("-nodefaults", "-no-reboot", "-display", "none"),
             *("-chardev", f"file,id=console,path={room}/console.log,append=on", "-serial", "chardev:console"),
             *("-monitor", "stdio", "-kernel", f"{room}/vmlinuz", "-initrd", f"{room}/initrd.img"),
             *("-append", f"root=/dev/vda ro quiet console=ttyS0 net.ifnames=0 {_FOR_SPEED}"),
