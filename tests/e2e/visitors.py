@@ -45,4 +45,4 @@ def reconnecting(writers: Sequence[Endpoint], password: str) -> Iterator[None]:
         finally:
             stop.set()
     print(f"{[one.result() for one in clients]} logins, {len(failures)} failures")
-    assert failures == []
+    assert not failures, failures
