@@ -19,6 +19,10 @@ QUERY = Path(__file__).resolve().with_name("query_member.sh")
 SSH_SECONDS = 10.0
 #: Seconds for a member to answer. A hanging mariadbd takes four of them.
 QUERY_SECONDS = 25
+#: The state of a member whose query timed out, as on an overloaded server.
+NO_ANSWER = "no answer"
+#: The exit statuses of `timeout`, after SIGTERM and after SIGKILL.
+_TIMED_OUT = (124, 137)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,12 +49,15 @@ class Answer:
     findings: Findings = field(default_factory=Findings)
     failure: str = ""
     is_running: bool = True
+    timed_out: bool = False
 
     @property
     def state(self) -> str:
         """Galera's state where mariadbd answers, otherwise the entrypoint's phase; or "stalled"."""
         if not self.is_running:
             return "not running"
+        if self.timed_out:
+            return NO_ANSWER
         state = self.facts.get("wsrep_local_state_comment") or self.facts.get("phase") or "starting"
         return "stalled" if "stalled" in self.notes and state != "Donor/Desynced" else state
 
@@ -101,7 +108,10 @@ def query(session: Session, service: str, *, with_tables: bool = False) -> Answe
     script = ("with_tables=yes\n" if with_tables else "") + QUERY.read_text()
     done = in_member(session, service, script, seconds=QUERY_SECONDS)
     if not done.ok:
-        return Answer(failure=failure_of(done), is_running=done.exit_status != NOT_RUNNING)
+        status = done.exit_status
+        return Answer(
+            failure=failure_of(done), is_running=status != NOT_RUNNING, timed_out=status in _TIMED_OUT
+        )
     return parse_answer(done.stdout)
 
 

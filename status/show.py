@@ -6,6 +6,7 @@ from datetime import datetime
 
 from rich.console import Console
 
+from client.members import NO_ANSWER
 from client.stack import DeployedStack
 from status.as_json import as_json
 from status.report import MEMBERS, Report, collect
@@ -14,9 +15,9 @@ from tools.errors import ToolError
 
 WATCH_SECONDS = 3.0
 UNHEALTHY = 2
-#: How often `--members` checks again, a second apart, while a member is in a state that passes by itself.
-RECHECKS = 20
-_PASSING = ("Donor", "Joining", "Joined", "Initialized")
+#: How often and for how many seconds `--members` checks again while a member's state may pass by itself.
+RECHECKS, _RECHECK_SECONDS = 20, 90
+_PASSING = ("Donor", "Joining", "Joined", "Initialized", NO_ANSWER)
 
 
 def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool = False) -> int:
@@ -26,8 +27,10 @@ def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool 
     """
     report = collect(stack)
     # `up` ends with this check, just as the first backup desyncs its member or a slow one rejoins.
+    deadline = time.monotonic() + _RECHECK_SECONDS
     for _ in range(RECHECKS if members_only else 0):
-        if not any(member.state.startswith(_PASSING) for member in report.now.members):
+        may_pass = any(member.state.startswith(_PASSING) for member in report.now.members)
+        if not may_pass or time.monotonic() > deadline:
             break
         time.sleep(1)
         report = collect(stack)

@@ -220,6 +220,14 @@ def test_a_member_without_a_container_is_not_running(servers: dict[str, Any], tm
     assert {member.state for member in now.members} == {"not running"}
 
 
+@pytest.mark.parametrize(("status", "state"), [(124, "no answer"), (137, "no answer"), (1, "starting")])
+def test_a_query_that_times_out_is_not_taken_for_a_start(
+    servers: dict[str, Any], status: int, state: str, tmp_path: Path
+) -> None:
+    servers |= {f"10.0.0.{n}": Completed(exit_status=status, stdout="", stderr="") for n in (1, 2, 3)}
+    assert {member.state for member in asked(tmp_path, outputs()).members} == {state}
+
+
 def test_a_synced_members_log_is_not_shown(servers: dict[str, Any], tmp_path: Path) -> None:
     servers |= {f"10.0.0.{n}": ok(SYNCED) for n in (1, 2, 3)}
     assert not any("last logged" in line for line in shown(outputs(), asked(tmp_path, outputs())))
@@ -262,8 +270,8 @@ def test_scripts_learn_that_nobody_sends_alerts(
 @pytest.mark.parametrize(
     ("words", "ends", "code"), [(["--members"], True, 0), (["--members"], False, 2), ([], True, 2)]
 )
-@pytest.mark.parametrize("state", ["Donor/Desynced", "Joining: receiving State Transfer"])
-def test_the_final_check_of_up_waits_for_a_donor_or_joiner(
+@pytest.mark.parametrize("state", ["Donor/Desynced", "Joining: receiving State Transfer", ""])
+def test_the_final_check_of_up_waits_for_a_donor_a_joiner_or_an_answer(
     servers: dict[str, Any],
     state: str,
     words: list[str],
@@ -273,7 +281,8 @@ def test_the_final_check_of_up_waits_for_a_donor_or_joiner(
 ) -> None:
     servers |= {f"10.0.0.{n}": ok(SYNCED) for n in (1, 2, 3)}
     later = dict(servers) if ends else {}
-    servers["10.0.0.3"] = ok(SYNCED.replace("Synced", state))
+    timed_out = Completed(exit_status=124, stdout="", stderr="")
+    servers["10.0.0.3"] = ok(SYNCED.replace("Synced", state)) if state else timed_out
     monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: outputs())
     monkeypatch.setattr(show.time, "sleep", lambda _: servers.update(later))
     assert status_of(words) == code
