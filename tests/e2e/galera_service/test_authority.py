@@ -120,7 +120,12 @@ def test_members_whose_certificates_have_all_expired_reconnect_with_new_ones(
     eventually("it has no quorum", lambda: members.status(3).get("wsrep_cluster_status") != "Primary")
     laid(ours, ours.lasting(900), 3)
     laid.taken_up(3)  # its own is valid again, but the others' are not
+    # If it got in through one of them first, an IST from the other would fail, and Galera would abort it.
+    docker("pause", members.name(3))
     laid(ours, ours.lasting(900), 1, 2)
+    loaded = "Loaded the new certificates"
+    eventually("both reload", lambda: all(members.evidence(n).count(loaded) >= 2 for n in (1, 2)))
+    docker("unpause", members.name(3))
     members.synced(*ALL)
     assert docker("inspect", "--format", "{{.RestartCount}}", members.name(3)) == "0"
 
@@ -130,6 +135,7 @@ def test_members_whose_certificates_have_all_expired_reconnect_with_new_ones(
         laid.start(n)
     alone = [functools.partial(members.is_synced, n, 1) for n in ALL]
     eventually("one of them begins, and nobody reaches it", lambda: any(is_alone() for is_alone in alone))
+    members.restart_on_failure(*ALL)
     ours.certificate = ours.lasting(900)
     laid(ours, ours.certificate)
     members.synced(*ALL)
