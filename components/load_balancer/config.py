@@ -34,6 +34,11 @@ _HEALTH = """\
     monitor-uri /health
     monitor fail if { nbsrv(reader) eq 0 }
 """
+#: A starting load balancer listens before it knows a member, and would close these clients' connections.
+_AWAIT_READER = """\
+    tcp-request inspect-delay 1s
+    tcp-request content accept if { nbsrv(reader) gt 0 } or { date(),sub(proc.started) gt 2 } or WAIT_END
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -216,6 +221,9 @@ def _reader(plan: BalancerPlan) -> str:
     """A consistent hash moves only the clients of a member that leaves or returns."""
     balance = "source\n    hash-type consistent" if plan.reader_balance == "source" else "leastconn"
     rules, header = client_address.additions(plan.client_address)
+    # Not for the images that earlier releases chose, since another configuration restarts running stacks.
+    if not rules and is_later(plan.image, "haproxy:3.1.99"):
+        rules = _AWAIT_READER
     pace = f"inter 1s fastinter 300ms fall {3 if plan.wan or plan.tolerant else 2} rise 1"
     return f"""\
 listen reader

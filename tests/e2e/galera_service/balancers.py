@@ -44,7 +44,7 @@ class Balancers:
         """A new container, after the graceful stop of the former one."""
         name, peers = self.name(number), f"{self.members.prefix}-peers"
         plan = BalancerPlan(
-            members_name=peers, members=3, wan=segment is not None, client_address=client_address
+            members_name=peers, members=3, image=IMAGE, wan=segment is not None, client_address=client_address
         )
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
         config = configuration(plan) + statistics_page(PASSWORD, metrics=True)

@@ -138,3 +138,13 @@ def test_newer_releases_get_no_two_proxies_of_one_name(tag: str, may_repeat: boo
         line.split()[1] for line in text.splitlines() if line.startswith(("frontend", "backend", "listen"))
     ]
     assert (len(set(names)) < len(names)) == may_repeat
+
+
+@pytest.mark.parametrize(
+    ("tag", "waits"), [("3.0", False), ("3.1.7", False), ("lts", False), ("3.2", True), ("3.3.1", True)]
+)
+def test_readers_wait_for_a_starting_load_balancer_unless_that_would_restart_an_older_stack(
+    tag: str, waits: bool
+) -> None:
+    text = configuration(BalancerPlan(members_name="m", members=3, image=f"haproxy:{tag}"))
+    assert ("accept if { nbsrv(reader) gt 0 }" in text) == waits
