@@ -187,8 +187,8 @@ def age_backups(cluster: Cluster, days: int) -> None:
 def frozen_engine(hostname: str) -> Iterator[None]:
     """Freezes the Docker daemon, while its containers keep running.
 
-    Their names no longer resolve, but an existing connection may continue, such as that of Prometheus to the
-    server's exporter. So the server does not always become unreachable.
+    Their names no longer resolve, but an existing connection may continue, such as that of Prometheus to an
+    exporter. So the server and its member do not always become unreachable.
     """
     on_node(hostname, "kill -STOP $(pidof dockerd)")
     try:
@@ -206,7 +206,7 @@ def test_an_engine_that_does_not_answer(outputs: dict[str, Any], diary: Diary) -
             "LoadBalancerDown",
             "ClusterUnchecked",
         )
-        diary.await_came("MemberDown", "LoadBalancerDown")
+        diary.await_came("LoadBalancerDown")
     diary.healed("ServerSilent", "MemberDown", "LoadBalancerDown", "ClusterUnchecked")
     diary.await_gone("ServerSilent", "MemberDown", "LoadBalancerDown", seconds=300)
 
