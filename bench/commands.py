@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-import yaml
+import yaml  # type: ignore[import-untyped]
 
 from bench.stage import Stage
 from client.hosts import hosts
