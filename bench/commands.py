@@ -1,13 +1,10 @@
 """Everyday commands on a stack with load balancers and backups, beside release 0.3.0 and plain `ssh`."""
 
-import io
 import resource
 import statistics
 import subprocess
 import sys
-import tarfile
 import tempfile
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -16,15 +13,15 @@ from pathlib import Path
 
 import yaml  # type: ignore[import-untyped]
 
-from bench.stage import Stage
+from bench.stage import Stage, run_command, timed
 from client.hosts import hosts
 from client.stack import DeployedStack
 from providers.containers import require_container
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.full_stack import images_of
-from tests.e2e.galera_stack.test_takeover import IMAGES
-from tests.e2e.stack import ROOT, EngineFailedError, dev_config
-from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME, VENV
+from tests.e2e.galera_stack.test_takeover import IMAGES, checkout_of
+from tests.e2e.stack import ROOT, dev_config
+from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME
 
 RELEASE = "fbccfe4"
 PAIRS = 5
@@ -48,13 +45,13 @@ class Cost:
 def commands(stage: Stage) -> None:
     """The two stacks run side by side. Today's `up` and `down` have the other stack's load against them."""
     config = dev_config() | {"loadBalancer": {"enabled": True}, "backup": {"enabled": True}}
-    today = _git("stash", "create").decode().strip() or "HEAD"
+    today = subprocess.check_output(["git", "stash", "create"], cwd=ROOT, text=True).strip() or "HEAD"
     with sandbox_up(), _project(RELEASE, "old", config) as old, _project(today, "new", config) as new:
         bring_images(*IMAGES[RELEASE][:4], *images_of(config))
 
         def compare(what: str, words: Sequence[str], target: float, pairs: int = PAIRS) -> None:
-            sides = (partial(_command, old, *words), partial(_command, new, *words))
-            _note(stage, f"{what}, for {RELEASE}'s", [(sides[0](), sides[1]()) for _ in range(pairs)], target)
+            costs = [(_command(old, *words), _command(new, *words)) for _ in range(pairs)]
+            _note(stage, f"{what}, for {RELEASE}'s", costs, target)
 
         for project in (old, new):
             _command(project, "preview")  # compiles the modules
@@ -86,11 +83,9 @@ def _project(commit: str, prefix: str, config: dict[str, object]) -> Iterator[Pa
     It uses this checkout's Pulumi and sandbox, so its own setup and sandbox commands do nothing.
     """
     with tempfile.TemporaryDirectory() as directory:
-        place = Path(directory)
-        with tarfile.open(fileobj=io.BytesIO(_git("archive", commit))) as files:
-            files.extractall(place, filter="data")
+        place = checkout_of(commit, Path(directory))
         (place / ".tools").mkdir()
-        for installed in (VENV, PULUMI_HOME, BIN, BUILT_PLUGINS):
+        for installed in (PULUMI_HOME, BIN, BUILT_PLUGINS):
             (place / installed.relative_to(ROOT)).symlink_to(installed)
         (place / "sandbox" / "__main__.py").write_text("")
         with (place / "tools" / "install" / "steps.py").open("a") as steps:
@@ -115,20 +110,11 @@ def _command(project: Path, *words: str) -> Cost:
 
 
 def _cost(command: Sequence[str], project: Path) -> Cost:
-    begun, used = time.monotonic(), _cpu()
-    done = subprocess.run(
-        command, cwd=project, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
-    )
-    if done.returncode != 0:
-        message = f"{' '.join(command[1:])} failed:\n{done.stdout}\n{done.stderr}"
-        raise EngineFailedError(message)
-    return Cost(time.monotonic() - begun, _cpu() - used)
+    used = _cpu()
+    wall = timed(partial(run_command, command, cwd=project))
+    return Cost(wall, _cpu() - used)
 
 
 def _cpu() -> float:
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
-
-
-def _git(*words: str) -> bytes:
-    return subprocess.check_output(["git", *words], cwd=ROOT)

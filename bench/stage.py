@@ -1,8 +1,9 @@
 """The benchmarks' own stack on the sandbox, which is destroyed whatever happens."""
 
 import shutil
+import subprocess
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -14,7 +15,7 @@ from bench.phases import Link, Phase
 from bench.results import Figure
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import full_stack
-from tests.e2e.stack import ROOT, Stack, temporary_stack
+from tests.e2e.stack import ROOT, EngineFailedError, Stack, temporary_stack
 
 NAME = "bench"
 FULL_NAME = "bench-full"
@@ -83,3 +84,21 @@ def timed(action: Callable[[], object]) -> float:
     begun = time.monotonic()
     action()
     return time.monotonic() - begun
+
+
+def run_command(
+    command: Sequence[str], environment: Mapping[str, str] | None = None, cwd: Path = ROOT
+) -> None:
+    """Run a command without input. Raises EngineFailedError with its output."""
+    done = subprocess.run(
+        command,
+        cwd=cwd,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode != 0:
+        message = f"{' '.join(command)} failed:\n{done.stdout}\n{done.stderr}"
+        raise EngineFailedError(message)

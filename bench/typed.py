@@ -1,17 +1,15 @@
 """Commands as typed: an unchanged `galera-swarm up` against plain `pulumi preview`, and `--help`."""
 
 import statistics
-import subprocess
 import sys
-from collections.abc import Mapping, Sequence
 from functools import partial
 
-from bench.stage import Stage, timed
+from bench.stage import Stage, run_command, timed
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.exclusive import changing
 from operations.deploy.stack_config import effective_config
 from tests.e2e.cloud import sandbox_up
-from tests.e2e.stack import ROOT, EngineFailedError, Stack, dev_config
+from tests.e2e.stack import ROOT, Stack, dev_config
 
 NAME = "bench-typed"
 PAIRS = 5
@@ -20,7 +18,7 @@ _GALERA_SWARM = (sys.executable, "-m", "galera_swarm")
 
 def typed(stage: Stage) -> None:
     """On the dev stack, and again with load balancers, backups and monitoring."""
-    helps = [timed(partial(_run, (*_GALERA_SWARM, "--help"))) for _ in range(PAIRS)]
+    helps = [timed(partial(run_command, (*_GALERA_SWARM, "--help"))) for _ in range(PAIRS)]
     stage.note("typed", "galera-swarm --help", statistics.median(helps), target=0.3)
     stack = Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=dev_config())
     stack.set("servers.hostnamePrefix", "typed")
@@ -37,10 +35,10 @@ def typed(stage: Stage) -> None:
 
 def _compare(stage: Stage, what: str) -> None:
     """The two commands alternate, so that both meet the same load."""
-    up = partial(_run, (*_GALERA_SWARM, "up", "--stack", NAME))
+    up = partial(run_command, (*_GALERA_SWARM, "up", "--stack", NAME))
     up()
     words = ("pulumi", "preview", "--stack", NAME, "--config-file", str(effective_config(NAME)))
-    preview = partial(_run, words, EngineStack.open(NAME).environment)
+    preview = partial(run_command, words, EngineStack.open(NAME).environment)
     pairs = [(timed(up), timed(preview)) for _ in range(PAIRS)]
     ups, previews = (statistics.median(column) for column in zip(*pairs, strict=True))
     stage.note(
@@ -59,18 +57,3 @@ def _compare(stage: Stage, what: str) -> None:
 def _around_a_run() -> None:
     with changing(EngineStack.open(NAME), "up"):
         pass
-
-
-def _run(command: Sequence[str], environment: Mapping[str, str] | None = None) -> None:
-    done = subprocess.run(
-        command,
-        cwd=ROOT,
-        env=environment,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    if done.returncode != 0:
-        message = f"{' '.join(command)} failed:\n{done.stdout}\n{done.stderr}"
-        raise EngineFailedError(message)
