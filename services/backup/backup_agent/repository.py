@@ -21,7 +21,7 @@ from .config import Config
 from .errors import BackupError
 from .notebook import Notebook, TakenError, is_claimed
 from .restic import LOCKED, MISSING, Restic, ResticError
-from .system import say, text_of
+from .system import locked, say, text_of
 
 T = TypeVar("T")
 
@@ -85,11 +85,18 @@ class Repository:
             )
             raise BackupError(message)
         try:
-            with self._notebook.claim("store"):
+            # A container that stops waits for this lock (../agent).
+            with self._notebook.claim("store"), locked(self._config.spool / "init"):
                 self.restic.run("init", seconds=60)
         except TakenError:
             return False
         except ResticError as exc:
+            if "already contains" in str(exc):
+                message = (
+                    "the backup repository has files but no `config`: bring that file back, or name another"
+                    " place (backup.to). If it has only `keys`, its creation was interrupted: delete them"
+                )
+                raise BackupError(message) from exc
             if "already" not in str(exc):
                 raise
             return False

@@ -9,17 +9,28 @@ import pytest
 from operations.backup.extract import extract, read_request
 from tests.e2e.galera_service.backups import PASSWORD, Agents, restored
 from tests.e2e.galera_service.bucket import CREDENTIALS, READ_ONLY_CREDENTIALS, s3_storage
-from tests.e2e.galera_service.members import Ledger, Members, eventually
+from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
+
+
+def stop_while_creating_the_repository(agents: Agents) -> None:
+    agents.start(3)
+    agents.do(3, "start", "take")
+    stop = "until grep -qszx '[i]nit' /proc/[0-9]*/cmdline; do sleep 0.05; done; kill 1"
+    docker("exec", agents.name(3), "timeout", "60", "sh", "-c", stop, check=False)
+    docker("wait", agents.name(3), timeout=60)
 
 
 def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
     backed_up: Members, agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with s3_storage(backed_up) as storage:
+        agents.remove(1, 2, 3)
         agents.secret("s3", CREDENTIALS)
         agents.secret("repository", f"s3:{storage.url}/shop/a/b")
+        stop_while_creating_the_repository(agents)
+        assert "/buckets/shop/a/b/config" in dict(storage.objects("/buckets/shop/a/b"))
         agents.start(1, 2, 3)
         with Ledger(backed_up, (1,)) as ledger:
             status, output = agents.run(3, "take")

@@ -123,6 +123,14 @@ def test_a_repository_that_was_there_is_not_created_again(
     assert (tmp_path / "created").exists() != was_there
 
 
+@pytest.mark.parametrize("left", ["keys", "snapshots"])
+def test_a_repository_without_its_config_is_named(agent: Agent, program: Program, left: str) -> None:
+    refusal = f"Fatal: create key in repository at /b failed: repository already contains {left}"
+    program("restic", f'case "$*" in *init) echo "{refusal}" >&2; exit 1 ;; *) exit 10 ;; esac')
+    with pytest.raises(BackupError, match="has files but no `config`"):
+        agent.repository.open()
+
+
 def test_an_archive_that_lacks_a_file_is_not_kept(agent: Agent, program: Program, tmp_path: Path) -> None:
     summary = json.dumps({"message_type": "summary", "total_files_processed": 1, "snapshot_id": "abc"})
     program(
