@@ -108,6 +108,7 @@ def _summed(
     """The tables with their checksums from one snapshot, and that snapshot's binary log position."""
     statements = [
         f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0;",
+        "SET SESSION sql_log_bin = 0;",  # else a rollback to a savepoint keeps the metadata locks
         "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH"
         " CONSISTENT SNAPSHOT;",
         "SHOW STATUS LIKE 'binlog_snapshot_%'; SAVEPOINT unlocked;\n",

@@ -44,6 +44,8 @@ def open_snapshots(members: Mapping[str, Sessions], sender: Connection) -> int:
     gate = f"mysql.galera_swarm_check_{secrets.token_hex(8)}"
     marker = f"DROP TABLE IF EXISTS {gate}"
     is_held = _in_processlist(f"state = 'Waiting for table metadata lock' AND info = '{marker}'")
+    for one in members.values():  # else a rollback to a savepoint keeps the metadata locks of tables
+        rows(one.reader, "SET SESSION sql_log_bin = 0")
     with ThreadPoolExecutor(max_workers=3 * len(members)) as pool:
         snapshots = {name: pool.submit(_snapshot, one.reader, is_held) for name, one in members.items()}
         releases = [pool.submit(_release, one, is_held) for one in members.values()]

@@ -14,6 +14,8 @@ from client.consistency import Findings, parse_findings
 from client.outputs import Outputs
 from operations.consistency import check, repair
 from operations.consistency.comparison import Comparison
+from services.checks.checks_agent import checksums
+from services.checks.checks_agent.barrier import Sessions, open_snapshots
 from services.checks.checks_agent.checksums import Item
 from services.checks.checks_agent.verdict import Verdict
 from settings.model.backup import Backup
@@ -271,6 +273,20 @@ def test_no_false_alarm_while_all_members_take_writes_and_ddl(
             assert all(now > then for now, then in zip(done[:3], before, strict=False))
             assert (checks.differences(), checks.report().blockage) == ({}, None)
     run(cluster, 1, "ALTER EVENT Sys.e DISABLE")
+
+
+def test_ddl_on_a_table_that_was_read_keeps_the_snapshot(
+    cluster: Members, app: Callable[[str], None]
+) -> None:
+    app("CREATE TABLE early (id INT PRIMARY KEY); CREATE TABLE late (id INT PRIMARY KEY)")
+    with contextlib.ExitStack() as stack:
+        reader, holder, control, sender = (stack.enter_context(session(cluster, 1)) for _ in range(4))
+        tables = checksums.tables(control)
+        open_snapshots({"galera-1": Sessions(reader=reader, holder=holder, control=control)}, sender)
+        readings = checksums.read_rows(reader, [tables["`app`.`early`"], tables["`app`.`late`"]])
+        assert not next(readings).failure
+        app("TRUNCATE early")
+        assert [one.failure for one in readings] == [""]
 
 
 #: Run on galera-2 alone: what has to be named for it.
