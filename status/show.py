@@ -15,9 +15,11 @@ from tools.errors import ToolError
 
 WATCH_SECONDS = 3.0
 UNHEALTHY = 2
-#: How often and for how many seconds `--members` checks again while a member's state may pass by itself.
-RECHECKS, _RECHECK_SECONDS = 20, 90
-_PASSING = ("Donor", "Joining", "Joined", "Initialized", NO_ANSWER)
+#: How often `--members` checks again while a member's state may pass by itself.
+RECHECKS = 20
+_PASSING = ("Donor", "Joining", "Joined", "Initialized")
+#: For how many seconds it asks a member again that does not answer: each of those checks takes long.
+_SILENT_SECONDS = 90
 
 
 def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool = False) -> int:
@@ -27,10 +29,10 @@ def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool 
     """
     report = collect(stack)
     # `up` ends with this check, just as the first backup desyncs its member or a slow one rejoins.
-    deadline = time.monotonic() + _RECHECK_SECONDS
+    deadline = time.monotonic() + _SILENT_SECONDS
     for _ in range(RECHECKS if members_only else 0):
-        may_pass = any(member.state.startswith(_PASSING) for member in report.now.members)
-        if not may_pass or time.monotonic() > deadline:
+        passing = (*_PASSING, NO_ANSWER) if time.monotonic() < deadline else _PASSING
+        if not any(member.state.startswith(passing) for member in report.now.members):
             break
         time.sleep(1)
         report = collect(stack)

@@ -285,6 +285,8 @@ def test_the_final_check_of_up_waits_for_a_donor_a_joiner_or_an_answer(
     servers["10.0.0.3"] = ok(SYNCED.replace("Synced", state)) if state else timed_out
     monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: outputs())
     monkeypatch.setattr(show.time, "sleep", lambda _: servers.update(later))
+    if state:  # the limit is only for members that do not answer
+        monkeypatch.setattr(show, "_SILENT_SECONDS", 0)
     assert status_of(words) == code
 
 
