@@ -1,23 +1,30 @@
 """The servers of a deployed stack, and how SSH reaches them."""
 
+import subprocess
+import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from client.outputs import AccessHost, Outputs
-from providers.ssh import AccessDeniedError, Login, Target
+from providers.ssh import AccessDeniedError, CommandTimedOutError, Completed, Login, Target, UnreachableError
 from providers.ssh.session import through_sudo
 from tools.checkout import ROOT
 from tools.errors import ToolError
 
+#: The login stays open for two idle seconds, for the commands that follow.
+_AS_MASTER = ("-oControlMaster=auto", "-oControlPersist=2", "-oConnectTimeout=10")
+_SSH_FAILED = 255
+
 
 @dataclass(frozen=True, kw_only=True)
 class Host:
-    """A server. `members` maps the names of its Galera members to their swarm services."""
+    """A server. members: the swarm service of each of its Galera members. sharing: set by `shared`."""
 
     name: str
     login: Login
     members: Mapping[str, str]
+    sharing: tuple[str, ...] = ()
 
     def target(self) -> Target:
         """For `providers.ssh.connect`. Raises ToolError when the private key is missing."""
@@ -27,6 +34,27 @@ class Host:
             raise ToolError(str(exc)) from exc
 
     @contextmanager
+    def shared(self) -> Iterator["Host"]:
+        """This server. Within the block, its `openssh` commands reuse the login of the first `run`."""
+        with tempfile.TemporaryDirectory(dir="/tmp") as directory:  # a socket's path has to be short
+            yield replace(self, sharing=(f"-oControlPath={directory}/socket",))
+
+    def run(self, command: str, *, stdin: str, timeout_seconds: float) -> Completed:
+        """As `Session.run`, through OpenSSH. Raises SshError."""
+        with replace(self, sharing=(*_AS_MASTER, *self.sharing)).openssh(command) as words:
+            try:
+                done = subprocess.run(
+                    words, input=stdin.encode(), capture_output=True, timeout=timeout_seconds, check=False
+                )
+            except subprocess.TimeoutExpired as exc:
+                message = f"a command on {self.name} took longer than {timeout_seconds:.0f} s"
+                raise CommandTimedOutError(message) from exc
+        stdout, stderr = (one.decode(errors="replace") for one in (done.stdout, done.stderr))
+        if done.returncode == _SSH_FAILED:
+            raise UnreachableError(" ".join(stderr.split()))
+        return Completed(exit_status=done.returncode, stdout=stdout, stderr=stderr)
+
+    @contextmanager
     def openssh(self, command: str | None, *, terminal: bool = False) -> Iterator[list[str]]:
         """An `ssh` command line that runs a shell command as root, or opens a shell without one.
 
@@ -34,7 +62,7 @@ class Host:
         """
         if self.login.user != "root":
             command = "sudo -n -i" if command is None else through_sudo(command)
-        options = [*self.login.openssh_options(ROOT), "-t" if terminal else "-T"]
+        options = [*self.sharing, *self.login.openssh_options(ROOT), "-t" if terminal else "-T"]
         yield ["ssh", *options, *self.login.destination, *([] if command is None else ["--", command])]
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 from client.consistency import Findings, parse_findings
-from client.hosts import hosts
+from client.hosts import Host, hosts
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.galera.reports import Report, parse_report
@@ -87,7 +87,7 @@ def members_of(outputs: Outputs) -> list[Member]:
     return [found[one["member"]] for one in outputs["database"]["endpoints"] if one["member"] in found]
 
 
-def in_member(session: Session, service: str, script: str, *, seconds: int) -> Completed:
+def in_member(session: Session | Host, service: str, script: str, *, seconds: int) -> Completed:
     """Run a bash script in the member's container. It travels through stdin, so it may hold a secret."""
     command = (
         f"{require_container(service)}; "
@@ -103,7 +103,7 @@ def failure_of(done: Completed) -> str:
     return "" if done.ok else done.stderr.strip() or done.reason()
 
 
-def query(session: Session, service: str, *, with_tables: bool = False) -> Answer:
+def query(session: Session | Host, service: str, *, with_tables: bool = False) -> Answer:
     """Query the member on this server. Raises SshError."""
     script = ("with_tables=yes\n" if with_tables else "") + QUERY.read_text()
     done = in_member(session, service, script, seconds=QUERY_SECONDS)
@@ -123,10 +123,15 @@ def query_all(members: Sequence[Member]) -> list[Answer]:
             with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
                 return query(session, member.service)
         except SshError as exc:
-            return Answer(failure=f"its server does not answer: {exc}")
+            return unreachable(exc)
 
     with ThreadPoolExecutor(max_workers=max(1, len(members))) as pool:
         return list(pool.map(one, members))
+
+
+def unreachable(fault: SshError) -> Answer:
+    """The answer of a member whose server cannot be reached."""
+    return Answer(failure=f"its server does not answer: {fault}")
 
 
 def parse_answer(text: str) -> Answer:

@@ -18,14 +18,15 @@ from queue import Empty, Queue
 from threading import Thread
 from typing import IO
 
-from client.hosts import hosts
-from client.members import Member, is_writer, members_of, query_all, writer_of
+from client.hosts import Host, hosts
+from client.members import Member, is_writer, members_of, query, query_all, unreachable, writer_of
 from client.outputs import Outputs
 from operations.errors import OperationError
 from operations.shell.local_client import InMember, local_client, run_local_client
 from operations.shell.script import Command, LocalLoad, Piece, Script, open_file
 from operations.shell.ssh import is_interactive
 from providers.containers import require_container
+from providers.ssh import SshError
 
 #: Runs in the container with the client's options as arguments. The login file is unlinked at once.
 _CLIENT = """
@@ -45,13 +46,17 @@ _NO_FILES = (
 
 def run_sql(outputs: Outputs, *, statement: str | None, member: str, database: str) -> int:
     """Run the statement, or else stdin; returns the client's exit status. Raises OperationError."""
-    chosen = _chosen(members_of(outputs), member)
+    members, servers = members_of(outputs), hosts(outputs)
+    with servers[members[0].server].shared() as first:  # usually the writer's, so one login serves
+        chosen = _chosen(members, member, first)
+        host = first if chosen.server == members[0].server else servers[chosen.server]
+        return _run_client(host, chosen, statement, database)
 
+
+def _run_client(host: Host, chosen: Member, statement: str | None, database: str) -> int:
     def in_member(*words: str, terminal: bool = False) -> AbstractContextManager[list[str]]:
         program = f'exec docker exec -{"it" if terminal else "i"} "$c" {shlex.join(words)}'
-        return hosts(outputs)[chosen.server].openssh(
-            f"{require_container(chosen.service)}; {program}", terminal=terminal
-        )
+        return host.openssh(f"{require_container(chosen.service)}; {program}", terminal=terminal)
 
     options = ["--max-allowed-packet=1G", "--local-infile=1", *[f"--database={database}"] * bool(database)]
     if statement is not None:
@@ -152,14 +157,17 @@ class _Batch:
         raise OperationError(message)
 
 
-def _chosen(members: list[Member], name: str) -> Member:
+def _chosen(members: list[Member], name: str, first_server: Host) -> Member:
     by_name = {one.name: one for one in members}
     if name:
         if name not in by_name:
             message = f"the stack has no member {name}; its members are {', '.join(by_name)}"
             raise OperationError(message)
         return by_name[name]
-    (first,) = query_all(members[:1])
+    try:
+        first = query(first_server, members[0].service)
+    except SshError as exc:
+        first = unreachable(exc)
     if is_writer(members[0].name, first):
         return members[0]
     answers = dict(zip(by_name, [first, *query_all(members[1:])], strict=True))

@@ -8,20 +8,29 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
+from client.hosts import Host
 from operations.errors import OperationError
 from operations.shell import sql
+from providers.ssh import Login
 from tests.e2e.galera_service.fake_ssh import fake_stack
 from tests.e2e.galera_service.members import Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 Run = Callable[..., tuple[int, str]]
-#: Runs in place of `ssh`.
-FAKE_HOST = SimpleNamespace(openssh=lambda command, terminal: nullcontext(["bash", "-c", command]))
+
+
+class FakeHost(Host):
+    """Runs commands here, in place of `ssh`."""
+
+    def openssh(self, command, *, terminal=False):
+        return nullcontext(["bash", "-c", command])
+
+
+FAKE_HOST = FakeHost(name="db-1", login=Login(address="here"), members={})
 
 
 @pytest.fixture

@@ -1,5 +1,6 @@
 """`sql` and `logs`: what they send to a server. tests/e2e/test_story.py runs them against real members."""
 
+import re
 import time
 
 import pytest
@@ -8,37 +9,51 @@ from operations.errors import OperationError
 from operations.shell.logs import parse_since
 from operations.shell.sql import run_sql
 from operations.shell.ssh import run_ssh
-from tests.unit.operations.fake_galera import OUTPUTS, FakeServer, completed
+from tests.unit.operations.fake_galera import OUTPUTS
 
 SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
 
 
 @pytest.fixture
 def fake_ssh(tmp_path, monkeypatch):
-    """An `ssh` that records its arguments and its stdin."""
+    """An `ssh` that records its arguments and its stdin, and answers the query of a member from a file."""
     program = tmp_path / "ssh"
-    program.write_text(f'#!/bin/sh\necho "$*" >{tmp_path}/arguments; cat >{tmp_path}/stdin; exit 5\n')
+    program.write_text(
+        f"""#!/bin/sh
+        cd {tmp_path}
+        case $* in *'bash -s') echo "$*" >query; cat answer || exit 255; exit ;; esac
+        echo "$*" >arguments; cat >stdin; exit 5"""
+    )
     program.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     return tmp_path
 
 
 def test_a_statement_is_in_no_argument_list(reach, fake_ssh):
-    reach(FakeServer(completed(SYNCED)))
+    reach(None)
+    (fake_ssh / "answer").write_text(SYNCED)
     statement = "ALTER USER a IDENTIFIED BY 'hunter2'"
     assert run_sql(OUTPUTS, statement=statement, member="", database="my db; x") == 5
     arguments = (fake_ssh / "arguments").read_text()
     assert "hunter2" not in arguments
     assert " '--database=my db; x'" in arguments
     assert (fake_ssh / "stdin").read_text() == f"{statement}\n"
+    (shared,) = re.findall(r"-oControlPath=\S+", (fake_ssh / "query").read_text())
+    assert shared in arguments, "one login serves both"
 
 
 @pytest.mark.parametrize(
-    ("member", "problem"),
-    [("", r"no member accepts queries \(galera-1: parked"), ("x", "members are galera-1")],
+    ("member", "answer", "problem"),
+    [
+        ("", "phase=parked", r"no member accepts queries \(galera-1: parked"),
+        ("", "", "galera-1: its server does not answer: cat: "),
+        ("x", SYNCED, "members are galera-1"),
+    ],
 )
-def test_without_a_member_to_talk_to_nothing_is_sent(reach, fake_ssh, member, problem):
-    reach(FakeServer(completed("phase=parked")))
+def test_without_a_member_to_talk_to_nothing_is_sent(reach, fake_ssh, member, answer, problem):
+    reach(None)
+    if answer:
+        (fake_ssh / "answer").write_text(answer)
     with pytest.raises(OperationError, match=problem):
         run_sql(OUTPUTS, statement="SELECT 1", member=member, database="")
     assert not (fake_ssh / "arguments").exists()
