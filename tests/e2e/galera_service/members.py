@@ -197,11 +197,14 @@ class Members:
             cursor.execute(statement)
             return tuple(cursor.fetchall())
 
-    def root_client(self, n: int, statement: str) -> str:
-        """SQL through the member's socket, where even a member that rejects queries can be set right."""
+    def root_client(self, n: int, statement: str, *, check: bool = True) -> str:
+        """SQL through the member's socket, where even a member that rejects queries can be set right.
+
+        Poll without `check` while a member turns read-only: it closes the sessions that are logging in.
+        """
         program = "$(command -v mariadb || command -v mysql) --socket=/run/mysqld/mysqld.sock"
         client = f'MYSQL_PWD="$(cat /run/secrets/galera_root_password)" {program} -uroot -NBe "{statement}"'
-        return self.inside(n, client)
+        return self.inside(n, client, check)
 
     def status(self, n: int) -> dict[str, str]:
         try:

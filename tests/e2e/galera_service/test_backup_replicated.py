@@ -116,7 +116,8 @@ def await_role(members: Members, *, read_only: bool) -> None:
     )
     wanted = "1\t0" if read_only else "0\t1"
     eventually(
-        f"read-only: {read_only}", lambda: all(members.root_client(n, asked) == wanted for n in (1, 2, 3))
+        f"read-only: {read_only}",
+        lambda: all(members.root_client(n, asked, check=False) == wanted for n in (1, 2, 3)),
     )
 
 

@@ -75,7 +75,7 @@ def test_an_idle_read_only_cluster_is_green_and_gets_no_writes(cluster: Members,
     pairs = "(name VARCHAR(64) PRIMARY KEY, value TEXT NOT NULL)"
     cluster.sql(1, f"CREATE TABLE mysql.galera_swarm_read_only {pairs}")
     stopped = "SELECT COUNT(*) FROM mysql.galera_swarm_read_only"
-    eventually("all are read-only", lambda: cluster.root_client(1, stopped) == "3")
+    eventually("all are read-only", lambda: cluster.root_client(1, stopped, check=False) == "3")
     position = cluster.status(1)["wsrep_last_committed"]
     stays_green(checks)
     assert cluster.status(1)["wsrep_last_committed"] == position

@@ -253,7 +253,7 @@ def test_a_privileged_account_gets_the_writer_role_while_the_cluster_is_read_onl
     pair.sql(1, "CREATE TABLE mysql.galera_swarm_read_only (name VARCHAR(64) PRIMARY KEY, value TEXT)")
     switched = "SELECT COUNT(*) FROM mysql.galera_swarm_read_only"
     try:
-        eventually("both members are read-only", lambda: pair.root_client(1, switched) == "2")
+        eventually("both members are read-only", lambda: pair.root_client(1, switched, check=False) == "2")
         source.sql("CREATE USER late", "GRANT READ_ONLY ADMIN ON *.* TO late")
         accounts = sync(source, pair, accounts.copied)
         for user in ("early", "late"):
