@@ -44,7 +44,12 @@ class Host:
         with replace(self, sharing=(*_AS_MASTER, *self.sharing)).openssh(command) as words:
             try:
                 done = subprocess.run(
-                    words, input=stdin.encode(), capture_output=True, timeout=timeout_seconds, check=False
+                    words,
+                    input=stdin.encode(),
+                    capture_output=True,
+                    timeout=timeout_seconds,
+                    check=False,
+                    start_new_session=True,  # or Ctrl-C in a later SQL shell ends the login's ProxyCommand
                 )
             except subprocess.TimeoutExpired as exc:
                 message = f"a command on {self.name} took longer than {timeout_seconds:.0f} s"

@@ -123,15 +123,10 @@ def query_all(members: Sequence[Member]) -> list[Answer]:
             with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
                 return query(session, member.service)
         except SshError as exc:
-            return unreachable(exc)
+            return Answer(failure=f"its server does not answer: {exc}")
 
     with ThreadPoolExecutor(max_workers=max(1, len(members))) as pool:
         return list(pool.map(one, members))
-
-
-def unreachable(fault: SshError) -> Answer:
-    """The answer of a member whose server cannot be reached."""
-    return Answer(failure=f"its server does not answer: {fault}")
 
 
 def parse_answer(text: str) -> Answer:

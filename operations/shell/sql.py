@@ -19,14 +19,14 @@ from threading import Thread
 from typing import IO
 
 from client.hosts import Host, hosts
-from client.members import Member, is_writer, members_of, query, query_all, unreachable, writer_of
+from client.members import Answer, Member, is_writer, members_of, query, query_all, writer_of
 from client.outputs import Outputs
 from operations.errors import OperationError
 from operations.shell.local_client import InMember, local_client, run_local_client
 from operations.shell.script import Command, LocalLoad, Piece, Script, open_file
 from operations.shell.ssh import is_interactive
 from providers.containers import require_container
-from providers.ssh import SshError
+from providers.ssh import SshError, UnreachableError
 
 #: Runs in the container with the client's options as arguments. The login file is unlinked at once.
 _CLIENT = """
@@ -166,8 +166,10 @@ def _chosen(members: list[Member], name: str, first_server: Host) -> Member:
         return by_name[name]
     try:
         first = query(first_server, members[0].service)
+    except UnreachableError:  # this way retries, and names the cause behind a jump host
+        (first,) = query_all(members[:1])
     except SshError as exc:
-        first = unreachable(exc)
+        first = Answer(failure=str(exc))
     if is_writer(members[0].name, first):
         return members[0]
     answers = dict(zip(by_name, [first, *query_all(members[1:])], strict=True))

@@ -1,15 +1,18 @@
 """`sql` and `logs`: what they send to a server. tests/e2e/test_story.py runs them against real members."""
 
+import os
 import re
+import sys
 import time
 
 import pytest
 
+from client.hosts import hosts
 from operations.errors import OperationError
 from operations.shell.logs import parse_since
 from operations.shell.sql import run_sql
 from operations.shell.ssh import run_ssh
-from tests.unit.operations.fake_galera import OUTPUTS
+from tests.unit.operations.fake_galera import OUTPUTS, FakeServer, completed
 
 SYNCED = "wsrep_local_state_comment=Synced\nwsrep_cluster_status=Primary\n"
 
@@ -46,7 +49,7 @@ def test_a_statement_is_in_no_argument_list(reach, fake_ssh):
     ("member", "answer", "problem"),
     [
         ("", "phase=parked", r"no member accepts queries \(galera-1: parked"),
-        ("", "", "galera-1: its server does not answer: cat: "),
+        ("", "", "galera-1: its server does not answer: no SSH session"),
         ("x", SYNCED, "members are galera-1"),
     ],
 )
@@ -57,6 +60,17 @@ def test_without_a_member_to_talk_to_nothing_is_sent(reach, fake_ssh, member, an
     with pytest.raises(OperationError, match=problem):
         run_sql(OUTPUTS, statement="SELECT 1", member=member, database="")
     assert not (fake_ssh / "arguments").exists()
+
+
+def test_a_dropped_connection_does_not_hide_the_writer(reach, fake_ssh):
+    reach(FakeServer(completed(SYNCED)))
+    assert run_sql(OUTPUTS, statement="SELECT 1", member="", database="") == 5
+
+
+def test_the_shared_login_is_out_of_reach_of_ctrl_c(reach, fake_ssh):
+    reach(None)
+    (fake_ssh / "ssh").write_text(f"#!{sys.executable}\nimport os; print(os.getpgrp())")
+    assert int(hosts(OUTPUTS)["db-1"].run("true", stdin="", timeout_seconds=60).stdout) != os.getpgrp()
 
 
 def test_an_unknown_server_is_refused_with_the_known_ones():
