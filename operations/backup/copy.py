@@ -100,6 +100,11 @@ class Copier:
                 reason = without_secrets(errors.read().decode(errors="replace"))[-400:]
                 if status == WRONG_PASSWORD and repository == "target":
                     reason = "the copy has another password; name a file with it in RESTIC_PASSWORD_FILE"
+                if args[0] == "init" and "already contains" in reason:
+                    reason = (
+                        "the target has files but no `config`: bring that file back, or choose another --to."
+                        " If it has only `keys`, its creation was interrupted: delete them"
+                    )
                 raise ResticError(printable(f"`restic {args[0]}` failed: {reason}"), status)
         return output
 

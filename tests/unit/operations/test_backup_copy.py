@@ -126,6 +126,15 @@ def test_the_copy_is_restorable_only_as_far_as_a_failed_test_got(tmp_path: Path)
         FakeCopier(tmp_path, [*day(9), snapshot("proof", "proof of=b9 failed=x")]).copy("galera", KEEP)
 
 
+def test_an_interrupted_creation_of_the_copy_is_named(tmp_path: Path) -> None:
+    (restic := tmp_path / "fake-restic").write_text(
+        '#!/bin/sh\ncase $3 in init) echo "repository already contains keys" >&2; exit 1 ;; esac; exit 10'
+    )
+    restic.chmod(0o755)
+    with pytest.raises(OperationError, match="its creation was interrupted"):
+        Copier(str(restic), Source(repository="/a"), "password", "/b", tmp_path)._target()
+
+
 def test_the_copy_needs_its_own_password(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND"):
         monkeypatch.delenv(name, raising=False)
