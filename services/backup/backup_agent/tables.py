@@ -3,6 +3,7 @@
 import json
 import secrets
 import time
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
@@ -111,7 +112,9 @@ def _summed(
         "SET SESSION sql_log_bin = 0;",  # else a rollback to a savepoint keeps the metadata locks
         "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH"
         " CONSISTENT SNAPSHOT;",
-        "SHOW STATUS LIKE 'binlog_snapshot_%'; SAVEPOINT unlocked;\n",
+        # All sessions share the variables behind these, so another SHOW STATUS can replace an answer.
+        *["SHOW STATUS LIKE 'binlog_snapshot_%';"] * 7,
+        "SAVEPOINT unlocked;\n",
         *(_summing(index, table) for index, table in enumerate(tables) if table.has_rows),
         "SELECT 'intact', @@in_transaction;\n",
     ]
@@ -119,7 +122,8 @@ def _summed(
     found = {
         int(row[0]): f"{row[2]} rows, checksum {row[3]}" for row in rows if len(row) == 4 and row[1] == "1"
     }
-    place = {row[0].lower(): row[1] for row in rows if len(row) == 2}
+    answers = Counter((row[0].lower(), row[1]) for row in rows if len(row) == 2)
+    place = dict(sorted(answers, key=answers.__getitem__))  # the most frequent value of each name
     return [replace(table, found=found.get(index, "")) for index, table in enumerate(tables)], place
 
 
