@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import signal
 import sys
 from collections.abc import Sequence
 
@@ -33,6 +34,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Measure; the exit status is 0 also where a target is missed, since the machine may be busy."""
     options = _options(arguments)
     os.environ.setdefault("GALERA_SWARM_BACKEND", "file")
+    # A script's background job ignores SIGINT, and every run of Pulumi would wait 5 s for a plugin to end.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     wanted = set(options.only or NAMES) - ({BASELINE} if options.skip_baseline else set())
     console, facts = Console(stderr=True), machine()
     console.print(f"[bold]galera-swarm bench[/]  {described(facts)}", highlight=False)

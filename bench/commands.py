@@ -6,17 +6,24 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import Any
+from unittest import mock
 
 import yaml  # type: ignore[import-untyped]
 
+from bench import registrations
 from bench.stage import Stage, run_command, timed
-from client.hosts import hosts
+from client.hosts import hosts, targets
+from client.outputs import Outputs
 from client.stack import DeployedStack
 from providers.containers import require_container
+from providers.ssh import Session, connect
+from status.live import ask_stack
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.full_stack import images_of
 from tests.e2e.galera_stack.test_takeover import IMAGES, checkout_of
@@ -59,6 +66,11 @@ def commands(stage: Stage) -> None:
         compare("status", ["status"], 0.5)
         compare("unchanged preview", ["preview"], 0.6)
         compare("unchanged up", ["up"], 0.6)
+        floors = [(_command(old, "preview"), _floor_of_preview(new)) for _ in range(PAIRS)]
+        _note(stage, f"floor of the preview, for {RELEASE}'s", floors, 0.6)
+        with _floor_of_status(new) as at_once:
+            floors = [(_command(old, "status"), at_once()) for _ in range(PAIRS)]
+        _note(stage, f"floor of status, for {RELEASE}'s", floors, 0.5)
         for words, script in _BY_HAND.items():
             plain, ours = _plain_ssh(new, script), partial(_command, new, *words)
             _note(stage, f"{words[0]}, for plain ssh", [(plain(), ours()) for _ in range(2 * PAIRS)], 2.5)
@@ -99,9 +111,44 @@ def _project(commit: str, prefix: str, config: dict[str, object]) -> Iterator[Pa
             _command(place, "down", "--yes")
 
 
+def _floor_of_preview(project: Path) -> Cost:
+    """Plain `pulumi preview` of a program that only registers the same resources."""
+    pulumi, program = [sys.executable, "tools/run", "pulumi", "--stack=dev"], project / "__main__.py"
+    run_command([*pulumi, "stack", "export", "--show-secrets", f"--file={registrations.STATE}"], cwd=project)
+    ours = program.read_text()
+    program.write_text(Path(registrations.__file__).read_text())
+    try:
+        return _cost([*pulumi, "preview", "--expect-no-changes", "--suppress-outputs"], project)
+    finally:
+        program.write_text(ours)
+
+
+@contextmanager
+def _floor_of_status(project: Path) -> Iterator[Callable[[], Cost]]:
+    """Yields a function that sends the commands of `status` all at once, over logins that are open."""
+    outputs = _outputs(project)
+    with (
+        mock.patch("client.hosts.ROOT", project),
+        mock.patch.object(Session, "run", autospec=True, side_effect=Session.run) as run,
+    ):
+        ask_stack(outputs)
+        servers = targets(outputs).values()
+    with ExitStack() as stack, ThreadPoolExecutor(run.call_count) as pool:
+        opened = (stack.enter_context(connect(one, deadline_seconds=20)) for one in servers)
+        sessions = {one.name: one for one in opened}
+
+        def send(call: Any) -> object:
+            return sessions[call.args[0].name].run(*call.args[1:], **call.kwargs)
+
+        yield lambda: Cost(timed(lambda: list(pool.map(send, run.call_args_list))), 0)
+
+
+def _outputs(project: Path) -> Outputs:
+    return DeployedStack("dev", {"PULUMI_BACKEND_URL": f"file://{project / '.pulumi-state'}"}).outputs()
+
+
 def _plain_ssh(project: Path, script: str) -> Callable[[], Cost]:
-    backend = {"PULUMI_BACKEND_URL": f"file://{project / '.pulumi-state'}"}
-    login = next(iter(hosts(DeployedStack("dev", backend).outputs()).values())).login
+    login = next(iter(hosts(_outputs(project)).values())).login
     return partial(_cost, ["ssh", *login.openssh_options(project), *login.destination, script], project)
 
 
