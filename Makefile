@@ -141,7 +141,7 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
 ifneq ($(wildcard galera_swarm),)
 
-test: test-unit test-scripts test-contract test-story ## unit, script and contract tests, and one end-to-end story
+test: test-quick test-contract test-story ## unit, script and contract tests, and one end-to-end story
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
 	@tools/setup --only browser --quiet
@@ -165,6 +165,11 @@ UNIT_host := tests/unit/components/host
 
 test-unit: venv ## the unit tests of the Python code, without Docker or Pulumi
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%)
+
+# In one pool, the scripts' tests use the cores that the longest part leaves idle.
+.PHONY: test-quick
+test-quick: venv
+	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(UNIT_PARTS:%=unit-%) $(SCRIPT_PARTS:%=unit-%)
 
 test-scripts: venv ## the unit tests of the servers' and containers' shell scripts
 	@$(MAKE) --no-print-directory -j$(WORKERS) --keep-going $(SCRIPT_PARTS:%=unit-%)
