@@ -1,7 +1,7 @@
 """A Pulumi program that only registers the resources of an exported state again.
 
-It is the floor of an unchanged preview: the engine, the SDK and the providers have the same work as with our
-program, which has none. bench/commands.py puts it in place of a temporary checkout's `__main__.py`.
+It is the floor of an unchanged preview: the engine, the SDK and the providers do their usual work, without
+our settings and components. bench/commands.py puts it in place of a temporary checkout's `__main__.py`.
 """
 
 import json
