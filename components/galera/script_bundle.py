@@ -24,7 +24,9 @@ def bundle(scripts: Mapping[str, str], *, into: str, start: str) -> str:
     """
     paths = {name: quote(f"{into}/{name}") for name in sorted(scripts)}
     directories = sorted({quote(f"{into}/{name}".rpartition("/")[0]) for name in scripts})
-    lines = ["#!/bin/bash", "set -euo pipefail", "umask 022", f"mkdir -p {' '.join(directories)}"]
+    # The kernel drops a signal for PID 1 unless it has a handler.
+    lines = ["#!/bin/bash", "trap 'exit 143' TERM", "set -euo pipefail", "umask 022"]
+    lines.append(f"mkdir -p {' '.join(directories)}")
     for name, path in paths.items():
         text, end = scripts[name], f"### end of {name}"
         if not text.endswith("\n") or end in text.split("\n"):

@@ -1,6 +1,7 @@
 """The members of a deployed stack, and faults injected directly on their servers."""
 
 import functools
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -183,7 +184,12 @@ class Cluster:
             raise AssertionError(message) from exc
 
     def _is_gone(self, member: Member) -> bool:
-        return not self.on(member, f"docker ps -q --filter {_of_service(member)}")
+        """Whether no container runs, and none is about to: the swarm completes a start before it stops it."""
+        tasks = f"docker service ps {member.service} --filter node={member.hostname}"
+        states = self.on(self.members[0], tasks + " --format '{{.CurrentState}}'")
+        return not re.search("Ready|Starting|Running", states) and not self.on(
+            member, f"docker ps -q --filter {_of_service(member)}"
+        )
 
     def wipe(self, member: Member) -> None:
         """Remove everything from a stopped member's data volume."""

@@ -62,6 +62,14 @@ def test_a_file_that_is_there_already_is_left_alone(tmp_path: Path) -> None:
     assert (into / "authority.pem").stat().st_mode & 0o777 == 0o400
 
 
+def test_a_stop_while_unpacking_is_handled(tmp_path: Path) -> None:
+    """Death by the signal, which Python reports as -15, would not happen to PID 1."""
+    program = bundle({"start": START}, into=str(tmp_path), start="start")
+    stopped = subprocess.run(["bash", "-c", f"mkdir() {{ kill $$; }}\n{program}"], check=False)
+    assert stopped.returncode == 143
+    assert not (tmp_path / "start").exists()
+
+
 @pytest.mark.parametrize("text", ["true", "", "true\n### end of start\nfalse\n"])
 def test_a_text_that_would_not_arrive_whole_is_refused(text: str) -> None:
     with pytest.raises(BundleError, match="start cannot be bundled"):

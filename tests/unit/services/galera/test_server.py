@@ -1,5 +1,6 @@
 """The server's configuration, the member's address, and the SQL of the accounts."""
 
+import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -9,12 +10,20 @@ from settings import my_cnf, sizing
 from settings.model import StackConfig
 from tests.e2e.docker_keys import REACHING
 from tests.unit.services.galera.shell import Shell
+from tests.unit.services.galera.tables import SERVICE
 
 ROUTES = """Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT
 eth1 00000000 010012AC 0003 0 0 0 00000000 0 0 0
 eth0 0000000A 00000000 0001 0 0 0 00FFFFFF 0 0 0
 eth1 000012AC 00000000 0001 0 0 0 0000FFFF 0 0 0
 """
+
+
+def test_a_stop_while_the_entrypoint_loads_its_parts_is_handled(tmp_path: Path) -> None:
+    """Death by the signal, which Python reports as -15, would not happen to PID 1."""
+    (tmp_path / "member.sh").write_text("kill $$\n")
+    stopped = subprocess.run([SERVICE / "entrypoint"], env={"program_dir": str(tmp_path)}, check=False)
+    assert stopped.returncode == 0
 
 
 def test_the_networks_of_the_kernel(shell: Shell) -> None:
