@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 def recorded_otherwise(resource: dict[str, Any]) -> None:
     """An edit of the state after which the docker plugin sees a difference in the network."""
     if resource["type"] == "docker:index/network:Network":
-        resource["outputs"]["ipamDriver"] = "another"
+        resource["outputs"]["attachable"] = not resource["outputs"]["attachable"]
 
 
 @pytest.fixture(scope="module")
