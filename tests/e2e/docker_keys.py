@@ -134,7 +134,7 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "grafana": {"enabled": True, "port": 3100, "memoryMb": 256},
         "alerts": {
             "port": 9193,
-            # An address in the sandbox that answers, since an unreachable receiver is retried in each run.
+            # A test that deploys monitoring replaces it with the address of its fake receiver.
             "webhook": "http://10.141.0.2:5000/nobody",
         },
     },

@@ -13,9 +13,11 @@ from typing import Any
 
 import pytest
 
+from sandbox.nodes.layout import PRIVATE_GATEWAY
 from tests.e2e.cloud import docker, node_container, sandbox
 from tests.e2e.cluster import Cluster
 from tests.e2e.docker_keys import REACHING
+from tests.e2e.fake_receivers import fake_receivers
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import full_stack
 from tests.e2e.ledger import Ledger, endpoints_of, synced
@@ -36,7 +38,12 @@ SERVICES = ("etcd", "consul", "loadBalancer", "wordpress", "aerospike", "monitor
 
 @pytest.fixture(scope="module")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    with full_stack("dev-full-test", tmp_path_factory.mktemp("dev-full"), keys=REACHING) as made:
+    with (
+        fake_receivers(PRIVATE_GATEWAY) as receivers,
+        full_stack("dev-full-test", tmp_path_factory.mktemp("dev-full"), keys=REACHING) as made,
+    ):
+        # `status` fails once an alert cannot be delivered.
+        made.set("monitoring.alerts.webhook", receivers.keys["webhook"])
         yield made
 
 
