@@ -216,7 +216,7 @@ MODULES = (
     Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
     Module("services/clone", 5, 18, "components/backup/ commands/backups.py"),
     Module("services/consul", 5, 7, _CONSUL, "services"),
-    Module("services/dev_full", 16, 9, "components/stack.py status/ Pulumi.dev-full.yaml", alone=True),
+    Module("services/dev_full", 16, 27, "components/stack.py status/ Pulumi.dev-full.yaml", alone=True),
     Module("services/diagnosis", 7, 22, _DIAGNOSIS),
     Module("services/etcd", 8, 7, f"{_ETCD} operations/etcd/", "services"),
     Module("services/renewal", 7, 8, "providers/pki/", "services"),
