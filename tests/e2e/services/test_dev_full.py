@@ -69,6 +69,18 @@ def is_whole(shown: subprocess.CompletedProcess[str]) -> bool:
     return shown.returncode == 0 and not _UNWELL.search(shown.stdout)
 
 
+def await_whole(stack: Stack) -> None:
+    """Waits for `is_whole`, and prints what `status` shows until then."""
+
+    def look() -> bool:
+        shown = status(stack)
+        if not is_whole(shown):
+            print(shown.stdout, shown.stderr)
+        return is_whole(shown)
+
+    await_condition("every service well", look, timeout=300, every=5)
+
+
 def test_everything_is_up_and_on_one_screen(stack: Stack, outputs: dict[str, Any]) -> None:
     assert set(SERVICES) <= set(outputs)
     assert synced(endpoints_of(outputs), outputs["databaseRootPassword"])
@@ -112,7 +124,7 @@ def test_a_server_killed_with_all_that_runs_on_it_comes_back_to_all_of_it(
         cluster.await_synced(timeout=300)
     for endpoint in endpoints:
         assert ledger.lost_on(endpoint) == set()
-    await_condition("every service well", lambda: is_whole(status(stack)), timeout=300, every=2)
+    await_whole(stack)
     assert stack.changes() == {}
 
 
@@ -135,5 +147,5 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     assert len(ledger.acknowledged) > 100
     for endpoint in endpoints_of(now):
         assert ledger.lost_on(endpoint) == set()
-    assert is_whole(status(stack))
+    await_whole(stack)  # the second server held the backups, and `up` does not wait for a new backup
     assert stack.changes() == {}
