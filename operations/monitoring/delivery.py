@@ -131,7 +131,7 @@ def reasons_in(log: str) -> dict[str, str]:
         text = re.sub(r"https?://[^\s\"]+", "<URL>", text)
         if retried := re.search(r" integration=(\w+)\[", line):
             found[retried[1]] = text
-        # One line has the final errors of all integrations.
-        final = re.split(r"(?:^|; )\w+/(\w+)\[\d+\]: notify retry canceled.*? attempts: ", text)
+        # One line has the final errors of all integrations, joined by "; " or, in newer releases, a newline.
+        final = re.split(r"(?:^|;? )\w+/(\w+)\[\d+\]: notify retry canceled.*? attempts: ", text)
         found |= dict(zip(final[1::2], final[2::2], strict=True))
     return {kind: " ".join(text.removeprefix('channel "": ').split())[:400] for kind, text in found.items()}
