@@ -70,15 +70,7 @@ def is_whole(shown: subprocess.CompletedProcess[str]) -> bool:
 
 
 def await_whole(stack: Stack) -> None:
-    """Waits for `is_whole`, and prints what `status` shows until then."""
-
-    def look() -> bool:
-        shown = status(stack)
-        if not is_whole(shown):
-            print(shown.stdout, shown.stderr)
-        return is_whole(shown)
-
-    await_condition("every service well", look, timeout=300, every=5)
+    await_condition("every service healthy", lambda: is_whole(status(stack)), timeout=300, every=5)
 
 
 def test_everything_is_up_and_on_one_screen(stack: Stack, outputs: dict[str, Any]) -> None:
@@ -147,5 +139,9 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     assert len(ledger.acknowledged) > 100
     for endpoint in endpoints_of(now):
         assert ledger.lost_on(endpoint) == set()
-    await_whole(stack)  # the second server held the backups, and `up` does not wait for a new backup
+    # The second server held the backups. Their row `log` is `none`, then `late`, until the next backup.
+    shown = status(stack).stdout
+    assert "3 of 3 members Synced" in shown, shown
+    assert not _UNWELL.search(re.sub(r"(?m)^log +none .*", "", shown)), shown
+    await_whole(stack)
     assert stack.changes() == {}
