@@ -2,6 +2,7 @@
 
 import contextlib
 import secrets
+import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -27,6 +28,18 @@ def endpoints_of(outputs: dict[str, Any]) -> list[Endpoint]:
     return [Endpoint(e["member"], e["host"], int(e["port"])) for e in outputs["database"]["endpoints"]]
 
 
+class Connection(pymysql.connections.Connection):
+    """Uses TLS if the server offers it, unverified, as PyMySQL does by default.
+
+    PyMySQL would load the system's CAs for each connection, which costs a polling test a third of a core.
+    """
+
+    def _create_ssl_ctx(self, _options: object) -> ssl.SSLContext:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        return context
+
+
 def connect(
     endpoint: Endpoint,
     password: str,
@@ -35,7 +48,7 @@ def connect(
     user: str = "root",
     seconds: int = CLIENT_TIMEOUT_SECONDS,
 ) -> "pymysql.Connection[Any]":
-    return pymysql.connect(
+    return Connection(
         host=endpoint.host,
         port=endpoint.port,
         user=user,

@@ -13,6 +13,8 @@ from pathlib import Path
 
 import pymysql
 
+from tests.e2e.ledger import Connection
+
 SERVICE = Path(__file__).parents[3] / "services" / "galera"
 IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
@@ -180,7 +182,7 @@ class Members:
     @contextlib.contextmanager
     def connection(self, n: int, seconds: int = 3) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:
         """seconds: for each answer."""
-        made = pymysql.connect(
+        made = Connection(
             host=self.address(n),
             user="root",
             password=self.password.encode(),
