@@ -45,6 +45,8 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
         servers__hostnamePrefix="equal",
         network__subnet="172.16.105.0/24",
         database__mode="homogeneous",
+        # Seven servers share two cores. While they are prepared, members are not scheduled for over 1.5 s.
+        database__failureDetection="tolerant",
         etcd__enabled=True,
     ) as made:
         made.up(timeout=1800)
