@@ -143,8 +143,8 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
 #: Keys that also affect an object, but conflict with the values above or with the sandbox; and why.
 APART: Mapping[str, str] = {
     "network.encrypted": "needs a kernel with ESP",
-    "database.storage": "mode homogeneous: galera_stack/test_homogeneous.py",
-    "database.groups[].port": "mode homogeneous: galera_stack/test_homogeneous.py",
+    "database.storage": "mode homogeneous: galera_stack/test_homogeneous_changes.py",
+    "database.groups[].port": "mode homogeneous: galera_stack/test_homogeneous_changes.py",
     **{
         f"database.tls.{key}": "needs an authority outside the stack: galera_stack/test_certificates.py"
         for key in ("certificate", "serverName", "key", "authority")
