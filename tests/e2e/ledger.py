@@ -31,7 +31,7 @@ def endpoints_of(outputs: dict[str, Any]) -> list[Endpoint]:
 class Connection(pymysql.connections.Connection):
     """Uses TLS if the server offers it, unverified, as PyMySQL does by default.
 
-    PyMySQL would load the system's CAs for each connection, which costs a polling test a third of a core.
+    PyMySQL would load the system's CAs for each connection, which is most of a polling test's work.
     """
 
     def _create_ssl_ctx(self, _options: object) -> ssl.SSLContext:
