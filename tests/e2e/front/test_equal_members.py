@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
-from settings.model.etcd import Etcd
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
 from tests.e2e.doors import balancer_ports, lose_the_writer, tell, writers
+from tests.e2e.homogeneous import deployed
 from tests.e2e.ledger import Ledger, ask
-from tests.e2e.stack import Stack, await_condition, temporary_stack
+from tests.e2e.stack import Stack, await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
@@ -20,17 +20,9 @@ _WHO = "SELECT @@wsrep_node_name"
 
 @pytest.fixture(scope="module")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    bring_images(Etcd().image, LoadBalancer().image)
-    with temporary_stack(
-        "equal-front",
-        tmp_path_factory.mktemp("equal-front"),
-        servers__hostnamePrefix="equal",
-        network__subnet="172.16.107.0/24",
-        database__mode="homogeneous",
-        etcd__enabled=True,
-        loadBalancer__enabled=True,
-    ) as made:
-        made.up(timeout=1800)
+    bring_images(LoadBalancer().image)
+    directory = tmp_path_factory.mktemp("equal-front")
+    with deployed("equal-front", directory, "172.16.107.0/24", loadBalancer__enabled=True) as made:
         yield made
 
 

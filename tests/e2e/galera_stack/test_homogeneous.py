@@ -5,23 +5,21 @@ The tests of this module share one stack and run in order; each leaves all its m
 
 import functools
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from providers.pki.succession import STEP_VARIABLE
-from settings.model.etcd import Etcd
-from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster, Member
 from tests.e2e.differences import is_found_and_repaired
 from tests.e2e.encryption import believes, changes_over_and_back
 from tests.e2e.ended_certificates import all_ended
 from tests.e2e.galera_service.authority import Authority
+from tests.e2e.homogeneous import PATIENCE, deployed, histories, on_manager, stopped
 from tests.e2e.ledger import synced
 from tests.e2e.promotion import frozen, promoted_while_two_are_frozen
 from tests.e2e.register import all_registered, registered, registry
-from tests.e2e.stack import Stack, await_condition, temporary_stack
+from tests.e2e.stack import Stack, await_condition
 from tests.e2e.witness import witnessed
 
 pytestmark = [
@@ -30,22 +28,10 @@ pytestmark = [
     pytest.mark.timeout(3600),
 ]
 
-#: Seconds for all members to be Synced again after the worst; the machine may be busy.
-PATIENCE = 300.0
-
 
 @pytest.fixture(scope="module")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    bring_images(Etcd().image)
-    with temporary_stack(
-        "homogeneous",
-        tmp_path_factory.mktemp("homogeneous"),
-        servers__hostnamePrefix="equal",
-        network__subnet="172.16.105.0/24",
-        database__mode="homogeneous",
-        etcd__enabled=True,
-    ) as made:
-        made.up(timeout=1800)
+    with deployed("homogeneous", tmp_path_factory.mktemp("homogeneous")) as made:
         yield made
 
 
@@ -54,25 +40,6 @@ def cluster(stack: Stack) -> Cluster:
     found = Cluster.of(stack.outputs())
     found.await_synced(PATIENCE)
     return found
-
-
-def on_manager(cluster: Cluster, command: str) -> str:
-    return cluster.on(cluster.members[0], command)
-
-
-def histories(cluster: Cluster) -> set[str]:
-    return {cluster.status(member)["wsrep_cluster_state_uuid"] for member in cluster.members}
-
-
-@contextmanager
-def stopped(cluster: Cluster, *members: Member) -> Iterator[None]:
-    """Stops members gracefully, one after another; etcd keeps running."""
-    try:
-        for member in members:
-            cluster.stop(member)
-        yield
-    finally:
-        cluster.start(*members)
 
 
 def says(cluster: Cluster, member: Member, words: str) -> bool:

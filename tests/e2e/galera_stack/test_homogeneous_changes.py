@@ -8,14 +8,13 @@ from collections.abc import Iterator
 import pytest
 
 from settings.model.consul import Consul
-from settings.model.etcd import Etcd
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
-from tests.e2e.galera_stack.test_homogeneous import PATIENCE, histories, on_manager, stopped
+from tests.e2e.homogeneous import PATIENCE, deployed, histories, on_manager, stopped
 from tests.e2e.ledger import synced
 from tests.e2e.register import registered
 from tests.e2e.services.agents import DB, names
-from tests.e2e.stack import Stack, await_condition, temporary_stack
+from tests.e2e.stack import Stack, await_condition
 from tests.e2e.witness import sizes_seen_during_up, witnessed
 
 pytestmark = [
@@ -27,18 +26,9 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    bring_images(Etcd().image)
-    with temporary_stack(
-        "homogeneous-changes",
-        tmp_path_factory.mktemp("homogeneous"),
-        servers__hostnamePrefix="equal",
-        network__subnet="172.16.105.0/24",
-        database__mode="homogeneous",
-        # Seven servers share two cores. While they are prepared, members are not scheduled for over 1.5 s.
-        database__failureDetection="tolerant",
-        etcd__enabled=True,
-    ) as made:
-        made.up(timeout=1800)
+    directory = tmp_path_factory.mktemp("homogeneous")
+    # Seven servers share two cores. While they are prepared, members are not scheduled for over 1.5 s.
+    with deployed("homogeneous-changes", directory, database__failureDetection="tolerant") as made:
         yield made
 
 
