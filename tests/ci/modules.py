@@ -192,7 +192,7 @@ MODULES = (
     Module("galera_stack/differences", 6, 2, "operations/consistency/ status/consistency.py", "spine"),
     Module("galera_stack/drift", 4, 2, "components/overlay_network.py providers/topology/", "spine"),
     Module("galera_stack/homogeneous", 30, 5, _HOMOGENEOUS),
-    Module("galera_stack/homogeneous_changes", 30, 28, _HOMOGENEOUS, alone=True),
+    Module("galera_stack/homogeneous_changes", 24, 28, _HOMOGENEOUS, alone=True),
     Module("galera_stack/lost_server", 9, 2, f"{_HOSTS} {_SWARM}", "spine"),
     Module("galera_stack/network_options", 1, 9, "components/overlay_network.py tools/plugins/docker/"),
     Module("galera_stack/spine", 9, 0, f"{_SWARM} components/galera/ providers/galera/ settings/", "spine"),

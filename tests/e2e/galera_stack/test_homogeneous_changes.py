@@ -1,4 +1,4 @@
-"""Mode `homogeneous` through changes: up to seven members and back, Consul, and members without volumes.
+"""Mode `homogeneous` through changes: up to seven members and back, Consul, and members without data volumes.
 
 The tests of this module share one stack and run in order; each leaves all its members Synced.
 """
@@ -121,12 +121,13 @@ def test_consul_names_equal_members_that_are_synced(stack: Stack, cluster: Clust
     cluster.await_synced(PATIENCE)
 
 
-def test_members_without_volumes(stack: Stack, cluster: Cluster) -> None:
+def test_members_without_data_volumes(stack: Stack, cluster: Cluster) -> None:
+    mounts = "docker service inspect galera -f '{{.Spec.TaskTemplate.ContainerSpec.Mounts}}'"
+    assert "/var/lib/mysql" in on_manager(cluster, mounts)
     stack.set("database.storage", "ephemeral")
     with witnessed(cluster):
         stack.up(timeout=1200)
         cluster.await_synced(PATIENCE)
         cluster.kill(cluster.members[-1])
         cluster.await_synced(PATIENCE)
-    mounts = "docker service inspect galera -f '{{.Spec.TaskTemplate.ContainerSpec.Mounts}}'"
-    assert "volume" not in on_manager(cluster, mounts)
+    assert "/var/lib/mysql" not in on_manager(cluster, mounts)
