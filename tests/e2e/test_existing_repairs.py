@@ -163,6 +163,9 @@ def test_the_survivor_of_three_servers_takes_over(site: Site) -> None:
     await_condition(
         "the loss of the quorum", lambda: wsrep(survivor, password).get("wsrep_cluster_size") == "1", 120
     )
+    # A swarm leader notices later than Galera. Until then, the quorum guard refuses with its own message.
+    nodes = "timeout 20 docker node ls -q 2>/dev/null; true"
+    await_condition("the loss of the swarm's leader", lambda: not site.on("db-3", nodes).strip(), 120)
     site.configure("db-3")
     refusal = site.run("galera-swarm preview", status=1)
     assert "have not formed a Primary component without them" in refusal
