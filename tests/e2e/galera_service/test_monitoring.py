@@ -5,6 +5,7 @@ causes take whole servers are in services/test_alerts.py.
 """
 
 import json
+import re
 import threading
 import urllib.error
 from collections.abc import Iterator
@@ -90,6 +91,21 @@ def test_the_page_needs_its_password(watching: Watching) -> None:
 )
 def test_a_browser_shows_every_members_state(watching: Watching, shown: dict[str, str], words: str) -> None:
     eventually(words, lambda: words in watching.figures.page(**shown), 90)
+
+
+def test_a_write_counts_once_and_only_at_its_member(watching: Watching) -> None:
+    """MariaDB's statement counters also count the rows that a member applies for the others."""
+    watching.members.sql(2, "CREATE DATABASE counted")
+    watching.members.sql(2, "CREATE TABLE counted.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+
+    def counted_once() -> bool:
+        watching.members.sql(2, "INSERT INTO counted.t VALUES (), (), ()")
+        page = watching.figures.page()
+        total = re.findall(r"(\S+) writes per second \S+ reads per second", page)
+        each = re.findall(r"cluster size 3 writes per second (\S+)", page)
+        return total not in ([], ["0"], ["\N{EN DASH}"]) and each == ["0", *total, "0"]
+
+    eventually("the writes at galera-2 alone", counted_once, 200)
 
 
 def test_the_dashboards_have_something_to_show(watching: Watching) -> None:
