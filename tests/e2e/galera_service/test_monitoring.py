@@ -94,7 +94,7 @@ def test_a_browser_shows_every_members_state(watching: Watching, shown: dict[str
 
 
 def test_a_write_counts_once_and_only_at_its_member(watching: Watching) -> None:
-    """MariaDB's statement counters also count the rows that a member applies for the others."""
+    """MariaDB's statement counters also count what a member applies for the others."""
     watching.members.sql(2, "CREATE DATABASE counted")
     watching.members.sql(2, "CREATE TABLE counted.t (id INT AUTO_INCREMENT PRIMARY KEY)")
 
