@@ -109,7 +109,6 @@ def test_two_volumes_wiped_and_the_third_away(members: Members) -> None:
     members.start(1, 2)
     members.parked(1, "no data")
     members.parked(2, "no data")
-    members.restart_on_failure(1, 2)
     members.start(3)
     members.synced(1, 2, 3)
 
@@ -230,6 +229,20 @@ def test_a_joiner_killed_in_its_sst(members: Members) -> None:
     assert "SST succeeded" not in members.log(3), "it was killed too late"
     members.start(1, 2, 3)
     members.synced(1, 2, 3)
+    assert members.sql(3, "SELECT COUNT(*) FROM big.t") == ((8,),)
+
+
+def test_a_joiner_whose_sst_fails(members: Members) -> None:
+    """Galera aborts the joiner, which receives a new SST after its restart."""
+    begin_a_slow_sst(members)
+    kill_backup = "pkill -KILL -f ' [-]-backup ' && echo killed"
+    eventually(
+        "the donor's backup is killed", lambda: any(members.inside(n, kill_backup, False) for n in (1, 2))
+    )
+    for n in (1, 2):
+        docker("update", "--cpus", "2", members.name(n))
+    members.synced(1, 2, 3)
+    assert "[v1 server-exited]" in members.evidence(3)
     assert members.sql(3, "SELECT COUNT(*) FROM big.t") == ((8,),)
 
 
