@@ -9,7 +9,8 @@ from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents
-from tests.e2e.galera_service.members import IMAGE, Members
+from tests.e2e.galera_service.members import IMAGE, Members, docker, eventually
+from tests.e2e.galera_service.watching import Watching
 
 
 @pytest.fixture(scope="session")
@@ -73,4 +74,19 @@ def agents(backed_up: Members, request: pytest.FixtureRequest) -> Iterator[Agent
         if request.session.testsfailed:
             for n in sorted(made.started):
                 print(f"--- backup-{n}\n{made.evidence(n)}")
+        made.close()
+
+
+@pytest.fixture(scope="module")
+def watching(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watching]:
+    """Three members with load balancers and monitoring."""
+    lasting.bootstrap(1, 2, 3)
+    made = Watching(lasting, tmp_path_factory.mktemp("watching"))
+    try:
+        made.start(1, 2, 3)
+        eventually("every target up", lambda: made.up() == {1.0})
+        yield made
+    finally:
+        for name in made.started:
+            print(f"--- {name}\n{docker('logs', '--tail', '20', name, check=False)}")
         made.close()
