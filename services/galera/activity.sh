@@ -8,9 +8,9 @@ readonly only_reads='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the cli
 readonly changes_schema='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
 sample_work() { # 0 if the server worked on a transaction since the last sample, 2 if unknown; sets cause
-    local told thread working="" on_disk=""
+    local result thread working="" on_disk=""
     read_note "$run_dir/server_pid"
-    local tasks=$proc_dir/$told/task
+    local tasks=$proc_dir/$result/task
     find_threads || return 2
     [[ $cause != disk-full ]] || return 1
     [[ -n $threads ]] || threads=$(cd "$tasks" 2>/dev/null && echo *)

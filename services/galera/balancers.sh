@@ -25,22 +25,22 @@ admit_balancer() { # ADDRESS NUMBER DIGEST
 digest_of() { printf '%s' "$1" | sha256sum | cut -c -64; }
 
 is_trusted() { # ADDRESS
-    local told
+    local result
     read_note "$trusted_file"
-    [[ $told == *",$1,"* ]]
+    [[ $result == *",$1,"* ]]
 }
 
 keep_trust() {
-    local told file wanted
+    local result file wanted
     while pause 0.25; do
         wanted=,
         for file in "$balancers_dir"/*.*.*.*; do
             [[ ${file##*/} =~ ^[0-9]+(\.[0-9]+){3}$ ]] || continue
             read_note "$file" 0
-            if ((EPOCHSECONDS - ${told%% *} > trust_seconds)); then rm -f "$file"; else wanted+=${file##*/},; fi
+            if ((EPOCHSECONDS - ${result%% *} > trust_seconds)); then rm -f "$file"; else wanted+=${file##*/},; fi
         done
         read_note "$trusted_file" ,
-        [[ $told == "$wanted" || ! -e $run_dir/was_primary ]] || trust "$wanted" || pause 1
+        [[ $result == "$wanted" || ! -e $run_dir/was_primary ]] || trust "$wanted" || pause 1
     done
 }
 

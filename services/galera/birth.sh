@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The initial bootstrap ("birth" in names). It happens once per cluster, and only with a permit from ClusterBirth.
+# The initial bootstrap ("birth" in stored names). It happens once per cluster, and only with a permit from ClusterBirth.
 #
 # The data is built in a separate directory, with accounts and init scripts, and then moved into place. After a kill at
 # any point, the next start begins again or continues. In the volume's .galera-swarm:
@@ -15,14 +15,14 @@ see_permit() {
     put_refused_away
     permit=$(noted "$keep_dir/birth/permit")
     [[ $permit =~ ^[A-Za-z0-9._:-]{1,200}$ ]] || permit=""
-    if [[ -n $permit && $permit == "$(noted "$keep_dir/born")" ]]; then # killed between the two steps of finish_birth
+    if [[ -n $permit && $permit == "$(noted "$keep_dir/born")" ]]; then # killed between the two steps of finish_initial_bootstrap
         rm -rf "$keep_dir/birth"
         permit=""
     fi
     [[ $permit == "$(noted "$run_dir/permit")" ]] || note "$run_dir/permit" "$permit"
 }
 
-make_newborn() {
+create_initial_data() {
     local permit=$1 dir=$keep_dir/newborn.tmp offer
     say "Initial bootstrap: creating the data directory (permit $permit)"
     offer=$(cat "$keep_dir/birth/permit")
@@ -32,7 +32,7 @@ make_newborn() {
         printf '%s\n' "$permit" >"$dir/galera-swarm-birth"
         chown mysql: "$dir/galera-swarm-birth"
     elif [[ $offer == "$(cat "$keep_dir/birth/permit")" ]]; then
-        refuse_birth "$failure"
+        refuse_initial_bootstrap "$failure"
         return 1
     fi
     if [[ $offer != "$(cat "$keep_dir/birth/permit")" ]]; then
@@ -43,7 +43,7 @@ make_newborn() {
 }
 
 # Records the failure and withdraws the permit until a new one arrives, since retries would fail the same way forever.
-refuse_birth() { # REASON
+refuse_initial_bootstrap() { # REASON
     local reason
     reason="$1$(room_left)"
     say "Initial bootstrap failed: ${reason//$'\n'/$'\n'galera-swarm:   | }"
@@ -51,21 +51,21 @@ refuse_birth() { # REASON
     note_durably "$keep_dir/birth/reason" "$reason" && put_refused_away
 }
 
-put_refused_away() { # also called at startup, in case a kill interrupted refuse_birth
+put_refused_away() { # also called at startup, in case a kill interrupted refuse_initial_bootstrap
     [[ -e $keep_dir/birth/reason ]] || return 0
     rm -rf "$keep_dir/refused" "$keep_dir/birth/initdb.d"
     mv "$keep_dir/birth" "$keep_dir/refused" && sync "$keep_dir"
 }
 
-newborn_server() { # DATADIR OPTION...
+setup_server() { # DATADIR OPTION...
     local dir=$1 server
     shift
     server=$(program mariadbd mysqld) || return 1
-    as_mysql "$server" --defaults-file="$run_dir/my.cnf" --datadir="$dir" "${newborn_options[@]}" "$@"
+    as_mysql "$server" --defaults-file="$run_dir/my.cnf" --datadir="$dir" "${setup_options[@]}" "$@"
 }
 
 # Moves the new data into place. Each entry is renamed atomically, so after a kill the next start moves the rest.
-place_newborn() {
+place_initial_data() {
     local one
     [[ -d $keep_dir/newborn ]] || return 0
     for one in "$keep_dir"/newborn/* "$keep_dir"/newborn/.[!.]*; do
@@ -76,7 +76,7 @@ place_newborn() {
 }
 
 # Marks the permit as used once the cluster is Primary. Until then, a restart finds the permit and continues.
-finish_birth() { # PERMIT
+finish_initial_bootstrap() { # PERMIT
     note_durably "$keep_dir/born" "$1" && rm -rf "$keep_dir/birth" && note "$run_dir/permit" "" &&
         say "Initial bootstrap: the cluster is created (permit $1)"
 }
@@ -91,12 +91,12 @@ sql_text() { # FILE: its first line as an SQL string
 # Clusters created by earlier releases have no time zones. Each member loads its own, since MariaDB does not replicate
 # these tables. Retries, because a server that has just become Primary may answer late or lose quorum.
 load_time_zones() {
-    local client login tries=0 said=$run_dir/zones.out
+    local client login tries=0 errors_file=$run_dir/zones.out
     client=$(program mariadb mysql 2>/dev/null) && program mariadb-tzinfo-to-sql mysql_tzinfo_to_sql >/dev/null 2>&1 || return 0
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     client_config "$login" root "$secrets_dir/galera_root_password"
-    until have_time_zones 2>"$said" || ! kill -0 "$server_pid" 2>/dev/null; do
-        ((++tries < 5)) || { say "Could not load the time zones; retrying at the next start: $(last_errors "$said")" && break; }
+    until have_time_zones 2>"$errors_file" || ! kill -0 "$server_pid" 2>/dev/null; do
+        ((++tries < 5)) || { say "Could not load the time zones; retrying at the next start: $(last_errors "$errors_file")" && break; }
         pause 3
     done
     rm -f "$login"

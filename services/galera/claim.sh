@@ -10,7 +10,7 @@ readonly writers_file=$run_dir/had_writes
 # in each new view. The FIFO news wakes it, and slow work runs in jobs, because clients wait until a new view is
 # handled. The read times out only to notice that the polling has stopped.
 keep_claim() {
-    local told view="" contender="" noting="" news
+    local result view="" contender="" noting="" news
     exec {news}<>"$run_dir/news"
     while :; do
         read -r -t "$patience_news" -u "$news" _
@@ -22,15 +22,15 @@ keep_claim() {
             keep_noting &
             noting=$!
         fi
-        if ! { is_asked_for_writes && read_phase && [[ $told == primary ]]; }; then
+        if ! { is_asked_for_writes && read_phase && [[ $result == primary ]]; }; then
             end_job "$contender"
             view="" contender=""
             [[ ! -e $claim_file ]] || rm -f "$claim_file"
             continue
         fi
         read_note "$run_dir/view_now"
-        if [[ $told != "$view" ]]; then
-            view=$told
+        if [[ $result != "$view" ]]; then
+            view=$result
             end_job "$contender"
             contend "$(seniors | cut -d ' ' -f 2)" &
             contender=$!
@@ -86,10 +86,10 @@ see_off_writers() { # ADDRESS of a load balancer
 # A member that does not answer counts as serving for a while, since it may only be slow. The holder of the claim
 # gives it back only when an older member answers 200; otherwise one lost answer would make both refuse writes.
 an_older_one_serves() {
-    local told address count
+    local result address count
     for address in $older; do
         read_status_of "$address"
-        case $told in
+        case $result in
         200)
             unset "silent_since[$address]" "refusals[$address]"
             return 0
@@ -113,6 +113,6 @@ an_older_one_serves() {
 # Uses the coprocess, since several process starts a second slow the server down. Falls back if the image lacks perl.
 read_status_of() { # ADDRESS
     local into=${asker[1]-} from=${asker[0]-}
-    { [[ -n $into && -n $from ]] && printf '%s\n' "$1" >&"$into" && IFS= read -r told <&"$from"; } 2>/dev/null ||
-        told=$(status_of "$1" /)
+    { [[ -n $into && -n $from ]] && printf '%s\n' "$1" >&"$into" && IFS= read -r result <&"$from"; } 2>/dev/null ||
+        result=$(status_of "$1" /)
 }

@@ -63,7 +63,7 @@ decide() {
     _sort answered
     _decide_join && return
     _decide_unsettled && return
-    _decide_birth && return
+    _decide_initial_bootstrap && return
     _decide_bootstrap
 }
 
@@ -213,7 +213,7 @@ _decide_unsettled() {
 
 # ---- the initial bootstrap, and members without a position -------------------------------------------------------
 
-_decide_birth() {
+_decide_initial_bootstrap() {
     local data=${field[$self.data]} other=""
     if [[ ${field[$self.permit]} == yes && ${field[$self.view]} == - ]]; then
         for member in "${answered[@]}"; do

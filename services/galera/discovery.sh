@@ -8,7 +8,7 @@ end_discovery() { :; }
 
 # Each hook may veto a decision by returning 1, with the reason in refused and refused_until.
 claim_join() { :; }      # UUID of the Primary
-claim_birth() { :; }     # PERMIT
+claim_initial_bootstrap() { :; }     # PERMIT
 claim_bootstrap() { :; } # UUID of the cluster to bootstrap
 
 peer_addresses() { # one per line, without our own

@@ -39,11 +39,11 @@ holder_of() { # ADDRESS  (views on stdin)
 
 # Runs apart from watch_server, which may be blocked waiting for a dead peer.
 watch_given_transfers() {
-    local told gives_to=""
+    local result gives_to=""
     local -A joiner_of=() gone_since=() asked_to_end=() # by the PID of the transfer
     while kill -0 "$server_pid" 2>/dev/null; do
         read_note "$run_dir/status"
-        [[ $told == 'synced yes '* && -z $gives_to ]] || consider_given_transfers # Synced: not a donor
+        [[ $result == 'synced yes '* && -z $gives_to ]] || consider_given_transfers # Synced: not a donor
         pause 1
     done
 }
@@ -103,8 +103,8 @@ childless() { # (PIDs on stdin) -> the PIDs that are not the parent of another i
 # group as each ends. Notifications that were impossible without quorum are sent later, but only one for all of them
 # (gcs_join and need_to_join in Galera's gcs.cpp). The member then stays a donor until it leaves the group.
 consider_stranding() {
-    local told place=0 name
-    if ! { read_note "$run_dir/status" && [[ $told == @(donor|joined)' yes '* ]] && read_note "$run_dir/gives" - && [[ $told == - ]]; }; then
+    local result place=0 name
+    if ! { read_note "$run_dir/status" && [[ $result == @(donor|joined)' yes '* ]] && read_note "$run_dir/gives" - && [[ $result == - ]]; }; then
         stranded_since=0
         return
     fi
@@ -152,16 +152,16 @@ can_leave() {
 # Free members in the joiner's own segment are listed alone, since Galera picks any entry for an IST. They include the
 # spare, unless there are enough joiners to occupy every free member.
 donor_list() { # (answers on stdin)
-    local told line member own theirs busy="" free="" older="" primaries="" spare asked="" anybody=yes
+    local result line member own theirs busy="" free="" older="" primaries="" spare asked="" anybody=yes
     local near=" " nearby="" unoccupied=-1
     read_server_line
-    own=$told
+    own=$result
     while IFS= read -r line; do
         [[ $line == *' phase=primary '* ]] || { unoccupied=$((unoccupied - 1)) && continue; }
         read_field "$line" member
-        member=$told
+        member=$result
         read_field "$line" line
-        theirs=${told:--}
+        theirs=${result:--}
         if [[ $own != - && $theirs != - ]] && ((theirs > own)); then
             anybody=""
             continue
@@ -169,7 +169,7 @@ donor_list() { # (answers on stdin)
         primaries+="$member,"
         [[ $line != *" segment=${GALERA_SEGMENT:--} "* ]] || near+="$member "
         read_field "$line" gives
-        case ${told:--} in
+        case ${result:--} in
         -)
             if [[ $theirs == "$own" ]]; then free+="$member "; else older+="$member "; fi
             unoccupied=$((unoccupied + 1))
@@ -193,7 +193,7 @@ donor_list() { # (answers on stdin)
 }
 
 read_given() { # PHASE; the address of this donor's joiner; "nothing" if it has none; "-" if it is no donor
-    [[ $1 == primary ]] && read_note "$run_dir/status" && [[ $told == donor* ]] || { told=- && return; }
+    [[ $1 == primary ]] && read_note "$run_dir/status" && [[ $result == donor* ]] || { result=- && return; }
     read_note "$run_dir/gives" -
-    [[ $told != - ]] || told=nothing
+    [[ $result != - ]] || result=nothing
 }

@@ -28,21 +28,21 @@ scheduler_option() {
 # ---- while the server runs -------------------------------------------------------------------------------------------
 
 keep_events() {
-    local told start="" known=OFF wished=OFF configured="" pace=1 asked=0 answer="" from="" into="" trouble="" free_since=""
+    local result start="" known=OFF wished=OFF configured="" pace=1 asked=0 answer="" from="" into="" trouble="" free_since=""
     local view="" members=""
     trap '' PIPE # a closed session is reopened
     while :; do
         pause "$pace"
         read_phase
-        if [[ $told != primary ]]; then
-            [[ $told != nonprimary || $known != ON ]] || ! ask_server "SET GLOBAL event_scheduler = OFF;" || known=OFF
+        if [[ $result != primary ]]; then
+            [[ $result != nonprimary || $known != ON ]] || ! ask_server "SET GLOBAL event_scheduler = OFF;" || known=OFF
             pace=0.25
-            [[ $told == nonprimary || -z $into ]] || end_session
+            [[ $result == nonprimary || -z $into ]] || end_session
             continue
         fi
         read_note "$run_dir/epoch"
-        if [[ $told != "$start" ]]; then
-            start=$told known=OFF
+        if [[ $result != "$start" ]]; then
+            start=$result known=OFF
             end_session
             see_configuration
         fi
@@ -52,13 +52,13 @@ keep_events() {
 
 # The configured value applies when it has changed, and when the whole cluster starts, which resets a manual setting.
 see_configuration() { # sets wished, and configured if that value applies
-    local told
+    local result
     read_note "$run_dir/scheduler" OFF
-    wished=$told configured=""
+    wished=$result configured=""
     read_note "$keep_dir/scheduler" "$wished"
-    [[ $told == "$wished" ]] || configured=$wished
+    [[ $result == "$wished" ]] || configured=$wished
     read_note "$run_dir/phase"
-    [[ $told != bootstrapping ]] || configured=$wished
+    [[ $result != bootstrapping ]] || configured=$wished
     note "$keep_dir/scheduler" "$wished"
 }
 
@@ -82,9 +82,9 @@ look_after_events() {
 }
 
 is_switched_on() {
-    local told client
+    local result client
     read_note "$run_dir/scheduler_seen"
-    [[ $told != OFF ]] || ! was_just_synced || return 1
+    [[ $result != OFF ]] || ! was_just_synced || return 1
     client=$(program mariadb mysql) || return 1
     [[ $(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe \
         'SELECT @@global.event_scheduler' 2>/dev/null) == ON ]]
@@ -101,7 +101,7 @@ all_know_events() {
 follow_register() {
     local line now="" runner="" switch="" wanted="" undone=0 turn begun=""
     [[ $known != ON ]] || begun=$register_begun
-    ask_server "$register_said $begun $read_register" || return 0
+    ask_server "$register_statuses $begun $read_register" || return 0
     while IFS=$'\t' read -r line now runner switch wanted undone; do
         [[ $line != register ]] || break
     done <<<"$answer"
@@ -141,10 +141,10 @@ take_turn() {
 }
 
 see_view() { # sets members: their names, oldest first
-    local told
+    local result
     read_note "$run_dir/view_now"
-    [[ $told != "$view" ]] || return 0
-    view=$told
+    [[ $result != "$view" ]] || return 0
+    view=$result
     members=$(by_seniority "${view#* }" | cut -d ' ' -f 1 | paste -sd ' ')
 }
 
@@ -191,7 +191,7 @@ set_runners_pace() {
 }
 
 stop_events() { # running events still finish
-    ask_server "SET GLOBAL event_scheduler = OFF; $register_said $register_begun" || return 1
+    ask_server "SET GLOBAL event_scheduler = OFF; $register_statuses $register_begun" || return 1
     known=OFF
     rm -f "$runs_events"
 }
@@ -199,7 +199,7 @@ stop_events() { # running events still finish
 give_events_to() { # MEMBER, or - when stopping: then a successor is named, and any other can step in
     local next=-
     [[ $1 != - ]] || next=$(tr ' ' '\n' <<<"$members" | grep -vxF -m 1 "$GALERA_MEMBER")
-    ask_server "SET GLOBAL event_scheduler = OFF; $register_said $register_begun
+    ask_server "SET GLOBAL event_scheduler = OFF; $register_statuses $register_begun
         REPLACE INTO $register VALUES ('', 'wanted', '$next', UNIX_TIMESTAMP(), 0);
         UPDATE $register SET status = '$1' WHERE db = '' AND name = 'runner';" || return 0
     known=OFF

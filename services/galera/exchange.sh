@@ -12,10 +12,10 @@
 readonly remembered_connect_seconds=0.3
 
 seal() { # TEXT; sets sealed
-    local told
+    local result
     sealed=""
     read_note "$run_dir/exchange_token"
-    [[ -n $told ]] && sealed=$(sha256sum < <(printf '%s\n%s\n%s' "$told" "$1" "$told")) && sealed=${sealed%% *}
+    [[ -n $result ]] && sealed=$(sha256sum < <(printf '%s\n%s\n%s' "$result" "$1" "$result")) && sealed=${sealed%% *}
 }
 
 # ---- peers whose names Docker's DNS has lost ----------------------------------------------------------------------
@@ -23,20 +23,20 @@ seal() { # TEXT; sets sealed
 # its answers. An address is only a hint: whatever listens there counts only through its sealed answer.
 
 remember_peer() { # MEMBER ADDRESS
-    local told
+    local result
     [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ && $1 != "$GALERA_MEMBER" && $2 =~ ^[0-9]+(\.[0-9]+){3}$ ]] || return 0
     read_note "$peers_dir/$1"
-    [[ $told == "$2" ]] || note "$peers_dir/$1" "$2" || :
+    [[ $result == "$2" ]] || note "$peers_dir/$1" "$2" || :
 }
 
 # Prints the recorded addresses and those that peers passed on in the last round, one per line, possibly repeated.
 remembered_peers() {
-    local told addresses
+    local result addresses
     read_known_peers
-    addresses=$told
+    addresses=$result
     read_note "$run_dir/passed_on"
-    for told in ${addresses//,/ } ${told//,/ }; do
-        printf '%s\n' "$told"
+    for result in ${addresses//,/ } ${result//,/ }; do
+        printf '%s\n' "$result"
     done
 }
 
@@ -65,16 +65,16 @@ listening_among() { # ADDRESS... -> those that accept a connection
 
 # Builds this member's answer from its state files. "-" means unknown.
 own_answer() { # [voted]
-    local told data uuid seqno safe now epoch of_epoch line quiet ahead at flow backlog
+    local result data uuid seqno safe now epoch of_epoch line quiet ahead at flow backlog
     read_note "$run_dir/epoch" 00000000
-    epoch=$told
+    epoch=$result
     read_phase
-    now=$told
+    now=$result
     read_note "$run_dir/state" "- unknown - - -"
-    read -r of_epoch data uuid seqno safe <<<"$told"
+    read -r of_epoch data uuid seqno safe <<<"$result"
     if [[ $now =~ ^(primary|nonprimary)$ ]]; then # a running server's seqno is neither reported nor needed
         read_note "$run_dir/status"
-        uuid=${told##* } data=unknown seqno=- safe=-
+        uuid=${result##* } data=unknown seqno=- safe=-
     elif [[ $of_epoch != "$epoch" ]]; then # the epoch changed between the two reads
         data=unknown uuid=- seqno=- safe=-
     fi
@@ -82,22 +82,22 @@ own_answer() { # [voted]
     count_ahead "$now"
     read_quiet "$uuid" "$seqno"
     line="answer member=$GALERA_MEMBER epoch=$epoch phase=$now data=$data uuid=$uuid seqno=$seqno safe=$safe"
-    read_permit && line+=" permit=$told"
-    read_operator_word discard && line+=" discard=$told"
-    read_operator_word consent && line+=" consent=$told"
+    read_permit && line+=" permit=$result"
+    read_override discard && line+=" discard=$result"
+    read_override consent && line+=" consent=$result"
     line+=" view_uuid=$view_uuid view_seqno=$view_seqno view=$view_members quiet=$quiet ahead=$ahead"
-    read_lineage "$now" "$data" "$uuid" "$seqno" && line+=" lineage=$told"
-    read_promise && line+=" vote=$told voted=${1:--}"
-    read_given "$now" && line+=" gives=$told"
-    read_server_line && line+=" line=$told"
+    read_lineage "$now" "$data" "$uuid" "$seqno" && line+=" lineage=$result"
+    read_promise && line+=" vote=$result voted=${1:--}"
+    read_given "$now" && line+=" gives=$result"
+    read_server_line && line+=" line=$result"
     line+=${GALERA_SEGMENT:+ segment=$GALERA_SEGMENT}
     ! read_progress 3000000 || line+=" applied=$at flow=$flow"
     [[ ! -e $read_only_table ]] || line+=" read_only=yes"
     read_note "$run_dir/stalled"
-    [[ -z $told ]] || line+=" stalled=${told#* }"
+    [[ -z $result ]] || line+=" stalled=${result#* }"
     [[ ! -e $run_dir/left_stalled ]] || line+=" leaving=yes"
     read_known_peers
-    [[ -z $told ]] || line+=" peers=$told"
+    [[ -z $result ]] || line+=" peers=$result"
     printf '%s' "$line"
 }
 
@@ -111,27 +111,27 @@ read_progress() { # MICROSECONDS; sets at, flow and backlog from stall.sh's samp
 read_permit() { # after find_state
     local permit
     read_note "$run_dir/permit"
-    permit=$told
+    permit=$result
     [[ -z $permit ]] || read_note "$keep_dir/born"
-    if [[ -n $permit && $told != "$permit" && ($data == none || $(made_by) == "$permit") ]]; then
-        told=yes
+    if [[ -n $permit && $result != "$permit" && ($data == none || $(made_by) == "$permit") ]]; then
+        result=yes
     else
-        told=no
+        result=no
     fi
 }
 
 # Reads an override that the operator wrote into the volume for a manual recovery: discard or consent.
-read_operator_word() { # NAME
+read_override() { # NAME
     read_note "$keep_dir/operator/$1" -
-    [[ $told =~ ^[a-z0-9:-]+$ ]] || told=-
+    [[ $result =~ ^[a-z0-9:-]+$ ]] || result=-
 }
 
 # Prints the members that the operator declared permanently gone: from the volume, or else from the environment.
 absent_members() {
-    local told
+    local result
     read_note "$keep_dir/operator/absent" "${GALERA_ABSENT:-}"
-    [[ $told =~ ^[A-Za-z0-9,._-]*$ ]] || told=""
-    printf '%s' "$told"
+    [[ $result =~ ^[A-Za-z0-9,._-]*$ ]] || result=""
+    printf '%s' "$result"
 }
 
 # A peer half-closes the connection after its request. By default socat then waits only 0.5 s for the reply, which is
@@ -145,9 +145,9 @@ keep_listening() { # PORT PROGRAM
 
 # Load balancers poll so often that a process per request would cost more than everything else here.
 keep_answering_balancers() {
-    local door=$program_dir/lb-door asked=$program_dir/lb-health
-    while perl -c "$door" 2>/dev/null; do
-        as_mysql perl "$door" "$health_port" "$run_dir" "$asked" 10
+    local listener=$program_dir/lb-door asked=$program_dir/lb-health
+    while perl -c "$listener" 2>/dev/null; do
+        as_mysql perl "$listener" "$health_port" "$run_dir" "$asked" 10
         pause 0.1 # two failed checks, 0.25 s apart, make a load balancer close all sessions
     done
     keep_listening "$health_port" "$asked" # for images without perl or a module (Red Hat packages them singly)
@@ -203,11 +203,11 @@ ask_patiently() { # ask_peer... | ask_all
 
 # Prints one peer's answer and its address; nothing if the peer is unreachable, too slow, or lacks the token.
 ask_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
-    local told nonce request reply line sealed
+    local result nonce request reply line sealed
     read_id
-    nonce=$told
+    nonce=$result
     read_note "$run_dir/epoch"
-    request="$2 $GALERA_CLUSTER_NAME $GALERA_MEMBER $told $3 $4 $nonce"
+    request="$2 $GALERA_CLUSTER_NAME $GALERA_MEMBER $result $3 $4 $nonce"
     seal "request $request"
     reply=$(timeout "${ask_limit:=$((2 + extra_seconds))}" socat -t"$ask_limit" - "TCP4:$1:$exchange_port,connect-timeout=${5:-$((2 + extra_seconds))}" \
         <<<"$request $sealed" 2>/dev/null | head -c 8192)
@@ -217,7 +217,7 @@ ask_peer() { # ADDRESS VERB TO_EPOCH ATTEMPT [SECONDS to connect]
 }
 
 ask_all() { # queries all peers in parallel; prints one answer per line
-    local told address dir
+    local result address dir
     local -a pids=()
     local -A connect_seconds=()
     dir=$(mktemp -d "$run_dir/asked.XXXXXXXX")
@@ -237,19 +237,19 @@ ask_all() { # queries all peers in parallel; prints one answer per line
 }
 
 collect_answers() { # DIRECTORY with a file for each address
-    local told file line passed_on=""
+    local result file line passed_on=""
     for file in "$1"/*; do
         read_note "$file"
-        line=$told
+        line=$result
         [[ -n $line ]] || continue
         read_field "$line" member
-        remember_peer "$told" "${file##*/}"
+        remember_peer "$result" "${file##*/}"
         read_field "$line" peers
-        [[ ! $told =~ ^[0-9.,]+$ ]] || passed_on+=,$told
+        [[ ! $result =~ ^[0-9.,]+$ ]] || passed_on+=,$result
         printf '%s\n' "$line"
     done
     read_note "$run_dir/passed_on"
-    [[ $told == "$passed_on" ]] || note "$run_dir/passed_on" "$passed_on" || :
+    [[ $result == "$passed_on" ]] || note "$run_dir/passed_on" "$passed_on" || :
 }
 
 table() { # SECONDS_WAITED  (answers of the others on stdin) -> the table for decide.sh
@@ -259,16 +259,16 @@ table() { # SECONDS_WAITED  (answers of the others on stdin) -> the table for de
 }
 
 read_field() { # LINE KEY
-    told=" $1 "
-    if [[ $told == *" $2="* ]]; then
-        told=${told#*" $2="} told=${told%% *}
+    result=" $1 "
+    if [[ $result == *" $2="* ]]; then
+        result=${result#*" $2="} result=${result%% *}
     else
-        told=""
+        result=""
     fi
 }
 
 answer_field() { # LINE KEY
-    local told
+    local result
     read_field "$@"
-    printf '%s' "$told"
+    printf '%s' "$result"
 }

@@ -5,7 +5,7 @@
 
 readonly recovery_options=(--wsrep-recover --wsrep-on=ON --wsrep-cluster-address=gcomm:// --disable-log-error
     --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF --innodb-buffer-pool-load-at-startup=OFF)
-readonly newborn_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-log-bin --expire-logs-days=0
+readonly setup_options=(--wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-log-bin --expire-logs-days=0
     --event-scheduler=OFF --innodb-buffer-pool-dump-at-shutdown=OFF)
 # For creating the system tables, when some options in the user's file cannot work yet.
 readonly founding_options=(--default-time-zone=SYSTEM --enforce-storage-engine= --skip-log-bin --expire-logs-days=0)
@@ -78,15 +78,15 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
 
 # Runs statements with --bootstrap, which stops at the first error and ignores privileges.
 found() { # DIR FUNCTION...: functions that print the statements; sets failure
-    local dir=$1 part said=$run_dir/founding.sql
+    local dir=$1 part sql_file=$run_dir/founding.sql
     shift
     failure="the accounts could not be created"
-    (umask 077 && : >"$said") || return 1
+    (umask 077 && : >"$sql_file") || return 1
     for part in "$@"; do
-        "$part" >>"$said" || return 1
+        "$part" >>"$sql_file" || return 1
     done
-    if newborn_server "$dir" --bootstrap "${founding_options[@]}" --log-error="$run_dir/accounts.log" <"$said"; then
-        rm -f "$said"
+    if setup_server "$dir" --bootstrap "${founding_options[@]}" --log-error="$run_dir/accounts.log" <"$sql_file"; then
+        rm -f "$sql_file"
         return
     fi
     failure+=": $(last_errors "$run_dir/accounts.log")"
@@ -165,7 +165,7 @@ renew_system_tables() { # DIR; sets failure
     local upgrade status
     upgrade=$(program mariadb-upgrade mysql_upgrade) || return 1
     # The dump's server may not have known the time zone that the user's file names.
-    start_newborn_server "$1" "$secrets_dir/galera_root_password" --skip-grant-tables --default-time-zone=SYSTEM || return 1
+    start_setup_server "$1" "$secrets_dir/galera_root_password" --skip-grant-tables --default-time-zone=SYSTEM || return 1
     # Plugins belong to an installation: this image may lack them, and they may reject our passwords.
     init_client mysql >"$run_dir/upgrade.out" 2>&1 <<-SQL &&
 		DELETE FROM plugin;
@@ -175,7 +175,7 @@ renew_system_tables() { # DIR; sets failure
 	SQL
         "$upgrade" --defaults-file="$run_dir/home/.my.cnf" --upgrade-system-tables --force >>"$run_dir/upgrade.out" 2>&1
     status=$?
-    stop_newborn_server && ((status == 0)) && return
+    stop_setup_server && ((status == 0)) && return
     failure="the system tables that the init scripts brought cannot be used: $(last_errors "$run_dir/upgrade.out")"
     return 1
 }

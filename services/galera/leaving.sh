@@ -13,7 +13,7 @@ drain() {
     await_limit 5 heir_claims || say "No other member has become the writer"
     await_limit 3 all_asked_since "$EPOCHSECONDS"
     note "$drain_file" leaving
-    await_limit 3 all_told || say "A load balancer has not repeated its health check"
+    await_limit 3 all_notified || say "A load balancer has not repeated its health check"
     end_sessions
 }
 
@@ -40,7 +40,7 @@ all_asked_since() { # TIME; strictly after it, since times are recorded in whole
     done < <(askers)
 }
 
-all_told() { ! askers | grep -qv ' 404$'; }
+all_notified() { ! askers | grep -qv ' 404$'; }
 
 # Closes the sessions of load balancers that announced a stop, so that their clients reconnect through another.
 see_off_leavers() {

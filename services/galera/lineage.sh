@@ -62,18 +62,18 @@ read_lineage() { # PHASE DATA UUID SEQNO  (after read_view)
             lineage=$before
         fi
     fi
-    told=$lineage
+    result=$lineage
 }
 
 # Records that the history continues from our position, whatever an unreachable member may hold beyond it.
 extend_lineage() { # UUID SEQNO
-    local told before quiet
+    local result before quiet
     read_view
     read_quiet "$1" "$2"
     rm -f "$keep_dir/ahead"
     [[ $quiet != - ]] || rm -f "$keep_dir/quiet" # later seqnos will be reused; the sync below covers this
     read_lineage parked position "$1" "$2"
-    before=$told
+    before=$result
     note_durably "$keep_dir/lineage" "$(lineage_with "$before" "$2" "$(new_id | head -c 12)")"$'\n'"$before"
 }
 
@@ -81,14 +81,14 @@ extend_lineage() { # UUID SEQNO
 # SEQNO is a Primary view in which all members had this member's lineage. If a peer forked before SEQNO, this member
 # has diverged: then nothing is updated, and the status is 2.
 learn_lineage() { # UUID [SEQNO]  (answers on stdin)
-    local told line own lineage parting
+    local result line own lineage parting
     read_note "$keep_dir/lineage" -
-    own=$told lineage=$told
+    own=$result lineage=$result
     while IFS= read -r line; do
         [[ $line == *' phase=primary '* && $line == *" uuid=$1 "* ]] || continue
         read_field "$line" lineage
-        ! lineage_parting "$own" "$told" || ((parting >= ${2:--1})) || return 2
-        lineage=$(lineage_longer "$lineage" "$told")
+        ! lineage_parting "$own" "$result" || ((parting >= ${2:--1})) || return 2
+        lineage=$(lineage_longer "$lineage" "$result")
     done
     [[ $lineage != "$own" ]] || return 0
     lineage_parting "$lineage" "$own" || note_durably "$keep_dir/lineage" "$lineage"

@@ -36,9 +36,9 @@ clear_reason() { rm -f "$run_dir/reason"; }
 
 # Writes a state file. Other processes read it concurrently, so it is replaced atomically.
 note() { # FILE TEXT; not synced to disk
-    local told draft
+    local result draft
     read_id
-    draft=$1.${told:0:8}
+    draft=$1.${result:0:8}
     { printf '%s\n' "$2" >"$draft" && mv -f "$draft" "$1"; } 2>/dev/null && return
     rm -f "$draft" # probably a full volume; the caller reports it
     return 1
@@ -51,9 +51,9 @@ note_durably() { # FILE TEXT; survives a power cut once this returns
 }
 
 _note_durably() {
-    local told draft
+    local result draft
     read_id
-    draft=$1.${told:0:8}
+    draft=$1.${result:0:8}
     { printf '%s\n' "$2" >"$draft" && sync "$draft" && mv -f "$draft" "$1"; } 2>/dev/null &&
         sync "${1%/*}" && return
     rm -f "$draft"
@@ -74,40 +74,40 @@ room_left() { # prints a suffix for messages if less than 64 MiB are free
 
 disk_full_or() { if [[ -n $(room_left) ]]; then printf disk-full; else printf '%s' "$1"; fi; } # CODE
 
-# Frequent reads avoid a subshell: every read_* function that "returns" text leaves it in the variable `told`. Their
+# Frequent reads avoid a subshell: every read_* function that "returns" text leaves it in the variable `result`. Their
 # counterparts (noted, new_id, phase, server_line) print it.
 read_note() { # FILE [default]: its first line
-    told=""
+    result=""
     if [[ -r $1 ]]; then
-        { IFS= read -r told || [[ -n $told ]]; } <"$1" 2>/dev/null || told=""
+        { IFS= read -r result || [[ -n $result ]]; } <"$1" 2>/dev/null || result=""
     fi
-    told=${told:-${2-}}
+    result=${result:-${2-}}
 }
 
 noted() { # FILE [default]
-    local told
+    local result
     read_note "$@"
-    printf '%s' "$told"
+    printf '%s' "$result"
 }
 
 read_known_peers() { # ADDRESS,ADDRESS,... at which peers were last reached (exchange.sh)
     local file addresses=""
     for file in "$peers_dir"/*; do
         read_note "$file"
-        [[ ! $told =~ ^[0-9]+(\.[0-9]+){3}$ ]] || addresses+=,$told
+        [[ ! $result =~ ^[0-9]+(\.[0-9]+){3}$ ]] || addresses+=,$result
     done
-    told=${addresses#,}
+    result=${addresses#,}
 }
 
 read_id() { # sixteen random bytes in hex
-    IFS= read -r told </proc/sys/kernel/random/uuid
-    told=${told//-/}
+    IFS= read -r result </proc/sys/kernel/random/uuid
+    result=${result//-/}
 }
 
 new_id() {
-    local told
+    local result
     read_id
-    printf '%s' "$told"
+    printf '%s' "$result"
 }
 
 # Wakes keep_claim after a change to a state file that it depends on. Writes only if the FIFO is empty, so it never
@@ -121,23 +121,23 @@ set_phase() { note "$run_dir/phase" "$1" && tell_news; }
 read_phase() {
     local base
     read_note "$run_dir/phase" recovering
-    base=$told
+    base=$result
     case $base in
     joining | bootstrapping)
         read_note "$run_dir/status" "-"
-        case $told in
+        case $result in
         synced\ yes\ * | donor\ yes\ *) base=primary ;;
         *\ no\ *) [[ ! -e $run_dir/was_primary ]] || base=nonprimary ;;
         esac
         ;;
     esac
-    told=$base
+    result=$base
 }
 
 phase() {
-    local told
+    local result
     read_phase
-    printf '%s' "$told"
+    printf '%s' "$result"
 }
 
 as_mysql() { # runs a program as the server's user
@@ -175,17 +175,17 @@ program() { # NAME...: the first that exists
 # Returns the release series of this image's server as a number: 1011 for 10.11.14; "-" if unknown.
 read_server_line() {
     read_note "$run_dir/server"
-    if [[ $told =~ ^([0-9]+)\.([0-9]+)\. ]]; then
-        told=$((BASH_REMATCH[1] * 100 + BASH_REMATCH[2]))
+    if [[ $result =~ ^([0-9]+)\.([0-9]+)\. ]]; then
+        result=$((BASH_REMATCH[1] * 100 + BASH_REMATCH[2]))
     else
-        told=-
+        result=-
     fi
 }
 
 server_line() {
-    local told
+    local result
     read_server_line
-    printf '%s' "$told"
+    printf '%s' "$result"
 }
 
 # Sleeps without a fork, so that signals are handled at once.

@@ -17,14 +17,14 @@ read_only_option() {
 }
 
 keep_read_only() {
-    local told start="" due=0 was_primary=""
+    local result start="" due=0 was_primary=""
     # Without a binary log, a cluster is neither a replica nor a source.
     grep -qs wsrep_gtid_mode "$config_dir/conf.d/50-user.cnf" || until [[ -e $read_only_file ]]; do pause 2; done
     while pause 0.2; do
         read_phase
-        if [[ $told != primary ]]; then
+        if [[ $result != primary ]]; then
             # Another member takes over the replication, so this one must not resume it when it returns.
-            [[ $told != nonprimary || -z $was_primary || ! -e $read_only_table ]] || as_supervisor 'STOP SLAVE' 5
+            [[ $result != nonprimary || -z $was_primary || ! -e $read_only_table ]] || as_supervisor 'STOP SLAVE' 5
             was_primary=""
             continue
         fi
@@ -36,8 +36,8 @@ keep_read_only() {
             if refuse_writes; then due=$((SECONDS + 15)); else due=0; fi
         elif [[ -e $read_only_file ]]; then
             accept_writes && due=0
-        elif [[ $told != "$start" ]]; then # restored data may be from a time when privileges were revoked
-            start=$told
+        elif [[ $result != "$start" ]]; then # restored data may be from a time when privileges were revoked
+            start=$result
             ! grep -qs galera_swarm_writer "$data_dir/mysql/roles_mapping.MAD" || accept_writes
         fi
     done
@@ -104,12 +104,12 @@ for_each_account() { # "TABLE WHERE CONDITION"
 }
 
 as_local_root() { # statements on stdin, each ending in //; a full server keeps one connection for it
-    local client login=$run_dir/read-only.cnf said
+    local client login=$run_dir/read-only.cnf output
     client=$(program mariadb mysql) && client_config "$login" root "$secrets_dir/galera_root_password" || return 1
     monitor_options >>"$login"
-    said=$(as_mysql timeout 30 "$client" --defaults-file="$login" --host=localhost --connect-timeout=2 --default-character-set=utf8mb4 \
+    output=$(as_mysql timeout 30 "$client" --defaults-file="$login" --host=localhost --connect-timeout=2 --default-character-set=utf8mb4 \
         --delimiter=// --init-command="SET sql_mode = '', lock_wait_timeout = 3" 2>&1) && rm -f "$login" && return
     rm -f "$login"
-    say "Cannot switch read_only: ${said##*$'\n'}"
+    say "Cannot switch read_only: ${output##*$'\n'}"
     return 1
 }

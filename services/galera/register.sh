@@ -11,7 +11,7 @@
 
 readonly register=mysql.galera_swarm_events
 readonly longest_gap=600   # seconds after which a missed due time is skipped, as after any downtime
-readonly patience_unsaid=3 # seconds to wait for the originating member to record an event's status
+readonly patience_unrecorded=3 # seconds to wait for the originating member to record an event's status
 
 make_register() {
     cat <<-SQL
@@ -33,7 +33,7 @@ readonly begin_writes="SET autocommit = 0;" commit_writes="COMMIT; SET autocommi
 
 # Records the events that users changed on this member since the last poll. SLAVESIDE_DISABLED means changed
 # elsewhere.
-readonly register_said="$begin_writes
+readonly register_statuses="$begin_writes
     INSERT INTO $register SELECT e.* FROM ($events_here) e LEFT JOIN $register s ON s.db = e.db AND s.name = e.name
         LEFT JOIN mysql.galera_swarm_seen n ON n.db = e.db AND n.name = e.name
         WHERE e.status <> 'SLAVESIDE_DISABLED' AND (s.name IS NULL OR e.altered > s.altered
@@ -107,13 +107,13 @@ ask_server() { # STATEMENTS; sets answer to the output and logs SQL errors; 1 if
 }
 
 tell_trouble() { # LINE; logs an error unless it repeats the last one
-    local said=$1
-    [[ ! $1 =~ ^(ERROR\ [^:]*)\ at\ line\ [0-9]+(:.*) ]] || said=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
-    case $said in
+    local error_text=$1
+    [[ ! $1 =~ ^(ERROR\ [^:]*)\ at\ line\ [0-9]+(:.*) ]] || error_text=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
+    case $error_text in
     'ERROR 1213 '* | 'ERROR 1047 '* | *'Not connected to Primary'*) return ;; # a conflict, or no quorum
     "$trouble") return ;;
     'ERROR 1045 '*) say "No event runs on this member until root@localhost has the stack's root password" ;;
     esac
-    say "Event coordination failed: $said"
-    trouble=$said
+    say "Event coordination failed: $error_text"
+    trouble=$error_text
 }

@@ -20,14 +20,14 @@ alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'"
     if [[ $1 == as-registered ]]; then
         which="(e.status <> COALESCE(s.status, 'ENABLED') AND s.altered >= UNIX_TIMESTAMP(e.modified))
-            OR (e.status = 'SLAVESIDE_DISABLED' AND UNIX_TIMESTAMP(e.modified) < UNIX_TIMESTAMP() - $patience_unsaid)"
+            OR (e.status = 'SLAVESIDE_DISABLED' AND UNIX_TIMESTAMP(e.modified) < UNIX_TIMESTAMP() - $patience_unrecorded)"
         wanted="IF(s.status = 'DISABLED' OR s.ran >= UNIX_TIMESTAMP(e.execute_at), 'DISABLE', 'ENABLE')"
     fi
     cat <<-SQL
 		SET SESSION wsrep_on = OFF, sql_log_bin = OFF;
 		DELIMITER //
 		BEGIN NOT ATOMIC
-		    DECLARE said TEXT;
+		    DECLARE error_text TEXT;
 		    DECLARE since, served, missed, looks BIGINT;
 		    DECLARE began DATETIME;
 		    FOR one IN (SELECT e.*, $wanted AS wanted, COALESCE(s.ran, 0) AS ran, SUBSTRING_INDEX(e.definer, '@', -1) AS host,
@@ -38,8 +38,8 @@ alter_events() { # aside | as-registered
 		            LEFT JOIN $register r ON r.db = '' AND r.name = 'runner' WHERE $which) DO
 		        BEGIN
 		            DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN
-		                GET DIAGNOSTICS CONDITION 1 said = MESSAGE_TEXT;
-		                SELECT 'trouble', CONCAT(one.db, '.', one.name, ': ', said);
+		                GET DIAGNOSTICS CONDITION 1 error_text = MESSAGE_TEXT;
+		                SELECT 'trouble', CONCAT(one.db, '.', one.name, ': ', error_text);
 		                SET missed = 0;
 		            END;
 		            SET timestamp = DEFAULT, served = one.ran;

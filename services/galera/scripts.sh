@@ -12,13 +12,13 @@ run_init_scripts() { # DATADIR
     find_init_scripts
     ((${#scripts[@]})) || return 0
     : >"$run_dir/scripts.begun"
-    start_newborn_server "$dir" "$secrets_dir/galera_root_password" || return 1
+    start_setup_server "$dir" "$secrets_dir/galera_root_password" || return 1
     make_declared_database || failed=yes
     for one in "${scripts[@]}"; do
         [[ -z $failed ]] || break
         keep_access "$dir" && run_init_script "$one" "$dir" || failed=yes
     done
-    if ! stop_newborn_server && [[ -z $failed ]]; then
+    if ! stop_setup_server && [[ -z $failed ]]; then
         failure="the server exited during the init scripts: $(last_errors "$run_dir/newborn.log")"
         return 1
     fi
@@ -27,7 +27,7 @@ run_init_scripts() { # DATADIR
 
 keep_access() { # DATADIR; a dump may have replaced the accounts, and the new ones may already be in effect
     init_client -e 'DO 0' 2>/dev/null ||
-        { stop_newborn_server && renew_accounts "$1" && start_newborn_server "$1" "$secrets_dir/galera_root_password"; }
+        { stop_setup_server && renew_accounts "$1" && start_setup_server "$1" "$secrets_dir/galera_root_password"; }
 }
 
 # A dump may set a replication position (--master-data). It is kept only if a source host, the fourth line of
@@ -84,12 +84,12 @@ statements_against_declared() { # drops the accounts that the Pulumi program cre
 # ---- one script --------------------------------------------------------------------------------------------------
 
 run_init_script() { # FILE DATADIR; sets failure
-    local name=${1##*/} said=$2/init-script.out pid status guard follower
+    local name=${1##*/} output_file=$2/init-script.out pid status guard follower
     say "Initial bootstrap: running the init script $name"
     rm -f "$run_dir/script.idle"
-    play_script "$1" </dev/null >"$said" 2>&1 &
+    play_script "$1" </dev/null >"$output_file" 2>&1 &
     pid=$!
-    tail --pid="$pid" -s 0.2 -n +1 -f "$said" | without_secrets &
+    tail --pid="$pid" -s 0.2 -n +1 -f "$output_file" | without_secrets &
     follower=$!
     end_idle_script "$pid" "$2" &
     guard=$!
@@ -100,9 +100,9 @@ run_init_script() { # FILE DATADIR; sets failure
     if [[ -e $run_dir/script.idle ]]; then
         failure="the init script $name did nothing for $patience_script s and was killed: is it waiting for input?"
     elif ((status != 0)); then
-        failure="the init script $name failed: $(last_errors "$said")"
+        failure="the init script $name failed: $(last_errors "$output_file")"
     fi
-    rm -f "$said"
+    rm -f "$output_file"
     return "$status"
 }
 
@@ -143,7 +143,7 @@ end_idle_script() { # PID DATADIR
     local seen="" now since=$SECONDS
     while pause 3; do
         now="$(du -sk "$2" 2>/dev/null | cut -f 1) $(stat -c %s "$2/init-script.out")"
-        now+=" $(awk '{ print int(($14 + $15) / 500) }' "/proc/$(noted "$newborn_pid_file")/stat" 2>/dev/null)"
+        now+=" $(awk '{ print int(($14 + $15) / 500) }' "/proc/$(noted "$setup_pid_file")/stat" 2>/dev/null)"
         [[ $now == "$seen" ]] || { seen=$now && since=$SECONDS; }
         ((SECONDS - since >= patience_script)) || continue
         : >"$run_dir/script.idle"
@@ -156,7 +156,7 @@ last_errors() { # FILE...; the last error lines, or else the last lines
     local text
     text=$(tail -qn 200 "$@" 2>/dev/null)
     text=$(grep -aE '^ERROR|\[ERROR\]' <<<"$text" | grep -av 'Aborting$' || grep -av '^[[:space:]]*$' <<<"$text")
-    tail -n 3 <<<"${text:-it said nothing}" | without_secrets
+    tail -n 3 <<<"${text:-it printed nothing}" | without_secrets
 }
 
 # Masks root's password, also in shell-quoted form, and passwords in SQL statements. Any output may contain them.
@@ -188,21 +188,21 @@ without_secrets() {
 
 # ---- the server and its client -----------------------------------------------------------------------------------
 
-readonly newborn_pid_file=$run_dir/newborn/mysqld.pid # relay logs are named after it, so keep the usual name
+readonly setup_pid_file=$run_dir/newborn/mysqld.pid # relay logs are named after it, so keep the usual name
 
-stop_newborn_server() { # newborn_pid is only the wrapping shell; killing it would leave the server running
+stop_setup_server() { # setup_pid is only the wrapping shell; killing it would leave the server running
     local pid
-    pid=$(noted "$newborn_pid_file")
-    [[ -n $pid ]] && kill -TERM "$pid" && wait "$newborn_pid"
+    pid=$(noted "$setup_pid_file")
+    [[ -n $pid ]] && kill -TERM "$pid" && wait "$setup_pid"
 }
 
-start_newborn_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...; sets failure
-    mkdir -p "$run_dir/home" "${newborn_pid_file%/*}" && chown mysql: "${newborn_pid_file%/*}" || return 1
-    newborn_server "$1" --socket="$run_dir/newborn.sock" --log-error="$run_dir/newborn.log" --pid-file="$newborn_pid_file" \
+start_setup_server() { # DATADIR ROOT_PASSWORD_FILE OPTION...; sets failure
+    mkdir -p "$run_dir/home" "${setup_pid_file%/*}" && chown mysql: "${setup_pid_file%/*}" || return 1
+    setup_server "$1" --socket="$run_dir/newborn.sock" --log-error="$run_dir/newborn.log" --pid-file="$setup_pid_file" \
         --max-allowed-packet=1G "${@:3}" &
-    newborn_pid=$!
+    setup_pid=$!
     init_client_config "$2" || return 1
-    while kill -0 "$newborn_pid" 2>/dev/null; do
+    while kill -0 "$setup_pid" 2>/dev/null; do
         ! init_client -e 'SELECT 1' >/dev/null 2>"$run_dir/client.err" || return 0
         pause 0.1
     done

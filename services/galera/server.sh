@@ -183,18 +183,18 @@ server_version() { # 10.11.14
 }
 
 # Was the data last used by a newer release series? Then not even its position may be recovered.
-is_newer_data() { # sets told to the version that last used it
+is_newer_data() { # sets result to the version that last used it
     local own
     own=$(server_line)
     read_note "$keep_dir/server"
-    [[ $own != - && -z $(other_server) && $told =~ ^([0-9]+)\.([0-9]+)\. ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] > own))
+    [[ $own != - && -z $(other_server) && $result =~ ^([0-9]+)\.([0-9]+)\. ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] > own))
 }
 
 # ---- running -----------------------------------------------------------------------------------------------------
 
 # view_floor: this run of the server records only views with a higher seqno; -1 when it bootstraps.
 start_server() { # ADDRESS START_POSITION(- for none) OPTION...
-    local server address=$1 told demand file
+    local server address=$1 result demand file
     local -a options=("${@:3}")
     server=$(program mariadbd mysqld) || return 1
     if [[ -n $address ]] && ! clear_transfer; then
@@ -213,7 +213,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     rm -f "$run_dir"/{status,was_primary,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes,trusted}
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"
-    [[ $told == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$told" || return 1
+    [[ $result == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$result" || return 1
     : >"$log_file"
     chown mysql: "$log_file"
     (become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \

@@ -20,7 +20,7 @@ keep_slow_log() {
             must_reopen=""
         elif [[ $must_reopen == yes ]]; then
             say "Cannot reopen the slow log yet; the server writes to $keep_dir/slow-log.1"
-            must_reopen=said
+            must_reopen=reported
         fi
     done
 }

@@ -13,11 +13,11 @@ consider_split() { # PHASE
     split=""
     [[ $1 == primary ]] && is_time_to_look && somebody_is_outside || return 0
     split=$(ask_all | table 0 | judge_split)
-    [[ -n $split && $split == "$before" ]] || { split_told="" && return; }
+    [[ -n $split && $split == "$before" ]] || { split_reported="" && return; }
     read -r word names _ <<<"$split"
-    if [[ -z $split_told ]] || ((SECONDS - split_told >= 60)); then
+    if [[ -z $split_reported ]] || ((SECONDS - split_reported >= 60)); then
         report split-brain "split brain: ${split#* }"
-        split_told=$SECONDS
+        split_reported=$SECONDS
     fi
     [[ $word == behind ]] || return 0
     say "Stopping the server to compare positions"
@@ -28,9 +28,9 @@ consider_split() { # PHASE
 # Looking for peers starts processes. A member that has seen a larger view misses a peer, and looks every time. Others
 # look every fifth time while they find none, in case their server started after the partition.
 is_time_to_look() {
-    local told commas
+    local result commas
     read_note "$run_dir/view_now"
-    commas=${told//[!,]/}
+    commas=${result//[!,]/}
     ((${#commas} < ${most_commas:=0})) && return
     most_commas=${#commas}
     ((${looks_spared:=0})) || return 0
@@ -39,10 +39,10 @@ is_time_to_look() {
 }
 
 somebody_is_outside() { # is there a peer outside this server's view?
-    local told address
+    local result address
     local -a nameless=()
     read_note "$run_dir/view_now"
-    [[ $told == "${inside_of-}" && -n $told ]] || inside_of=$told inside=" $(by_seniority "${told#* }" | cut -d ' ' -f 2 | tr '\n' ' ')"
+    [[ $result == "${inside_of-}" && -n $result ]] || inside_of=$result inside=" $(by_seniority "${result#* }" | cut -d ' ' -f 2 | tr '\n' ' ')"
     while read -r address _; do
         [[ $inside == *" $address "* ]] || return 0
     done < <(everybody)

@@ -22,7 +22,7 @@ readonly samples_while_harmless=25 samples_behind_lock=90
 # ---- at each poll; starts no process while transactions are applied or none arrive ------------------------------------------
 
 note_progress() { # removes its values from the array `is`; keeps position and suspected for the next call
-    local told before=${position:--} flow=free backlog=- waited=${suspected-}
+    local result before=${position:--} flow=free backlog=- waited=${suspected-}
     position=$before
     if [[ ${is[wsrep_last_committed]-} =~ ^[0-9]+$ ]]; then
         position=${is[wsrep_last_committed]}
@@ -40,7 +40,7 @@ note_progress() { # removes its values from the array `is`; keeps position and s
     printf '%s %s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$position" "$flow" "$backlog" 1<>"$run_dir/progress"
     read_note "$run_dir/in_step"
     suspected=""
-    [[ $backlog == "$told" && $flow != pausing ]] || suspected=yes
+    [[ $backlog == "$result" && $flow != pausing ]] || suspected=yes
     [[ $position == "$before" && -n $suspected && (-n $waited || $flow == mute) ]] || return 0
     ! is_at_work "${examiner-}" || return 0
     examine_stall "$position" &
@@ -77,9 +77,9 @@ examine_stall() { # POSITION
 stands_still() { read_progress 6000000 && [[ $at == "$position" && $now == "$position" ]] && runs_in_component; }
 
 runs_in_component() {
-    local told
+    local result
     read_phase
-    [[ $told == primary || ($told == joining && -e $run_dir/was_primary) ]]
+    [[ $result == primary || ($result == joining && -e $run_dir/was_primary) ]]
 }
 
 judge_stall() { # 1 when there is nothing more to examine
@@ -126,35 +126,35 @@ relieve_cluster() { # 1 when the server was killed
 }
 
 hear_peers() { # sets the counts peers, heard, able (not stalled), paused and leaving, and ahead to a peer's name
-    local told line answers view_uuid view_seqno view_members ask_limit=$((2 + extra_seconds))
+    local result line answers view_uuid view_seqno view_members ask_limit=$((2 + extra_seconds))
     answers=$(ask_all | in_one_view | grep -F ' phase=primary ')
     read_newest_view <<<"$answers"
-    told=${view_members//[!,]/}
-    peers=${#told} heard=0 able=0 paused=0 leaving=0 ahead=""
+    result=${view_members//[!,]/}
+    peers=${#result} heard=0 able=0 paused=0 leaving=0 ahead=""
     while IFS= read -r line; do
         read_field "$line" member
-        [[ -n $told && ,$view_members, == *,"$told",* ]] || continue
+        [[ -n $result && ,$view_members, == *,"$result",* ]] || continue
         ((++heard))
         [[ $line == *' stalled='* || $line == *' flow=mute '* ]] || ((++able))
         [[ $line != *' flow=paused '* ]] || ((++paused))
         [[ $line != *' leaving=yes '* ]] || ((++leaving))
         read_field "$line" applied
-        [[ $told =~ ^[0-9]+$ && $at != - && $told -gt $at ]] || continue
+        [[ $result =~ ^[0-9]+$ && $at != - && $result -gt $at ]] || continue
         read_field "$line" member
-        ahead=$told
+        ahead=$result
     done <<<"$answers"
 }
 
 # Views are applied in order with transactions, so a stalled member learns only from its peers that another has left.
 read_newest_view() { # (answers on stdin); sets view_seqno and view_members
-    local told line
+    local result line
     read_view
     while IFS= read -r line; do
         read_field "$line" view_seqno
-        [[ $told =~ ^[0-9]+$ && ($view_seqno == - || $told -gt $view_seqno) ]] || continue
-        view_seqno=$told
+        [[ $result =~ ^[0-9]+$ && ($view_seqno == - || $result -gt $view_seqno) ]] || continue
+        view_seqno=$result
         read_field "$line" view
-        view_members=$told
+        view_members=$result
     done
 }
 
@@ -208,7 +208,7 @@ end_lock_holders() {
 # Members leave one at a time, since Galera loses quorum if a weight changes while a member fails. Each announces its
 # intent before it queries its peers, so of any two, at least one sees the other and retries later.
 leave_stalled() { # 1 if it stays
-    local told
+    local result
     : >"$run_dir/left_stalled"
     hear_peers
     if ((leaving || !able)) || ! stands_still || ! { ((2 * able > peers + 1)) || give_up_weight; }; then
@@ -220,7 +220,7 @@ leave_stalled() { # 1 if it stays
     : >"$run_dir/step_down"
     set_phase stopping
     read_note "$run_dir/server_pid"
-    kill -KILL "$told"
+    kill -KILL "$result"
 }
 
 give_up_weight() {

@@ -32,7 +32,7 @@ is_another() { [[ $1 -nt $2 || ($1 -ot $2 && -e $1) ]]; } # FILE COPY: a clock m
 # Called periodically while the server runs; starts no process unless a file has changed. A failed reload is retried
 # at the next call.
 renew_certificates() {
-    local file client login said
+    local file client login output
     local -a renewed=()
     for file in "$run_dir"/tls/*.pem; do
         ! is_another "$tls_dir/${file##*/}" "$file" || renewed+=("${file##*/}")
@@ -45,11 +45,11 @@ renew_certificates() {
     client_config "$login" mysql "$secrets_dir/galera_monitor_password"
     # This reloads Galera's certificates too (sql_reload.cc). wsrep_dirty_reads allows the statement without quorum,
     # which the server may have lost because its peers reject the old certificate.
-    if said=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
+    if output=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
         -e 'SET SESSION wsrep_dirty_reads = ON; FLUSH LOCAL SSL' 2>&1); then
         say "Loaded the new certificates: ${renewed[*]}"
     else
-        say "Cannot load the new certificates yet: ${said//$'\n'/; }"
+        say "Cannot load the new certificates yet: ${output//$'\n'/; }"
         touch -d @0 "${renewed[@]/#/$run_dir/tls/}"
     fi
     rm -f "$login"
@@ -60,27 +60,27 @@ renew_certificates() {
 # Plain connections are refused only if two files agree: `clients`, written before the stack's own clients change, and
 # `demanded`, written after they have. So no client is locked out while TLS is being required, or made optional again.
 secure_transport() { # sets demand
-    local told
+    local result
     demand=OFF
     [[ -n ${GALERA_TLS_CLIENTS-} && -e $tls_dir/demanded ]] || return 0
     read_note "$tls_dir/clients"
-    [[ $told != required ]] || demand=ON
+    [[ $result != required ]] || demand=ON
 }
 
 # require_secure_transport is dynamic, but only root may set it.
 demand_tls() { # called periodically; starts no process unless the setting has changed
-    local told demand client login said
+    local result demand client login output
     secure_transport
     read_note "$run_dir/secure_transport" OFF
-    [[ $told != "$demand" ]] || return 0
+    [[ $result != "$demand" ]] || return 0
     client=$(program mariadb mysql) && login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     client_config "$login" root "$secrets_dir/galera_root_password"
-    if said=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
+    if output=$(as_mysql timeout 4 "$client" --defaults-file="$login" --connect-timeout=2 \
         -e "SET GLOBAL require_secure_transport = $demand" 2>&1); then
         note "$run_dir/secure_transport" "$demand"
         say "$([[ $demand == ON ]] && printf 'Refusing clients without TLS' || printf 'Accepting clients without TLS')"
     else
-        say "Cannot set require_secure_transport = $demand yet: ${said//$'\n'/; }"
+        say "Cannot set require_secure_transport = $demand yet: ${output//$'\n'/; }"
     fi
     rm -f "$login"
 }

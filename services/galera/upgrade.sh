@@ -28,23 +28,23 @@ see_tables() {
 
 # This file makes the health check pass, and Swarm continue with the next member.
 note_synced() {
-    local told
+    local result
     read_note "$run_dir/tables" fit
-    [[ $told != fit ]] || note "$run_dir/once_synced" yes
+    [[ $result != fit ]] || note "$run_dir/once_synced" yes
 }
 
 # Runs in the background until the upgrade is done or the server exits. A member that becomes Primary again (after
 # donating or losing quorum) starts another run. The lock keeps two runs from dropping each other's account.
 renew_tables() {
-    local told tries=0 turn
+    local result tries=0 turn
     exec {turn}>"$run_dir/upgrade.lock" && take_lock "$turn"
     see_tables
-    while read_note "$run_dir/tables" && [[ $told != fit ]] && kill -0 "$server_pid" 2>/dev/null; do
+    while read_note "$run_dir/tables" && [[ $result != fit ]] && kill -0 "$server_pid" 2>/dev/null; do
         if upgrade_tables; then
             say "The system tables are upgraded to $(noted "$run_dir/server")"
             note "$run_dir/tables" fit
             read_note "$run_dir/status"
-            [[ $told != "synced yes "* ]] || note_synced
+            [[ $result != "synced yes "* ]] || note_synced
             return
         fi
         report upgrade-failed "Cannot upgrade the system tables: $failure"

@@ -8,10 +8,10 @@
 
 # Sets view_uuid, view_seqno and view_members; "-" if the file is missing or malformed.
 read_view() {
-    local told
+    local result
     view_uuid=- view_seqno=- view_members=-
     read_note "$keep_dir/view"
-    [[ $told =~ ^($uuid_pattern)\ (-1|[0-9]{1,18})\ ([A-Za-z0-9.,_-]+)$ ]] || return 0
+    [[ $result =~ ^($uuid_pattern)\ (-1|[0-9]{1,18})\ ([A-Za-z0-9.,_-]+)$ ]] || return 0
     view_uuid=${BASH_REMATCH[1]} view_seqno=${BASH_REMATCH[2]} view_members=${BASH_REMATCH[3]}
 }
 
@@ -48,13 +48,13 @@ logged_seqno() { # UUID NAMES  (log on stdin)
 # Records the view. While a server runs, an older view never replaces a newer one, because an IST replays past views.
 # If the write fails, the file is removed: a missing view parks the member, whereas a stale one would mislead it.
 record_view() { # UUID NAMES SEQNO
-    local told
+    local result
     read_note "$run_dir/newest_view" -1
-    if (($3 >= 0 && $3 < told)); then
+    if (($3 >= 0 && $3 < result)); then
         return 0
     fi
     read_note "$keep_dir/view"
-    if [[ $told != "$1 $3 $2" ]]; then
+    if [[ $result != "$1 $3 $2" ]]; then
         note_durably "$keep_dir/view" "$1 $3 $2" || { forget_view && return 1; }
     fi
     (($3 < 0)) || note "$run_dir/newest_view" "$3"
@@ -63,9 +63,9 @@ record_view() { # UUID NAMES SEQNO
 # Tracks the run of views with consecutive seqnos, which had no transaction between them. A run is valid for one
 # branch of the history only, so it restarts after a join or a view with an unknown seqno.
 note_quiet() { # UUID SEQNO of a view
-    local told uuid first last
+    local result uuid first last
     read_note "$keep_dir/quiet" "- - -1"
-    read -r uuid first last <<<"$told"
+    read -r uuid first last <<<"$result"
     if (($2 < 0)); then
         rm -f "$keep_dir/quiet"
     elif [[ $uuid == "$1" ]] && (($2 == last || $2 == last + 1)); then
@@ -77,10 +77,10 @@ note_quiet() { # UUID SEQNO of a view
 
 # Sets quiet to the first seqno of the run of views that ends at this position; "-" if no recorded run ends there.
 read_quiet() { # UUID SEQNO; sets quiet
-    local told
+    local result
     quiet=-
     read_note "$keep_dir/quiet"
-    [[ $told =~ ^($uuid_pattern)\ ([0-9]{1,18})\ ([0-9]{1,18})$ ]] || return 0
+    [[ $result =~ ^($uuid_pattern)\ ([0-9]{1,18})\ ([0-9]{1,18})$ ]] || return 0
     [[ ${BASH_REMATCH[1]} != "$1" || ${BASH_REMATCH[3]} != "$2" ]] || quiet=${BASH_REMATCH[2]}
 }
 
@@ -92,11 +92,11 @@ note_ahead() { # UUID NAMES
 }
 
 count_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_members
-    local told name
+    local result name
     ahead=-
     case $1 in primary | nonprimary) return ;; esac
     read_note "$keep_dir/ahead"
-    [[ $told =~ ^($uuid_pattern)\ ([A-Za-z0-9.,_-]+)$ && ${BASH_REMATCH[1]} == "$view_uuid" ]] || return 0
+    [[ $result =~ ^($uuid_pattern)\ ([A-Za-z0-9.,_-]+)$ && ${BASH_REMATCH[1]} == "$view_uuid" ]] || return 0
     ahead=${BASH_REMATCH[2]}
     for name in ${ahead//,/ }; do
         [[ ,$view_members, == *,"$name",* ]] || view_members+=,$name

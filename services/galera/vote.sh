@@ -25,16 +25,16 @@ grant_vote() { # MEMBER EPOCH ATTEMPT EPOCH_OF_THE_VOTER
 }
 
 _grant() {
-    local told now
+    local result now
     read_phase
-    now=$told
+    now=$result
     read_note "$run_dir/epoch"
-    if [[ $4 != "$told" || ! $now =~ ^(parked|failed)$ ]]; then
+    if [[ $4 != "$result" || ! $now =~ ^(parked|failed)$ ]]; then
         printf 'not-now'
         return
     fi
     read_promise
-    if [[ $told != - && ${told%%/*} != "$1" ]]; then
+    if [[ $result != - && ${result%%/*} != "$1" ]]; then
         printf 'promised'
         return
     fi
@@ -55,21 +55,21 @@ _vote_to_join() {
 release_vote() { _with_vote_locked _release "$1"; } # MEMBER/EPOCH/ATTEMPT; releases only this exact vote
 
 _release() {
-    local told
+    local result
     read_promise
-    [[ $told != "$1" ]] || rm -f "$keep_dir/vote"
+    [[ $result != "$1" ]] || rm -f "$keep_dir/vote"
 }
 
 # Releases PROMISE if the answers show that it is obsolete. It must have been read before they were requested.
 review_promise() { # PROMISE  (answers on stdin)
-    local told member=${1%%/*} epoch line
+    local result member=${1%%/*} epoch line
     [[ $1 != - && -n $1 ]] || return 0
     epoch=${1#*/} epoch=${epoch%%/*}
     while IFS= read -r line; do
         [[ $line == *" member=$member "* ]] || continue
         read_field "$line" vote
         if [[ $line != *" epoch=$epoch "* || $line == *' phase=primary '* ]] ||
-            [[ $line == *' phase=parked '* && $told != "$member/$epoch/"* ]]; then
+            [[ $line == *' phase=parked '* && $result != "$member/$epoch/"* ]]; then
             release_vote "$1"
         fi
         return 0
@@ -80,10 +80,10 @@ review_promise() { # PROMISE  (answers on stdin)
 # Requests every voter's vote for the attempt vote_attempt. On success this member holds all of them and its own;
 # otherwise it releases them, and vote_refused has the reason.
 win_votes() { # VOTERS(comma list)  (answers on stdin)
-    local told line member epoch answers granted
+    local result line member epoch answers granted
     answers=$(cat)
     read_note "$run_dir/epoch"
-    epoch=$told
+    epoch=$result
     vote_refused=""
     granted=$(grant_vote "$GALERA_MEMBER" "$epoch" "$vote_attempt" "$epoch")
     if [[ $granted != granted ]]; then
@@ -93,7 +93,7 @@ win_votes() { # VOTERS(comma list)  (answers on stdin)
     fi
     while IFS= read -r line; do
         read_field "$line" member
-        member=$told
+        member=$result
         [[ -n $member && ,$1, == *,"$member",* ]] || continue
         granted=$(_ask_vote "$line" "$vote_attempt")
         [[ $granted != granted ]] || continue
@@ -104,13 +104,13 @@ win_votes() { # VOTERS(comma list)  (answers on stdin)
 }
 
 give_votes_back() { # (answers on stdin)
-    local told line
+    local result line
     while IFS= read -r line; do
         read_field "$line" address
-        [[ -z $line ]] || ask_peer "$told" release - "$vote_attempt" >/dev/null
+        [[ -z $line ]] || ask_peer "$result" release - "$vote_attempt" >/dev/null
     done
     read_note "$run_dir/epoch"
-    release_vote "$GALERA_MEMBER/$told/$vote_attempt"
+    release_vote "$GALERA_MEMBER/$result/$vote_attempt"
 }
 
 promises_to() { # PROMISE  (answers on stdin) -> the members that show this exact vote, sorted
@@ -121,11 +121,11 @@ promises_to() { # PROMISE  (answers on stdin) -> the members that show this exac
 }
 
 _ask_vote() { # ANSWER_LINE ATTEMPT -> granted, or why not
-    local told epoch reply
+    local result epoch reply
     read_field "$1" epoch
-    epoch=$told
+    epoch=$result
     read_field "$1" address
-    reply=$(ask_patiently ask_peer "$told" vote "$epoch" "$2")
+    reply=$(ask_patiently ask_peer "$result" vote "$epoch" "$2")
     if [[ -n $reply && $reply != *" epoch=$epoch "* ]]; then
         printf 'not-now'
     else

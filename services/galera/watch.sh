@@ -8,14 +8,14 @@ readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 p
 : "${patience_mute:=60}" # seconds
 
 watch_server() { # runs in the background until it is killed
-    local told now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
-    local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_told=""
+    local result now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
+    local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported=""
     watch_given_transfers &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
         ((++tick))
         read_phase
-        now=$told
+        now=$result
         [[ $now == "$before" ]] || watch_change "$now"
         learn_from_component "$now"
         before=$now
@@ -24,7 +24,7 @@ watch_server() { # runs in the background until it is killed
         *) lonely_since=0 ;;
         esac
         ((!lonely_since || SECONDS - lonely_since < patience_alone)) || consider_stepping_down "$((SECONDS - lonely_since))"
-        [[ $now != joining ]] || { consider_joining_anew && consider_giving_up; }
+        [[ $now != joining ]] || { consider_joining_again && consider_giving_up; }
         [[ $now == primary || $now == stopping ]] || consider_restarting
         ((tick % 3)) || consider_split "$now"
         ((tick % 3)) || consider_stranding
@@ -45,7 +45,7 @@ watch_change() { # PHASE
         clear_reason
         report primary "This member is Primary: $(noted "$run_dir/status")"
         permit=$(noted "$run_dir/permit")
-        [[ -z $permit || $(made_by) != "$permit" ]] || finish_birth "$permit"
+        [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
         rm -f "$keep_dir/vote"
         { renew_tables; load_time_zones; } &
         [[ $action != join ]] ||
@@ -57,10 +57,10 @@ watch_change() { # PHASE
 
 # A member that is Primary in a view without this member is in another component, which may have been promoted.
 in_one_view() { # (answers on stdin) -> the answers whose view includes this member
-    local told line
+    local result line
     while IFS= read -r line; do
         read_field "$line" view
-        [[ ,$told, != *,"$GALERA_MEMBER",* ]] || printf '%s\n' "$line"
+        [[ ,$result, != *,"$GALERA_MEMBER",* ]] || printf '%s\n' "$line"
     done
 }
 
@@ -71,9 +71,9 @@ in_one_view() { # (answers on stdin) -> the answers whose view includes this mem
 # A member that a promotion left behind, and that then lost quorum, may be merged into the promoted component and
 # caught up from its position. It then holds transactions of two branches, so it stops and keeps its old lineage.
 learn_from_component() { # PHASE
-    local told view answers names status
+    local result view answers names status
     read_note "$run_dir/view_now"
-    view=$told
+    view=$result
     [[ $view == "$learnt_in" ]] || { learnt_in=$view lessons=5; }
     [[ $1 == primary ]] && ((lessons > 1 || (lessons && tick % 30 == 0))) || return 0
     read_view
@@ -93,9 +93,9 @@ learn_from_component() { # PHASE
 
 # Prints the seqno up to which this member's lineage is confirmed, if it has lost quorum since; otherwise -1.
 own_way() {
-    local told
+    local result
     read_note "$run_dir/lost" -1
-    if ((told >= taught)); then printf '%s' "$taught"; else printf -- -1; fi
+    if ((result >= taught)); then printf '%s' "$taught"; else printf -- -1; fi
 }
 
 # Has the starting server reached a Primary component? Until then it holds none of its data, and is safe to kill.
@@ -118,7 +118,7 @@ consider_giving_up() {
         return
     fi
     ((++doubts > 1)) || doubtful_since=$SECONDS
-    ! met_anew <<<"$answers" || patience=$patience_broken
+    ! primary_has_restarted <<<"$answers" || patience=$patience_broken
     if ((doubts >= 3)) && { ! met_primary || ((SECONDS - doubtful_since >= patience)); }; then
         say "No member is Primary any more; cancelling the join"
         : >"$run_dir/step_down"
@@ -128,7 +128,7 @@ consider_giving_up() {
 
 # A joiner that dropped out of the view during its transfer needs a new one: the donor has aborted the first, and the
 # group would reject it. The server requests one by itself, unless the first transfer's script still waits for data.
-consider_joining_anew() {
+consider_joining_again() {
     local shifts
     shifts=$(grep -oE 'Shifting [^ ]+ -> [^ ]+' "$log_file")
     if [[ $shifts != *'JOINER -> OPEN'* || ${shifts##*$'\n'} != *'OPEN -> PRIMARY' ]]; then
@@ -145,7 +145,7 @@ consider_joining_anew() {
 
 # Has any member restarted that was Primary when this member began to join? A component without quorum recovers by
 # itself only if all its members return in the same run.
-met_anew() { # (answers on stdin)
+primary_has_restarted() { # (answers on stdin)
     local line before
     while IFS= read -r line; do
         before=$(grep -F " member=$(answer_field "$line" member) " "$run_dir/answers" 2>/dev/null | grep -F ' phase=primary ')
@@ -193,11 +193,11 @@ is_mute() { # sets answer
 }
 
 is_put_out() { # MUTE_FOR; does a Primary component continue without this member?
-    local told line
+    local result line
     set_ask_limit "$1"
     while IFS= read -r line; do
         read_field "$line" view
-        [[ ,$told, == *,"$GALERA_MEMBER",* ]] || return 0
+        [[ ,$result, == *,"$GALERA_MEMBER",* ]] || return 0
     done < <(ask_all | grep -F ' phase=primary ')
     return 1
 }
@@ -250,14 +250,14 @@ consider_stepping_down() { # SECONDS_ALONE
 }
 
 stepping_down() { # SECONDS_ALONE  (the table on stdin) -> yes REASON | no REASON
-    local told line member parked="" verdict
+    local result line member parked="" verdict
     local -a table=()
     mapfile -t table
     for line in "${table[@]}"; do
         read_field "$line" member
-        member=$told
+        member=$result
         read_field "$line" phase
-        case $told in
+        case $result in
         primary)
             if (($1 < patience_together)); then printf 'no %s is Primary, and this member should reconnect' "$member"
             else printf 'yes %s is Primary, and this member has not reconnected in %s s' "$member" "$1"; fi

@@ -41,12 +41,12 @@ others() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /d"; }
 # Prints the HTTP status from another member's port 9200: 200, 404 or 503; 000 if the connection fails; nothing if the
 # connection is accepted but no answer arrives.
 status_of() { # ADDRESS PATH
-    local said
-    said=$(timeout "$((1 + extra_seconds))" socat -t"$((1 + extra_seconds))" - "TCP4:$1:$health_port,connect-timeout=$extra_seconds.5" \
+    local output
+    output=$(timeout "$((1 + extra_seconds))" socat -t"$((1 + extra_seconds))" - "TCP4:$1:$health_port,connect-timeout=$extra_seconds.5" \
         <<<"GET $2 HTTP/1.1"$'\r\nHost: member\r\n\r' 2>/dev/null)
     case $? in
     124) ;;
-    0) [[ ! $said =~ ^HTTP/1\.[01]\ ([0-9]{3}) ]] || printf '%s' "${BASH_REMATCH[1]}" ;;
+    0) [[ ! $output =~ ^HTTP/1\.[01]\ ([0-9]{3}) ]] || printf '%s' "${BASH_REMATCH[1]}" ;;
     *) printf 000 ;;
     esac
 }
@@ -154,24 +154,24 @@ ask_looker() { # 1 if the session was closed, 2 on a timeout
 # Polls the server and caches the result for health checks. A single unanswered poll is tolerated: the member may only
 # be slow, and on 503 a load balancer closes all sessions.
 note_service() {
-    local said word reason now=no
+    local judged word reason now=no
     local -A is=()
     look_at_service
     note_crowding
     note_progress
     if [[ "${!is[*]} ${is[*]}" == "${synced_by-}" ]]; then # the usual case, without a subshell
-        now=yes said=Synced
+        now=yes judged=Synced
     else
-        said=$(judge)
+        judged=$(judge)
         case $? in
         0) now=yes ;;
-        2) ! read_service "$remembered_us" || [[ $word != yes || $reason == "$said" ]] || now=yes ;;
+        2) ! read_service "$remembered_us" || [[ $word != yes || $reason == "$judged" ]] || now=yes ;;
         esac
-        [[ $said != Synced ]] || synced_by="${!is[*]} ${is[*]}"
+        [[ $judged != Synced ]] || synced_by="${!is[*]} ${is[*]}"
     fi
     printf '%s\n' "${is[event_scheduler]-}" >"$run_dir/scheduler_seen"
-    [[ $said != 'local state 3' ]] || return 0 # Joined: the phase already refuses clients; do not cache it longer
-    printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$said" >"$serves_file"
+    [[ $judged != 'local state 3' ]] || return 0 # Joined: the phase already refuses clients; do not cache it longer
+    printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$judged" >"$serves_file"
 }
 
 # A full server has one more connection for administrators, which any client occupies while it logs in. So from 90 % of

@@ -32,46 +32,46 @@ end_discovery() { # after the server has exited, so that peers need not wait for
 }
 
 keep_registered() {
-    local told
+    local result
     while [[ ! -e $run_dir/unregistered ]]; do
         read_phase
-        if [[ $told == primary ]]; then pause 3; else pause 1; fi
+        if [[ $result == primary ]]; then pause 3; else pause 1; fi
         register
     done
 }
 
 # Renews the lease, updates this member's entry, and caches all entries for peer_addresses.
 register() {
-    local told lease entries entry
+    local result lease entries entry
     if ! { lease=$(_living_lease) && entries=$(etcd_values "$root_key/nodes/"); }; then
         _unregistered
         return
     fi
     read_phase
-    entry=$(own_entry "$told")
+    entry=$(own_entry "$result")
     read_note "$run_dir/announced"
-    if [[ $lease != "$told" || $'\n'$entries$'\n' != *$'\n'"$(b64 "$entry")"$'\n'* ]]; then
+    if [[ $lease != "$result" || $'\n'$entries$'\n' != *$'\n'"$(b64 "$entry")"$'\n'* ]]; then
         [[ -n $(etcd_write "" "$(put "$root_key/nodes/$GALERA_MEMBER" "$entry" "$lease")") ]] || { _unregistered && return; }
         note "$run_dir/announced" "$lease"
     fi
     note_lines "$run_dir/registered" "$entries"
     [[ ! -e $run_dir/etcd_silent ]] || rm -f "$run_dir/etcd_silent"
-    remember_birth
+    remember_initial_bootstrap
     release_claim
 }
 
 _unregistered() {
-    if [[ ! -e $run_dir/etcd_silent ]] || ((SECONDS - ${silent_said:-0} >= 30)); then
+    if [[ ! -e $run_dir/etcd_silent ]] || ((SECONDS - ${silence_reported:-0} >= 30)); then
         say "etcd does not answer (${GALERA_ETCD//,/, }): until it does, this member can join but not bootstrap"
-        silent_said=$SECONDS
+        silence_reported=$SECONDS
     fi
     : >"$run_dir/etcd_silent"
 }
 
 _living_lease() {
-    local told lease
+    local result lease
     read_note "$run_dir/lease"
-    lease=$told
+    lease=$result
     if [[ -n $lease ]]; then
         etcd_keep "$lease"
         case $? in
@@ -83,15 +83,15 @@ _living_lease() {
 }
 
 own_entry() { # PHASE
-    local told state=$1 uuid seqno of_epoch bytes=0
+    local result state=$1 uuid seqno of_epoch bytes=0
     read_note "$run_dir/state" "- - - - -"
-    read -r of_epoch _ uuid seqno _ <<<"$told"
+    read -r of_epoch _ uuid seqno _ <<<"$result"
     read_note "$run_dir/epoch"
-    [[ $of_epoch == "$told" ]] || uuid=- seqno=-
+    [[ $of_epoch == "$result" ]] || uuid=- seqno=-
     case $1 in
     primary | nonprimary)
         read_note "$run_dir/status"
-        uuid=${told##* }
+        uuid=${result##* }
         read -r state seqno <<<"$(running_state "$1")"
         ;;
     joining)
@@ -149,7 +149,7 @@ claim_join() { # UUID
 
 # Allowed only with the first permit used, and only until the cluster has a UUID, so an interrupted attempt can
 # resume.
-claim_birth() { # PERMIT
+claim_initial_bootstrap() { # PERMIT
     local begun pinned
     if ! { begun=$(etcd_value "$root_key/initialized") && pinned=$(etcd_value "$root_key/uuid"); }; then
         _refuse "$_silent" "etcd answers"
@@ -201,19 +201,19 @@ _refuse() { # REASON UNTIL
 }
 
 # The first Primary member records the cluster UUID. An etcd that lost its data gets it from a running Primary member.
-remember_birth() {
-    local told uuid
-    [[ ! -e $run_dir/remembered ]] && read_phase && [[ $told == primary ]] || return 0
+remember_initial_bootstrap() {
+    local result uuid
+    [[ ! -e $run_dir/remembered ]] && read_phase && [[ $result == primary ]] || return 0
     read_note "$run_dir/status"
-    uuid=${told##* }
+    uuid=${result##* }
     [[ $uuid =~ ^$uuid_pattern$ && $uuid != "$null_uuid" ]] || return 0
     [[ -z $(etcd_write "$(absent "$root_key/uuid")" "$(put "$root_key/uuid" "$uuid")") ]] || : >"$run_dir/remembered"
 }
 
 release_claim() { # once the bootstrap has succeeded or failed
-    local told claim
+    local result claim
     read_note "$run_dir/claim"
-    claim=$told
-    [[ -n $claim ]] && read_phase && [[ ! $told =~ ^(birth|bootstrapping)$ ]] || return 0
+    claim=$result
+    [[ -n $claim ]] && read_phase && [[ ! $result =~ ^(birth|bootstrapping)$ ]] || return 0
     [[ -z $(etcd_write "$(equal "$root_key/bootstrap" "$claim")" "$(drop "$root_key/bootstrap")") ]] || rm -f "$run_dir/claim"
 }

@@ -15,9 +15,9 @@ b64() { printf '%s' "$1" | base64 -w0; }
 
 # Prints the response body from the first endpoint that answers, starting with the one that answered last time.
 etcd_call() { # PATH BODY
-    local told last endpoint
+    local result last endpoint
     read_note "$run_dir/etcd_endpoint"
-    last=$told
+    last=$result
     for endpoint in $last ${GALERA_ETCD//,/ }; do
         _etcd_ask "$endpoint" "$1" "$2" || continue
         [[ $endpoint == "$last" ]] || note "$run_dir/etcd_endpoint" "$endpoint"
@@ -32,7 +32,7 @@ _etcd_ask() { # ENDPOINT PATH BODY
     # HTTP/1.0 avoids chunked responses. shut-none keeps the connection open for writing, because the server treats a
     # half-close as a cancelled request.
     reply=$(printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %s\r\n\r\n%s' \
-        "$2" "$1" "${#3}" "$3" | timeout "$etcd_seconds" socat "-t$etcd_seconds" - "$(_etcd_door "$1"),shut-none" 2>/dev/null |
+        "$2" "$1" "${#3}" "$3" | timeout "$etcd_seconds" socat "-t$etcd_seconds" - "$(_etcd_address "$1"),shut-none" 2>/dev/null |
         head -c "$etcd_limit" | tr '\000' '\001')
     [[ $reply =~ ^HTTP/1\.[01]\ 200\  && $reply == *$'\r\n\r\n'* ]] || return 1
     body=${reply#*$'\r\n\r\n'}
@@ -43,7 +43,7 @@ _etcd_ask() { # ENDPOINT PATH BODY
 
 # Prints the socat address. The certificate is beside the members' own (tls.sh) if they have that volume, and may
 # change between requests. While it is missing, requests fail instead of falling back to plain text.
-_etcd_door() { # ENDPOINT
+_etcd_address() { # ENDPOINT
     local files
     if [[ -n ${GALERA_TLS_CLIENTS-} ]]; then
         files="cafile=$tls_dir/etcd-authority.pem,cert=$tls_dir/etcd.pem,key=$tls_dir/etcd.pem"

@@ -12,7 +12,7 @@ readonly recovery_options=(--wsrep-recover --wsrep-cluster-address=gcomm:// --lo
     --innodb-buffer-pool-load-at-startup=OFF)
 # Without the provider nothing is replicated, so the data has no position yet; without a binary log it includes no log
 # files. Dumps lock their tables, which strict mode forbids.
-readonly newborn_options=(--wsrep-provider=none --skip-networking --skip-log-bin --innodb-buffer-pool-dump-at-shutdown=OFF
+readonly setup_options=(--wsrep-provider=none --skip-networking --skip-log-bin --innodb-buffer-pool-dump-at-shutdown=OFF
     --event-scheduler=OFF --pxc-strict-mode=PERMISSIVE)
 
 # Strict mode is set explicitly, or the bootstrapping member would be the only one without it. Telemetry is disabled
@@ -64,16 +64,16 @@ install_data() { # DIR, empty -> the server's system tables and our accounts; se
 }
 
 found() { # DIR PASSWORD_FILE OPTION FUNCTION...: functions that print the statements; sets failure
-    local part said=$run_dir/founding.sql status
-    (umask 077 && : >"$said") || return 1
+    local part sql_file=$run_dir/founding.sql status
+    (umask 077 && : >"$sql_file") || return 1
     for part in "${@:4}"; do
-        "$part" >>"$said" || return 1
+        "$part" >>"$sql_file" || return 1
     done
-    start_newborn_server "$1" "$2" "$3" || return 1
-    init_client mysql <"$said" 2>"$run_dir/client.err"
+    start_setup_server "$1" "$2" "$3" || return 1
+    init_client mysql <"$sql_file" 2>"$run_dir/client.err"
     status=$?
-    rm -f "$said"
-    stop_newborn_server && ((status == 0)) && return
+    rm -f "$sql_file"
+    stop_setup_server && ((status == 0)) && return
     failure="the accounts could not be created: $(last_errors "$run_dir/client.err")"
     return 1
 }

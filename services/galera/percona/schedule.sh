@@ -17,7 +17,7 @@ alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'" word since client connection hex
     if [[ $1 == as-registered ]]; then
         which="(e.status <> COALESCE(s.status, 'ENABLED') AND s.altered >= UNIX_TIMESTAMP(e.last_altered))
-            OR (e.status LIKE '%SIDE_DISABLED' AND UNIX_TIMESTAMP(e.last_altered) < UNIX_TIMESTAMP() - $patience_unsaid)"
+            OR (e.status LIKE '%SIDE_DISABLED' AND UNIX_TIMESTAMP(e.last_altered) < UNIX_TIMESTAMP() - $patience_unrecorded)"
         wanted="IF(s.status = 'DISABLED', 'DISABLE', 'ENABLE')"
     fi
     ask_server "SELECT 'alter', since, client, connection,

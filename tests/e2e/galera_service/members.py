@@ -3,7 +3,6 @@
 import contextlib
 import functools
 import json
-import re
 import secrets
 import subprocess
 import threading
@@ -21,11 +20,6 @@ IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
 LIMIT_SECONDS = 150.0
 """The default timeout; long, since the machine may be busy with other tests."""
-_TRANSFER_FAILED = re.compile(
-    "(state transfer|transfer request|receiving IST) failed|transfer cannot be completed|never receive state",
-    re.I,
-)
-"""What Galera logs when it aborts a joiner whose IST or SST has failed."""
 
 
 def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: float = 120) -> str:
@@ -136,7 +130,10 @@ class Members:
             self.synced(n, size=count)
 
     def restart_on_failure(self, *numbers: int) -> None:
-        """From now on, restarts a member whose server exits for any reason, as the swarm does."""
+        """From now on, restarts a member whose server exits, as the swarm does.
+
+        Two that join a single member at once may abort each other's SST, which ends a joiner's server.
+        """
         docker("update", "--restart", "on-failure", *map(self.name, numbers))
 
     def kill(self, *numbers: int) -> None:
@@ -230,34 +227,9 @@ class Members:
         """Waits until all of these are Synced in a Primary component of that size; returns the seconds."""
         start = time.monotonic()
         wanted = size or len(numbers)
-
-        def is_synced(n: int) -> bool:
-            if self.is_synced(n, wanted):
-                return True
-            self._restart_aborted_joiners(*numbers)
-            return False
-
-        try:
-            for n in numbers:
-                eventually(f"galera-{n} Synced", functools.partial(is_synced, n), seconds)
-        except AssertionError as error:
-            last = [f"galera-{n}: {self.evidence(n).splitlines()[-1:]}" for n in numbers]
-            raise AssertionError("\n".join([str(error), *last])) from None
+        for n in numbers:
+            eventually(f"galera-{n} Synced", functools.partial(self.is_synced, n, wanted), seconds)
         return time.monotonic() - start
-
-    def _restart_aborted_joiners(self, *numbers: int) -> None:
-        """Restarts a member that has exited after a failed state transfer, as the swarm does.
-
-        When two members join at once, as after a crash of all, Galera may lose quorum for a moment, which
-        fails a running transfer. A member that exits for another reason stays down, and fails the test.
-        """
-        names = {f"/{self.name(n)} exited": n for n in numbers}
-        states = docker("inspect", "--format={{.Name}} {{.State.Status}}", *map(self.name, numbers))
-        for n in (names[state] for state in states.splitlines() if state in names):
-            last_run = self.log(n).rpartition("galera-swarm: Joining gcomm://")[2]
-            if _TRANSFER_FAILED.search(last_run) and "[v1 server-exited]" in last_run:
-                print(f"restarting galera-{n} after a failed state transfer")
-                docker("start", self.name(n))
 
     def parked(self, n: int, *texts: str, seconds: float = LIMIT_SECONDS) -> str:
         """Waits until the member reports that it is parked, with these texts."""

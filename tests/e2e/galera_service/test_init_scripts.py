@@ -20,7 +20,7 @@ REFUSED: list[tuple[str, str, str]] = [
         "the init script 10 shop.sql failed: ERROR 1046 (3D000) at line 3: No database selected",
     ),
     ("10.sh", "mysql -uroot -p <<<'CREATE DATABASE x'\n", "ERROR 1045 (28000): Access denied"),
-    ("10.sh", "false\nmysql -e 'CREATE DATABASE x'\n", "the init script 10.sh failed: it said nothing"),
+    ("10.sh", "false\nmysql -e 'CREATE DATABASE x'\n", "the init script 10.sh failed: it printed nothing"),
     ("10.sh", "sleep 1000\n", "the init script 10.sh did nothing for 10 s and was killed"),
     (
         "10.sql",

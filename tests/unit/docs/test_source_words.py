@@ -10,7 +10,8 @@ from tests.unit.docs.test_manual import DIALECT, dialect_in, prose
 
 #: `authority` is part of configuration keys, outputs and commands, so the code uses it too.
 WORDS = {word: instead for word, instead in DIALECT.items() if "authorit" not in word}
-PYTHON_WORDS = WORDS | {r"said|told": "message, output, reported", r"onlooker": "callback"}
+#: Also words that are ordinary in prose, but were overused as names.
+CODE_WORDS = WORDS | {r"said|told": "message, output, reported", r"onlooker": "callback"}
 
 #: Names that may appear anywhere. They are in Pulumi's state, volumes, backups, users' programs, or in the
 #: records of test runs.
@@ -36,22 +37,26 @@ NAMES_IN = {
     "providers/swarm/": r"\bProof\b|[. ]doors\b",
     "sandbox/cli/faults.py": r"\bmend\b",
     "services/backup/backup_agent/notebook.py": r"\n(born|proof)  ",
+    "services/backup/as-member": r"\bbirth\b",
+    "services/galera/": r"\b(confirm_)?birth\b|#   born ",
     "settings/model/load_balancer.py": r"\bDoor\b",
     "settings/running.py": r"def told",
     "settings/parse.py": r"running\.told",
     "status/upkeep.py": r"running\.told",
-    "tests/e2e/galera_service/test_init_scripts.py": "it said nothing",
     "tests/e2e/services/test_aerospike.py": '"told "',
     "tests/faults/storm/supervised.py": "vote born",
     "tests/unit/components/test_former_names.py": r'[Oo]nlooker|"told"',
     "tests/unit/components/test_stack_order.py": r"\bwaves\b",
-    "tests/unit/operations/test_galera_overrides.py": r"read_operator_word|\$told",
     "tests/unit/providers/swarm/test_running_service.py": r"\bProof\b|as_proof",
-    "tests/unit/services/galera/": r"[$_]told|_etcd_door|claim_birth|joining_anew|it said nothing",
 }
 
-#: Files whose text is an input of a resource or an image. Rewording restarts or rebuilds what they run in.
-DEPLOYED = re.compile(r"services/(?!.*\.py$)|sandbox/images/(node|registry)")
+#: Released files whose text is stored in a resource or an image. Rewording one restarts what it runs in.
+DEPLOYED = re.compile(
+    r"""services/(aerospike/discovery | consul/entrypoint | wordpress/install\.php)
+    | services/load_balancer/(health | serve | (discovery|members|writer)\.lua)
+    | sandbox/images/(node/node-init | (node-systemd|registry)/Dockerfile)""",
+    re.VERBOSE,
+)
 FILES = [
     path
     for path in own_files(ROOT)
@@ -60,7 +65,7 @@ FILES = [
 ]
 
 
-def dialect_of(text: str, allowed: str = "", words: dict[str, str] = PYTHON_WORDS) -> dict[str, str]:
+def dialect_of(text: str, allowed: str = "", words: dict[str, str] = CODE_WORDS) -> dict[str, str]:
     """The dialect in a file's text, including in the parts of snake_case and CamelCase names."""
     text = NAMES.sub(" ", prose(text))
     text = re.sub(allowed, " ", text) if allowed else text
@@ -76,7 +81,7 @@ def test_source_and_tests_use_the_fields_terms() -> None:
     found = {}
     for path in FILES:
         allowed = "|".join(names for start, names in NAMES_IN.items() if path.startswith(start))
-        words = PYTHON_WORDS if path.endswith(".py") else WORDS
+        words = CODE_WORDS if path.endswith(".py") or path.startswith("services/") else WORDS
         if dialect := dialect_of((ROOT / path).read_text(errors="replace"), allowed, words):
             found[path] = dialect
     assert found == {}

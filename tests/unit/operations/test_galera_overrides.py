@@ -228,7 +228,7 @@ def test_a_member_reads_the_override_and_none_is_left_behind(
 
 def test_discard_stays_pending_until_a_member_is_primary(waiting: Shell) -> None:
     assert run_override(waiting, "discard", UUID_A, acts_now="no").returncode == 0
-    assert waiting.run('read_operator_word discard; printf %s "$told"') == UUID_A
+    assert waiting.run('read_override discard; printf %s "$result"') == UUID_A
 
 
 def test_a_member_that_is_not_parked_gets_no_override(waiting: Shell) -> None:

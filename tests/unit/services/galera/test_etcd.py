@@ -53,7 +53,7 @@ def test_its_client_certificate_follows_its_settings(
     for name in files:
         (root / name).touch()
     more = {"GALERA_TLS_CLIENTS": clients, "tls_dir": str(root / "tls"), "etcd_authority": "authority"}
-    output = client.run(f"{SOURCE}_etcd_door etcd-1:2379", **more).replace(f"{root}/", "")
+    output = client.run(f"{SOURCE}_etcd_address etcd-1:2379", **more).replace(f"{root}/", "")
     assert output == f"OPENSSL:etcd-1:2379,connect-timeout=2,verify=1,{expected}"
 
 

@@ -143,19 +143,19 @@ class TestOnce:
     """Initial and later bootstraps, by compare-and-swap."""
 
     def test_the_initial_bootstrap_is_recorded(self, member: Shell, etcd: FakeEtcd) -> None:
-        assert claim(member, etcd, "claim_birth permit-1") == "granted"
+        assert claim(member, etcd, "claim_initial_bootstrap permit-1") == "granted"
         assert etcd.keys[f"{ROOT}/initialized"] == ("permit-1", "")
         assert etcd.keys[f"{ROOT}/bootstrap"][0].startswith("galera-db-1 ")
         assert etcd.keys[f"{ROOT}/bootstrap"][1] in etcd.leases
 
     def test_another_permit_creates_no_second_cluster(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/initialized"] = ("permit-1", "")
-        assert "with the permit permit-1" in claim(member, etcd, "claim_birth permit-2")
+        assert "with the permit permit-1" in claim(member, etcd, "claim_initial_bootstrap permit-2")
         assert f"{ROOT}/bootstrap" not in etcd.keys
 
     def test_the_same_permit_may_resume_until_there_is_a_uuid(self, member: Shell, etcd: FakeEtcd) -> None:
         etcd.keys[f"{ROOT}/initialized"] = ("permit-1", "")
-        assert claim(member, etcd, "claim_birth permit-1") == "granted"
+        assert claim(member, etcd, "claim_initial_bootstrap permit-1") == "granted"
 
     @pytest.mark.parametrize(
         ("data", "uuid", "granted"),
@@ -165,7 +165,7 @@ class TestOnce:
         self, member: Shell, etcd: FakeEtcd, data: str, uuid: str, granted: bool
     ) -> None:
         etcd.keys = {f"{ROOT}/initialized": ("permit-1", ""), f"{ROOT}/uuid": (UUID_A, "")}
-        output = claim(member, etcd, "claim_birth permit-1", data=data, uuid=uuid)
+        output = claim(member, etcd, "claim_initial_bootstrap permit-1", data=data, uuid=uuid)
         assert (output == "granted") == granted
         assert granted or UUID_A in output
 
@@ -173,7 +173,7 @@ class TestOnce:
         etcd.keys[f"{ROOT}/bootstrap"] = ("galera-db-2 epoch id", "5")
         etcd.leases.add("5")
         assert "another member is bootstrapping" in claim(member, etcd, f"claim_bootstrap {UUID_A}")
-        assert "another member is bootstrapping" in claim(member, etcd, "claim_birth permit-1")
+        assert "another member is bootstrapping" in claim(member, etcd, "claim_initial_bootstrap permit-1")
         etcd.expire("5")
         assert claim(member, etcd, f"claim_bootstrap {UUID_A}") == "granted"
 
@@ -187,7 +187,7 @@ class TestOnce:
         assert (output == "granted") == granted
         assert granted or "but this cluster was created with" in output
 
-    @pytest.mark.parametrize("what", [f"claim_bootstrap {UUID_A}", "claim_birth permit-1"])
+    @pytest.mark.parametrize("what", [f"claim_bootstrap {UUID_A}", "claim_initial_bootstrap permit-1"])
     @pytest.mark.parametrize("mute", ["/v3/kv/range", "/v3/kv/txn", "/v3/lease/grant"])
     def test_without_etcd_no_member_bootstraps(
         self, member: Shell, etcd: FakeEtcd, what: str, mute: str

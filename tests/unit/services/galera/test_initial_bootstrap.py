@@ -31,7 +31,7 @@ class TestPermit:
         permit(shell, "permit-1\ndigest\n")
         output = shell.run(
             'see_permit; install_data() { failure="no room" && return 1; };'
-            'make_newborn permit-1; echo "$?"; see_permit; noted "$run_dir/permit" none'
+            'create_initial_data permit-1; echo "$?"; see_permit; noted "$run_dir/permit" none'
         )
         assert output.splitlines()[-2:] == ["1", "none"]
         assert "failed: no room" in output
@@ -54,7 +54,7 @@ class TestPermit:
         permit(shell)
         found = "install_data() { :; }; run_init_scripts() { :; }"
         assert shell.run(
-            f'see_permit; {found}; make_newborn "$(noted "$run_dir/permit")"; place_newborn'
+            f'see_permit; {found}; create_initial_data "$(noted "$run_dir/permit")"; place_initial_data'
         ).endswith("(permit permit-1)")
         assert not (shell.keep / "refused").exists()
         assert (shell.data / "galera-swarm-birth").read_text() == "permit-1\n"
@@ -64,7 +64,7 @@ class TestPermit:
         for status in (0, 1):
             offer = f"printf 'permit-1\\nnew{status}\\n' >\"$keep_dir/birth/permit\""
             replaced = f"run_init_scripts() {{ {offer}; return {status}; }}"
-            output = shell.run(f'install_data() {{ :; }}; {replaced}; make_newborn permit-1; echo "$?"')
+            output = shell.run(f'install_data() {{ :; }}; {replaced}; create_initial_data permit-1; echo "$?"')
             assert output.splitlines()[-2:] == [
                 "galera-swarm: Initial bootstrap: the init scripts have changed; starting again",
                 "1",
@@ -177,7 +177,7 @@ class TestErrorMessages:
         log.write_text("one\n\n1.sh: line 4: nosuch: command not found\n")
         assert shell.run(f"last_errors {log}") == "one\n1.sh: line 4: nosuch: command not found"
         log.write_text("")
-        assert shell.run(f"last_errors {log}") == "it said nothing"
+        assert shell.run(f"last_errors {log}") == "it printed nothing"
 
 
 class TestTimeZones:

@@ -48,7 +48,7 @@ def test_a_point_that_the_data_never_reached_is_forgotten(shell: Shell) -> None:
 
 
 def own(shell: Shell, phase: str, seqno: int) -> str:
-    return shell.run(f"read_view; read_lineage {phase} position {UUID_A} {seqno}; printf %s $told")
+    return shell.run(f"read_view; read_lineage {phase} position {UUID_A} {seqno}; printf %s $result")
 
 
 def test_bootstraps_that_never_got_a_view_leave_nothing(shell: Shell) -> None:

@@ -37,7 +37,7 @@ def test_two_that_moved_find_each_other_through_the_third(peers: FakePeers) -> N
     assert set(asked(one)) == set(asked(two)) == {"galera-3"}
     assert asked(two)["galera-1"]["address"] == "10.0.0.11"
     assert asked(one)["galera-2"]["address"] == "10.0.0.12"
-    assert one.run("read_known_peers; echo $told") == "10.0.0.12,10.0.0.3"
+    assert one.run("read_known_peers; echo $result") == "10.0.0.12,10.0.0.3"
 
 
 def test_a_remembered_address_counts_for_whoever_answers_there(peers: FakePeers) -> None:

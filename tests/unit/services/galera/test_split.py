@@ -81,7 +81,7 @@ def test_a_member_with_a_doubtful_view_makes_no_judgement(shell: Shell, mine: An
 
 #: Consecutive checks, each of which prints its result.
 LOOKS = """
-split="" split_told=""
+split="" split_reported=""
 leave_to_vote() {{ echo left; exit; }}
 by_seniority() {{ echo 'g3 10.0.0.3'; }}
 everybody() {{ printf '%s\\n' {peers}; }}

@@ -87,4 +87,4 @@ def test_an_older_server_does_not_open_newer_data(
 ) -> None:
     (shell.run_dir / "server").write_text(f"{image}\n")
     (shell.keep / "server").write_text(f"{served_by}\n")
-    assert shell.run('is_newer_data && printf "$told" || :') == (served_by if is_newer else "")
+    assert shell.run('is_newer_data && printf "$result" || :') == (served_by if is_newer else "")

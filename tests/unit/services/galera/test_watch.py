@@ -199,7 +199,7 @@ VOID = LOST + "WSREP: Shifting OPEN -> PRIMARY (TO: 5)\n"
 )
 def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str, ends: str) -> None:
     shell.log.write_text(log)
-    ticks = TICKS.format(answers="").replace("consider_giving_up", "consider_joining_anew")
+    ticks = TICKS.format(answers="").replace("consider_giving_up", "consider_joining_again")
     assert shell.run(f"void_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 

@@ -72,9 +72,9 @@ def test_each_poll_is_recorded_with_its_status(shell: Shell) -> None:
     assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
     answer(shell, "/writer", writer="")
     assert shell.run("askers").split()[-1] == "200"
-    assert shell.run("all_told && echo all || echo not") == "not"
+    assert shell.run("all_notified && echo all || echo not") == "not"
     answer(shell, "/writer", writer="", draining="leaving")
-    assert shell.run("all_told && echo all || echo not") == "all"
+    assert shell.run("all_notified && echo all || echo not") == "all"
     for note in (shell.run_dir / "asked").iterdir():
         note.write_text("1 404\n")
     assert shell.run("is_asked_for_writes && echo asked || echo not") == "not"
