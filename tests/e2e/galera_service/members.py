@@ -76,7 +76,10 @@ class Members:
         return f"{self.prefix}-{n}"
 
     def start(self, *numbers: int, absent: str = "", permit: str = "", more: Sequence[str] = ()) -> None:
-        """more: settings of this start alone, each as NAME=VALUE."""
+        """Starts members; several that start together get `restart_on_failure`.
+
+        more: settings of this start alone, each as NAME=VALUE.
+        """
         for n in numbers:
             docker("rm", "-f", self.name(n), check=False)
             if permit:
@@ -102,6 +105,8 @@ class Members:
                 *("--env", "GALERA_BUFFER_POOL_MB=32", self.image),
             )
             self.started.add(n)
+        if len(numbers) > 1:
+            self.restart_on_failure(*numbers)
 
     def _of_flavor(self) -> list[str]:
         """The options for a flavor, as the program sets them: its scripts override ours, and start as
@@ -132,7 +137,8 @@ class Members:
     def restart_on_failure(self, *numbers: int) -> None:
         """From now on, restarts a member whose server exits, as the swarm does.
 
-        Two that join a single member at once may abort each other's SST, which ends a joiner's server.
+        When two members join at once, Galera may lose quorum for a moment. That fails a running state
+        transfer, and Galera aborts its joiner.
         """
         docker("update", "--restart", "on-failure", *map(self.name, numbers))
 
@@ -227,8 +233,12 @@ class Members:
         """Waits until all of these are Synced in a Primary component of that size; returns the seconds."""
         start = time.monotonic()
         wanted = size or len(numbers)
-        for n in numbers:
-            eventually(f"galera-{n} Synced", functools.partial(self.is_synced, n, wanted), seconds)
+        try:
+            for n in numbers:
+                eventually(f"galera-{n} Synced", functools.partial(self.is_synced, n, wanted), seconds)
+        except AssertionError as error:
+            last = [f"galera-{n}: {self.evidence(n).splitlines()[-1:]}" for n in numbers]
+            raise AssertionError("\n".join([str(error), *last])) from None
         return time.monotonic() - start
 
     def parked(self, n: int, *texts: str, seconds: float = LIMIT_SECONDS) -> str:

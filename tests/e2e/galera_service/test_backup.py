@@ -119,7 +119,6 @@ def test_a_restore_that_is_killed_is_finished_by_the_next(backed_up: Members, ag
     for n in (1, 2, 3):  # once more, from the beginning
         agents.do(n, "ask", "swap", "first" if n == 1 else "other", uuid)
     backed_up.start(1, 2, 3)
-    backed_up.restart_on_failure(1, 2, 3)
     backed_up.synced(1, 2, 3)
     for n in (1, 2, 3):
         agents.do(n, "ask", "settle")

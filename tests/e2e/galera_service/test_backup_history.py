@@ -42,7 +42,6 @@ def test_no_restore_mixes_what_was_lost_with_what_came_after(
     agents.remove(3)
     backed_up.wipe(3)
     backed_up.start(1, 2, absent="galera-3")
-    backed_up.restart_on_failure(1, 2)
     backed_up.synced(1, 2)
     backed_up.start(3)
     backed_up.restart_on_failure(3)

@@ -82,6 +82,7 @@ def test_stopped_gracefully_and_started_in_any_order(lasting: Members, order: tu
         lasting.start(n)
         if n != 3 and order.index(n) < order.index(3):
             lasting.parked(n, "galera-3")
+    lasting.restart_on_failure(1, 2, 3)
     lasting.synced(1, 2, 3)
     assert lasting.uuid(1) == uuid
     ledger.verify(1, 2, 3)
@@ -232,18 +233,17 @@ def test_a_joiner_killed_in_its_sst(members: Members) -> None:
     assert members.sql(3, "SELECT COUNT(*) FROM big.t") == ((8,),)
 
 
-def test_a_joiner_whose_sst_fails(members: Members) -> None:
+def test_an_sst_fails_while_two_members_join(members: Members) -> None:
     """Galera aborts the joiner, which receives a new SST after its restart."""
-    begin_a_slow_sst(members)
+    members.bootstrap(1)
+    make_slow_donors(members, 1)
+    members.start(2, 3)
     kill_backup = "pkill -KILL -f ' [-]-backup ' && echo killed"
-    eventually(
-        "the donor's backup is killed", lambda: any(members.inside(n, kill_backup, False) for n in (1, 2))
-    )
-    for n in (1, 2):
-        docker("update", "--cpus", "2", members.name(n))
+    eventually("the donor's backup is killed", lambda: bool(members.inside(1, kill_backup, check=False)))
+    docker("update", "--cpus", "2", members.name(1))
     members.synced(1, 2, 3)
-    assert "[v1 server-exited]" in members.evidence(3)
-    assert members.sql(3, "SELECT COUNT(*) FROM big.t") == ((8,),)
+    assert "[v1 server-exited]" in members.evidence(2) + members.evidence(3)
+    assert {members.sql(n, "SELECT COUNT(*) FROM big.t") for n in (2, 3)} == {((8,),)}
 
 
 def test_a_joiner_whose_donor_loses_its_power(members: Members) -> None:
@@ -261,11 +261,15 @@ def test_a_joiner_whose_donor_loses_its_power(members: Members) -> None:
 def begin_a_slow_sst(members: Members) -> None:
     """Two members and data; the third has begun to receive it, and will for some time."""
     members.bootstrap(1, 2)
+    make_slow_donors(members, 1, 2)
+    members.start(3)
+    eventually("the SST has begun", lambda: "Requesting state transfer: success" in members.log(3))
+
+
+def make_slow_donors(members: Members, *numbers: int) -> None:
     members.sql(1, "CREATE DATABASE big")
     members.sql(1, "CREATE TABLE big.t (id INT PRIMARY KEY AUTO_INCREMENT, x LONGBLOB) ENGINE=InnoDB")
     for _ in range(8):
         members.sql(1, "INSERT INTO big.t (x) VALUES (REPEAT('x', 12000000))")
-    for n in (1, 2):
+    for n in numbers:
         docker("update", "--cpus", "0.2", members.name(n))  # the transfer lasts until it was seen
-    members.start(3)
-    eventually("the SST has begun", lambda: "Requesting state transfer: success" in members.log(3))

@@ -133,7 +133,6 @@ def test_it_survives_a_crash_of_all_members_and_of_the_source(target: Followers,
     with Shop(Shop.at(source.address)) as shop:
         target.members.kill(*ALL)
         target.members.start(*ALL)
-        target.members.restart_on_failure(*ALL)
         target.members.synced(*ALL)
         target.awaited("following")
         source.stop("KILL")

@@ -64,7 +64,9 @@ class TestPermit:
         for status in (0, 1):
             offer = f"printf 'permit-1\\nnew{status}\\n' >\"$keep_dir/birth/permit\""
             replaced = f"run_init_scripts() {{ {offer}; return {status}; }}"
-            output = shell.run(f'install_data() {{ :; }}; {replaced}; create_initial_data permit-1; echo "$?"')
+            output = shell.run(
+                f'install_data() {{ :; }}; {replaced}; create_initial_data permit-1; echo "$?"'
+            )
             assert output.splitlines()[-2:] == [
                 "galera-swarm: Initial bootstrap: the init scripts have changed; starting again",
                 "1",
