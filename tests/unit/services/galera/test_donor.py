@@ -27,7 +27,7 @@ def test_the_member_at_the_joiners_address(shell: Shell, views: list[str], holde
 
 #: One check per second; the transfer with PID 7 lasts until it is killed.
 LOOKS = """
-gives_to="" told=""
+gives_to="" result=""
 declare -A joiner_of=() gone_since=() asked_to_end=()
 given_transfers() {{ echo "7 {address}"; }}
 end_given_transfer() {{ printf '%s after %s s\\n' "$2" "$SECONDS"; }}
