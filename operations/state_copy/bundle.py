@@ -1,4 +1,4 @@
-"""What a copy holds, and how it is kept on a server (CONTRIBUTING.md has the format)."""
+"""What a copy holds, and how it is kept on a server (see docs/reference/formats.md)."""
 
 import gzip
 import json
