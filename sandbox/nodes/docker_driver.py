@@ -26,7 +26,7 @@ from sandbox.nodes.guest import (
     resolver,
 )
 from sandbox.nodes.image_sources import release_of
-from sandbox.nodes.interfaces import switch
+from sandbox.nodes.interfaces import NAME_OPTION, PUBLIC_INTERFACE, switch
 from sandbox.nodes.layout import PUBLIC_NETWORK, Layout
 from sandbox.nodes.power import Power
 
@@ -157,6 +157,7 @@ class DockerDriver:
                 "network",
                 "connect",
                 f"--ip={spec.public_ip}",
+                f"--driver-opt={NAME_OPTION}={PUBLIC_INTERFACE}",
                 PUBLIC_NETWORK,
                 name,
                 purpose=f"connect {what} to the public network",

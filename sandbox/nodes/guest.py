@@ -10,7 +10,7 @@ from sandbox.api.driver import NodeSpec
 from sandbox.nodes import https_registry
 from sandbox.nodes.disks import AttachedDisk
 from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.interfaces import PRIVATE_INTERFACE, PUBLIC_INTERFACE
+from sandbox.nodes.interfaces import NAME_OPTION, PRIVATE_INTERFACE, PUBLIC_INTERFACE
 from sandbox.nodes.layout import (
     GUEST_LABEL,
     NAME_LABEL,
@@ -92,7 +92,7 @@ def create_command(
         *machine_arguments(profile),
         *limit_arguments(spec, profile),
         *(["--volume=/lib/modules:/lib/modules:ro"] if modules else []),
-        f"--network={PRIVATE_NETWORK}",
+        f"--network=name={PRIVATE_NETWORK},driver-opt={NAME_OPTION}={PRIVATE_INTERFACE}",
         f"--ip={spec.private_ip}",
         "--log-driver=json-file",
         "--log-opt=max-size=5m",

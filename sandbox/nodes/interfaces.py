@@ -5,6 +5,8 @@ from sandbox.nodes.layout import PUBLIC_GATEWAY, Layout
 
 PRIVATE_INTERFACE = "eth0"
 PUBLIC_INTERFACE = "eth1"
+#: Names an interface. Docker 28 and later number them at random without it; earlier releases ignore it.
+NAME_OPTION = "com.docker.network.endpoint.ifname"
 
 
 def switch(docker: Docker, layout: Layout, guest_id: int, *, public: bool, up: bool) -> None:

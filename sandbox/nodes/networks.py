@@ -1,8 +1,8 @@
 """The sandbox's two networks. The private one is eth0 of every server, the public one eth1, as in the cloud.
 
-Docker orders interfaces of equal priority by network name, and "…private" sorts before "…public". To keep the
-priorities equal, the private network is not `--internal`; it only has no NAT, so it reaches nothing beyond
-the machine. Docker then sets the default route through eth0, which the server's init corrects.
+Before 28, Docker orders interfaces of equal priority by network name, and "…private" sorts before "…public".
+To keep the priorities equal, the private network is not `--internal`; it only has no NAT, so it reaches
+nothing beyond the machine. Docker then sets the default route through eth0, which the server's init corrects.
 """
 
 from dataclasses import dataclass

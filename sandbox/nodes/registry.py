@@ -255,9 +255,12 @@ def _described(content: bytes, media_type: str) -> Blob:
 
 
 def _blob(tar: tarfile.TarFile, member: str, media_type: str | None) -> Blob:
-    stream = tar.extractfile(member)
+    try:
+        stream = tar.extractfile(member)
+    except KeyError:  # containerd's store can omit a layer that two images share (moby/moby#49473)
+        stream = None
     if stream is None:
-        message = f"The archive of 'docker save' names {member} but does not hold it; save the image again."
+        message = f"The archive of 'docker save' names {member} but does not hold it; pull the image again."
         raise HostError(message)
     digest, size, beginning = hashlib.sha256(), 0, b""
     while chunk := stream.read(CHUNK):

@@ -42,7 +42,7 @@ def test_a_server_is_found_by_its_labels_and_name() -> None:
 
 def test_a_server_begins_on_the_private_network_and_publishes_nothing() -> None:
     words = command()
-    assert "--network=galera-swarm-private" in words
+    assert "--network=name=galera-swarm-private,driver-opt=com.docker.network.endpoint.ifname=eth0" in words
     assert "--ip=10.141.0.17" in words
     assert not [word for word in words if word.startswith(("-p", "--publish")) and word != "--privileged"]
 

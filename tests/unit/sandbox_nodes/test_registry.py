@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from sandbox.nodes.errors import HostError
 from sandbox.nodes.layout import Layout
 from sandbox.nodes.registry import (
     GZIP_LAYER_TYPE,
@@ -107,3 +108,15 @@ def test_only_what_servers_ask_the_local_registry_for_is_brought_to_it(image: st
 def test_docker_hubs_long_names_are_the_short_ones() -> None:
     assert short_name("docker.io/library/mariadb:11.8") == "mariadb:11.8"
     assert short_name("docker.io/aerospike/aerospike-server:8") == "aerospike/aerospike-server:8"
+
+
+def test_a_saved_image_without_its_layer_is_reported() -> None:
+    saved, manifest = io.BytesIO(), json.dumps([{"Config": "c.json", "Layers": ["a/layer.tar"]}]).encode()
+    with tarfile.open(fileobj=saved, mode="w") as tar:
+        for name, content in {"manifest.json": manifest, "c.json": b"{}"}.items():
+            entry = tarfile.TarInfo(name)
+            entry.size = len(content)
+            tar.addfile(entry, io.BytesIO(content))
+    saved.seek(0)
+    with tarfile.open(fileobj=saved) as tar, pytest.raises(HostError, match=r"names a/layer\.tar but"):
+        blobs_of(tar)
