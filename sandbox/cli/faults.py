@@ -4,6 +4,8 @@ import json
 import time
 from argparse import Namespace
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Any
 
 from rich.console import Console
@@ -12,6 +14,7 @@ from rich.table import Table
 from sandbox.cli.control import control
 from sandbox.cli.directory import find
 from sandbox.cli.lifecycle import exclusive
+from sandbox.nodes.disks import Disks
 from sandbox.nodes.docker_cli import Docker, last_line
 from sandbox.nodes.docker_driver import DockerDriver
 from sandbox.nodes.errors import DockerError
@@ -19,6 +22,8 @@ from sandbox.nodes.host_facts import gather
 from sandbox.nodes.images import Images
 from sandbox.nodes.interfaces import switch
 from sandbox.nodes.layout import Layout, checkout_layout
+from sandbox.nodes.power import Power
+from sandbox.nodes.power_cut import WritesKeptError, await_unmounted, drop_unsynced_writes
 from sandbox.nodes.probe import choose_profile
 from sandbox.nodes.progress import Progress
 
@@ -97,17 +102,40 @@ def orders(_: Namespace) -> int:
 
 
 def node(options: Namespace) -> int:
-    """Inject a fault into a server, or undo it."""
+    """Inject a fault into servers, or undo it."""
     layout, docker = checkout_layout(), Docker()
-    server = find(docker, layout, options.node)
-    NODE_ACTIONS[options.action](docker, layout, server.guest_id)
-    Progress().say(f"{server.fqdn}: {options.action}")
+    servers = dict.fromkeys(find(docker, layout, name) for name in options.nodes)
+    if options.action == "crash":
+        _freeze_together(docker, layout, [server.guest_id for server in servers])
+    for server in servers:
+        NODE_ACTIONS[options.action](docker, layout, server.guest_id)
+        Progress().say(f"{server.fqdn}: {options.action}")
     return 0
 
 
+def _freeze_together(docker: Docker, layout: Layout, guest_ids: list[int]) -> None:
+    """Before a power cut: no process may see its disk fail, or another server go first."""
+    power = Power(layout, docker, Disks(layout.disks))
+    states = {guest_id: power.container_state(guest_id) for guest_id in guest_ids}
+    if off := [guest_id for guest_id, state in states.items() if state not in ("running", "paused")]:
+        message = f"Cannot crash server {off[0]}: it is not running."
+        raise DockerError(message)
+    running = [guest_id for guest_id, state in states.items() if state == "running"]
+    with ThreadPoolExecutor(len(guest_ids)) as pool:
+        list(pool.map(partial(_freeze, docker, layout), running))
+
+
 def _crash(docker: Docker, layout: Layout, guest_id: int) -> None:
-    """A power loss. Unlike after the API's powerOff, `up` brings the server back."""
-    docker.run("kill", layout.container(guest_id), purpose=f"crash server {guest_id}")
+    """A power cut of a frozen server. Unlike after the API's powerOff, `up` brings the server back."""
+    disk = None
+    try:
+        disk = drop_unsynced_writes(docker, layout, guest_id)
+    except WritesKeptError as error:
+        Progress().say(f"server {guest_id} keeps its unsynced writes: {error}")
+    for verb in ("kill", "wait"):
+        docker.run(verb, layout.container(guest_id), purpose=f"crash server {guest_id}")
+    if disk:
+        await_unmounted(disk)
 
 
 def _boot(docker: Docker, layout: Layout, guest_id: int) -> None:
