@@ -1,5 +1,6 @@
 """The binary log events that both agents read, as in MariaDB's "Replication Protocol" reference."""
 
+import re
 import struct
 import zlib
 from typing import NamedTuple
@@ -12,6 +13,9 @@ HEADER_BYTES = 19
 QUERY_HEAD = struct.Struct("<8xBHH")
 #: What a LOAD DATA event has between those and its status variables.
 LOAD_HEAD_BYTES = 13
+#: The status variables begin with code 0 and the session's flags, then code 1 and its sql_mode.
+_SQL_MODE = re.compile(rb"(?:\x00.{4})?\x01(.{8})", re.DOTALL)
+_QUOTING_MODES = {"ANSI_QUOTES": 1 << 2, "MSSQL": 1 << 10, "NO_BACKSLASH_ESCAPES": 1 << 20}
 
 
 class QueryEvent(NamedTuple):
@@ -27,6 +31,13 @@ class QueryEvent(NamedTuple):
 def has_checksum(event: bytes) -> bool:
     """Whether the event ends in its own checksum."""
     return zlib.crc32(event[:-4]).to_bytes(4, "little") == event[-4:]
+
+
+def quoting_modes(event: bytes, variables: range) -> str:
+    """The part of a statement's sql_mode that decides how it splits into tokens."""
+    found = _SQL_MODE.match(event, variables.start, variables.stop)
+    bits = int.from_bytes(found[1], "little") if found else 0
+    return ",".join(name for name, bit in _QUOTING_MODES.items() if bits & bit)
 
 
 def read_query(event: bytes) -> QueryEvent:

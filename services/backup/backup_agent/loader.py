@@ -12,10 +12,11 @@ from dataclasses import dataclass, replace
 
 from services.agent_common.exact import in_cluster_zone, row_order
 from services.agent_common.quoting import identifier, literal
+from services.agent_common.tokens import tokens
 
 from .definitions import Definition, Table, table_definitions
 from .errors import BackupError
-from .relocation import Name, tokens
+from .relocation import Name
 from .schedule import candidates
 from .sql import Client, Cluster, SqlError
 from .system import new_id

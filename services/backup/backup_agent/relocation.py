@@ -3,13 +3,13 @@
 The text is only split into tokens. What cannot be decided from those is refused, never guessed.
 """
 
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
 from services.agent_common.quoting import identifier
+from services.agent_common.tokens import Token, tokens
 
 #: Schemas that every account can read and none can write.
 _READ_ONLY = ("information_schema", "performance_schema")
@@ -28,51 +28,6 @@ class Name(NamedTuple):
 
 class OutsideError(Exception):
     """A definition may reach outside the copy. The message says how."""
-
-
-class Token(NamedTuple):
-    """kind: word, quoted (an identifier), string or other. value: of an identifier, without its quotes."""
-
-    kind: str
-    value: str
-    start: int
-    end: int
-
-    @property
-    def is_name(self) -> bool:
-        """Whether it can be an identifier."""
-        return self.kind in ("word", "quoted")
-
-    def is_one_of(self, *texts: str) -> bool:
-        """Whether it is one of these keywords or signs."""
-        return self.kind in ("word", "other") and self.value.upper() in texts
-
-
-def tokens(text: str, sql_mode: str = "") -> list[Token]:
-    """Splits SQL into tokens, without comments. The content of an executable comment is code."""
-    modes = sql_mode.split(",")
-    inside = r"[^{0}]++|{0}{0}" if "NO_BACKSLASH_ESCAPES" in modes else r"[^{0}\\]++|\\.|{0}{0}"
-    quoted, strings = [r"`(?:[^`]++|``)*+`"], [f"'(?:{inside.format(chr(39))})*+'"]
-    if "ANSI_QUOTES" in modes:
-        quoted.append(r'"(?:[^"]++|"")*+"')
-    else:
-        strings.append(f'"(?:{inside.format(chr(34))})*+"')
-    if "MSSQL" in modes:
-        quoted.append(r"\[(?:[^\]]++|\]\])*+\]")
-    pattern = (
-        r"[ \t-\r]+|/\*M?!\d*|/\*.*?\*/|(?:#|--(?=[\x00- ]|\Z))[^\n]*"
-        f"|(?P<quoted>{'|'.join(quoted)})|(?P<string>{'|'.join(strings)})"
-        r"|(?P<word>[\w$\x80-\U0010ffff]+)|(?P<other>@[\w$.]+|.)"
-    )
-    return [
-        Token(
-            kind,
-            one[0][1:-1].replace(one[0][-1] * 2, one[0][-1]) if kind == "quoted" else one[0],
-            *one.span(),
-        )
-        for one in re.finditer(pattern, text, re.DOTALL)
-        if (kind := one.lastgroup)
-    ]
 
 
 def _chain(found: Sequence[Token], at: int) -> list[Token]:
@@ -113,7 +68,7 @@ def _sequences(found: Sequence[Token]) -> list[list[Token]]:
 
 def sequences_of(table: Name, definition: str) -> list[Name]:
     """The sequences that a table's column defaults use. definition: from SHOW CREATE TABLE."""
-    return [_name(parts, table.database) for parts in _sequences(tokens(definition))]
+    return [_name(parts, table.database) for parts in _sequences(list(tokens(definition)))]
 
 
 def relocate_table(
@@ -124,7 +79,7 @@ def relocate_table(
 
     A foreign key to a table outside the copy would block that table's deletes, or cascade into the copy.
     """
-    found = tokens(definition)
+    found = list(tokens(definition))
     edits = [
         (parts[0].start, parts[-1].end, str(Name(target, parts[-1].value))) for parts in _sequences(found)
     ]
@@ -169,7 +124,7 @@ class Scope:
 
 def relocate(definition: str, sql_mode: str, scope: Scope) -> str:
     """Rewrites a view, routine, trigger or event for the copy. Raises OutsideError."""
-    found = tokens(definition, sql_mode)
+    found = list(tokens(definition, sql_mode))
     for one, following in pairwise(found):
         if one.is_one_of("PREPARE", "EXECUTE"):
             message = "it runs dynamic SQL, which could name any database"
@@ -205,7 +160,7 @@ def _is_column(name: Name, scope: Scope) -> bool:
 
 def disabled_event(definition: str, sql_mode: str) -> str:
     """Disables an event in its definition. Without PRESERVE the server would drop an expired one."""
-    found = tokens(definition, sql_mode)
+    found = list(tokens(definition, sql_mode))
     start = next(at for at, one in enumerate(found) if one.is_one_of("COMPLETION"))
     end = next(one for one in found[start:] if one.is_one_of("COMMENT", "DO"))
     return _replaced(definition, [(found[start].end, end.start, " PRESERVE DISABLE ")])

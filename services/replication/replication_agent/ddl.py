@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 from .catalog import Name
-from .statements import tokens
+from .statements import parts
 
 _VERBS = ("create", "alter", "drop", "rename", "truncate", "analyze", "optimize", "repair")
 _PROGRAMS = ("procedure", "function", "event", "package")
@@ -42,8 +42,8 @@ def unquoted(token: str) -> str:
 
 
 class _Reader:
-    def __init__(self, statement: str, database: str) -> None:
-        self.tokens, self.database, self.at = list(tokens(statement)), database, 0
+    def __init__(self, tokens: list[str], database: str) -> None:
+        self.tokens, self.database, self.at = tokens, database, 0
         self.words = [one.lower() for one in self.tokens]
 
     def word(self, ahead: int = 0) -> str:
@@ -80,9 +80,9 @@ class _Reader:
         return Name(database if database is not None else self.database, first)
 
 
-def parse(statement: str, database: str) -> Ddl | None:
+def parse(statement: str, database: str, sql_mode: str = "") -> Ddl | None:
     """Parses DDL of a known form; None for anything else. database: the session's default."""
-    reader = _Reader(statement, database)
+    reader = _Reader(list(parts(statement, sql_mode)), database)
     verb = reader.word()
     if not reader.skip(*_VERBS):
         return None

@@ -85,26 +85,26 @@ def stop(cause: str, statement: str, tables: Sequence[Name] = (), fix: str = "")
     return StopError(f"{cause}: {excerpt(statement)}", tables=tables, fix=fix)
 
 
-def judge(statement: str, database: str, scope: Scope) -> Ddl | bool:
+def judge(statement: str, database: str, scope: Scope, sql_mode: str = "") -> Ddl | bool:
     """False for what is left out, and the DDL if it is on replicated objects. Raises StopError.
 
     database: the session's default.
     """
-    head = list(islice(words(statement), 6))
+    head = list(islice(words(statement, sql_mode), 6))
     if not head or head[0] in _TRANSACTION:
         return True
-    if is_administration(statement) or head[:2] == ["drop", "temporary"]:
+    if is_administration(statement, sql_mode) or head[:2] == ["drop", "temporary"]:
         return False
     if head[0] == "xa":
         cause = "Galera does not support the source's XA transaction"
         raise stop(cause, statement, fix="Change its client to ordinary transactions")
-    ddl = parse(statement, database)
+    ddl = parse(statement, database, sql_mode)
     if ddl is None or _is_statement_format(ddl):
         write = _WRITE.match(" ".join(head) + " ")
         # Amazon RDS logs its heartbeat like this.
         if write and (unquoted(write[1]) if write[2] else database) in SYSTEM_DATABASES:
             return False
-        return _statement_format(statement, scope, ddl)
+        return _statement_format(statement, head[0], scope, ddl)
     inside = scope.replicated(ddl.changed)
     if not inside:
         return ddl.is_on_tables  # those are left to the replica's filters
@@ -126,12 +126,12 @@ def _is_statement_format(ddl: Ddl) -> bool:
     return "temporary" in ddl.words[:4] or bool(re.search(r" select | values \(", text))
 
 
-def _statement_format(statement: str, scope: Scope, ddl: Ddl | None) -> bool:
+def _statement_format(statement: str, verb: str, scope: Scope, ddl: Ddl | None) -> bool:
     """Triggers and functions can change any table, so only a comparison tells which are affected."""
     if scope.skips_statements:
         return False
     cause, fix = "the source logged a statement instead of its rows", _ROW_FORMAT
-    if ddl is None and next(words(statement)) in ("create", "alter", "drop"):
+    if ddl is None and verb in ("create", "alter", "drop"):
         cause, fix = "the source logged a statement of an unknown kind", ""
     message = f"{cause}: {excerpt(statement)}"
     raise StopError(message, fix=fix, needs_comparison=True)

@@ -17,6 +17,7 @@ from services.agent_common.events import (
     QUERY_COMPRESSED,
     ROTATE,
     has_checksum,
+    quoting_modes,
     read_query,
 )
 
@@ -40,16 +41,17 @@ class Statement:
 
     database: str
     text: bytes
+    sql_mode: str = ""
 
     @property
     def is_ddl(self) -> bool:
         """Whether the statement is DDL; true in doubt."""
-        return _DDL.match(self.text) is not None and not is_administration(decoded(self.text))
+        return bool(_DDL.match(self.text)) and not is_administration(decoded(self.text), self.sql_mode)
 
     @cached_property
     def _parsed(self) -> Ddl | None:
         """None in doubt: the client's character set is not known."""
-        return parse(self.text.decode(), self.database) if self.text.isascii() else None
+        return parse(self.text.decode(), self.database, self.sql_mode) if self.text.isascii() else None
 
     def may_change(self, database: str, name: str = "") -> bool:
         """Whether it may be about that object, or without a name about anything in that database."""
@@ -122,5 +124,7 @@ def _next_file(event: bytes) -> bytes:
 
 
 def _statement(event: bytes, trailer: int) -> Statement:
-    query = read_query(bytes(event[1 : len(event) - trailer]))
-    return Statement(query.database.decode(errors="replace"), query.text)
+    query = read_query(body := bytes(event[1 : len(event) - trailer]))
+    return Statement(
+        query.database.decode(errors="replace"), query.text, quoting_modes(body, query.variables)
+    )

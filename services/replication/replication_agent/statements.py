@@ -4,12 +4,9 @@ import re
 from collections.abc import Iterator
 from itertools import dropwhile, islice
 
-#: The text of an executable comment counts as code.
-_TOKEN = re.compile(
-    r"""(?P<skipped>\s+|/\*M?!\d*|\*/|/\*.*?\*/|(?:--\s|\#)[^\n]*|;)"""
-    r"""|`(?:[^`]|``)*`|'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|[\w$\x80-\uffff]+|.""",
-    re.DOTALL | re.ASCII,
-)
+from services.agent_common.quoting import identifier
+from services.agent_common.tokens import tokens
+
 _ADMINISTRATION = re.compile(
     r"(grant|revoke|flush|(create( or replace)?|alter|drop|rename) (user|role|server)"
     r"|set (password|default role)|alter instance|analyze .* (update|drop) histogram on) "
@@ -18,9 +15,19 @@ _WORDS_THAT_TELL = 12
 _LATIN1 = {0xDC00 + byte: byte for byte in range(0x80, 0x100)}
 
 
-def tokens(statement: str) -> Iterator[str]:
-    """Its tokens, without comments and without a prefix `SET STATEMENT … FOR`."""
-    found = (one[0] for one in _TOKEN.finditer(statement) if not one["skipped"])
+def _texts(statement: str, sql_mode: str) -> Iterator[str]:
+    for kind, value, *_ in tokens(statement, sql_mode):
+        if kind == "quoted":
+            yield identifier(value)
+        elif kind != "other":
+            yield value
+        elif value != ";":
+            yield from filter(None, value.partition("@"))
+
+
+def parts(statement: str, sql_mode: str) -> Iterator[str]:
+    """Its tokens after any `SET STATEMENT … FOR`. Quoted names have backticks, and `@` stands alone."""
+    found = _texts(statement, sql_mode)
     first = list(islice(found, 2))
     if [one.lower() for one in first] == ["set", "statement"]:
         yield from islice(dropwhile(lambda word: word.lower() != "for", found), 1, None)
@@ -29,9 +36,9 @@ def tokens(statement: str) -> Iterator[str]:
         yield from found
 
 
-def words(statement: str) -> Iterator[str]:
-    """Its tokens in lower case."""
-    return map(str.lower, tokens(statement))
+def words(statement: str, sql_mode: str = "") -> Iterator[str]:
+    """Its parts in lower case."""
+    return map(str.lower, parts(statement, sql_mode))
 
 
 def decoded(statement: bytes) -> str:
@@ -39,6 +46,6 @@ def decoded(statement: bytes) -> str:
     return statement.decode(errors="surrogateescape").translate(_LATIN1)
 
 
-def is_administration(statement: str) -> bool:
+def is_administration(statement: str, sql_mode: str = "") -> bool:
     """Whether it changes accounts, or the source's caches or statistics, and no data or schema."""
-    return bool(_ADMINISTRATION.match(" ".join(islice(words(statement), _WORDS_THAT_TELL)) + " "))
+    return bool(_ADMINISTRATION.match(" ".join(islice(words(statement, sql_mode), _WORDS_THAT_TELL)) + " "))

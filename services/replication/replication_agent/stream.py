@@ -23,6 +23,7 @@ from services.agent_common.events import (
     QUERY_HEAD,
     STANDALONE,
     has_checksum,
+    quoting_modes,
     read_query,
 )
 
@@ -71,7 +72,7 @@ class Query:
     def __init__(self, event: bytes) -> None:
         self._has_checksum = has_checksum(event)
         body = event[: len(event) - 4 * self._has_checksum]
-        database, self.text, self.error, self._variables, start = read_query(body)
+        database, self.text, self.error, self.variables, start = read_query(body)
         self.database = database.decode(errors="replace")
         self._head, self._raw = body[:start], body[start:]
 
@@ -82,24 +83,24 @@ class Query:
         return self._head[at + 1 : at + 1 + self._head[at]].decode() if at else ""
 
     def _zone_at(self) -> int:
-        at, head = self._variables.start, self._head
-        while at in self._variables and (head[at] in _BEFORE_ZONE or head[at] == _CATALOG_CODE):
+        at, head = self.variables.start, self._head
+        while at in self.variables and (head[at] in _BEFORE_ZONE or head[at] == _CATALOG_CODE):
             at += 1 + _BEFORE_ZONE.get(head[at], 1 + head[at + 1])
-        return at + 1 if at in self._variables and head[at] == _ZONE_CODE else 0
+        return at + 1 if at in self.variables and head[at] == _ZONE_CODE else 0
 
     def set_zone(self, zone: str) -> None:
         """Changes the time zone in the events that the other methods return."""
         at, head = self._zone_at(), bytearray(self._head)
         head[at : at + 1 + head[at]] = bytes([len(zone)]) + zone.encode()
-        self._variables = range(self._variables.start, self._variables.stop + len(head) - len(self._head))
-        struct.pack_into("<H", head, HEADER_BYTES + 11, len(self._variables))
+        self.variables = range(self.variables.start, self.variables.stop + len(head) - len(self._head))
+        struct.pack_into("<H", head, HEADER_BYTES + 11, len(self.variables))
         self._head = bytes(head)
 
     def saying(self, text: bytes) -> bytes:
         """The event with another statement, which is expected to succeed."""
         event = bytearray(self._head + text)
         if event[4] == LOAD_QUERY:
-            del event[self._variables.start - LOAD_HEAD_BYTES : self._variables.start]
+            del event[self.variables.start - LOAD_HEAD_BYTES : self.variables.start]
             event += b" " * LOAD_HEAD_BYTES
         event[4] = QUERY
         struct.pack_into("<H", event, HEADER_BYTES + 9, 0)
@@ -147,7 +148,7 @@ class Rewriter:
         if event[4] not in STATEMENTS or (query := Query(event)).text in (b"BEGIN", b"COMMIT"):
             return [*held, event]
         statement = decoded(query.text)
-        ddl = judge(statement, query.database, self._scope)
+        ddl = judge(statement, query.database, self._scope, quoting_modes(event, query.variables))
         if not isinstance(ddl, Ddl):
             return [*held, event if ddl else query.blanked()]
         if query.error:

@@ -147,7 +147,8 @@ INEXACT = {
     ),
     "random default on a parent": (
         (
-            "ALTER TABLE shop.parent ADD token CHAR(36) DEFAULT (UUID())",
+            "SET sql_mode = 'NO_BACKSLASH_ESCAPES'",
+            r"ALTER TABLE shop.parent COMMENT 'C:\', ADD token CHAR(36) DEFAULT (UUID()) COMMENT 'x'",
             "DELETE FROM shop.parent WHERE id = 2",
         ),
         "its own values",

@@ -5,6 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.agent_common.quoting import identifier
+from services.agent_common.tokens import tokens
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.loader import inserts
 from services.backup.backup_agent.relocation import (
@@ -15,7 +16,6 @@ from services.backup.backup_agent.relocation import (
     relocate,
     relocate_table,
     sequences_of,
-    tokens,
 )
 
 SCOPE = Scope(
@@ -80,7 +80,7 @@ def test_what_may_reach_outside_is_refused(text: str, words: str) -> None:
 @given(st.text(min_size=1), st.text())
 def test_any_name_is_one_token_and_any_string_hides_its_content(name: str, text: str) -> None:
     string = "'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
-    found = tokens(f"{string} {identifier(name)}.x")
+    found = list(tokens(f"{string} {identifier(name)}.x"))
     assert [one.value for one in found] == [string, name, ".", "x"]
 
 

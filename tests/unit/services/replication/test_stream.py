@@ -11,6 +11,8 @@ from hypothesis import strategies as st
 from services.replication.replication_agent.errors import StopError
 from services.replication.replication_agent.exactness import Scope, judge
 from services.replication.replication_agent.relay import pass_events
+from services.replication.replication_agent.schema_changes import ddl_in
+from services.replication.replication_agent.snapshot import Coordinates
 from services.replication.replication_agent.stream import (
     GTID,
     HEARTBEAT,
@@ -191,6 +193,36 @@ def test_a_heartbeat_is_never_behind_statements_that_have_grown(checksum: bool) 
     body = heartbeat[:13] + b"\xff" * 4 + heartbeat[17 : 19 + 10]
     assert arrived == body + zlib.crc32(body).to_bytes(4, "little") * checksum
     assert Rewriter(Scope(), 9, keeps_lengths=True).take(heartbeat) == [heartbeat]
+
+
+def in_mode(text: str, sql_mode: int) -> bytes:
+    return event(
+        QUERY, struct.pack("<IIBHHBIBQ", 7, 0, 4, 0, 14, 0, 0, 1, sql_mode) + b"shop\0" + text.encode()
+    )
+
+
+@pytest.mark.parametrize(
+    ("sql_mode", "statement"),
+    [
+        (1 << 20, r"ALTER TABLE t ADD a TEXT DEFAULT 'C:\', ADD b TEXT DEFAULT UUID() COMMENT 'x'"),
+        (1 << 2, r'ALTER TABLE t ADD "a\" INT, ADD b TEXT DEFAULT UUID(), ADD "c" INT'),
+        (1 << 10, "ALTER TABLE [t] ADD [it's] INT, ADD b TEXT DEFAULT UUID() COMMENT 'x'"),
+        (0, r"ALTER TABLE t ADD a TEXT DEFAULT '\'', ADD b TEXT DEFAULT UUID() COMMENT 'x'"),
+        (0, "ALTER TABLE t ADD a INT DEFAULT (2*/* it's */3), ADD b TEXT DEFAULT UUID() COMMENT 'x'"),
+    ],
+    ids=["NO_BACKSLASH_ESCAPES", "ANSI_QUOTES", "MSSQL", "escaped quote", "comment after a star"],
+)
+def test_quoting_does_not_hide_a_random_default(sql_mode: int, statement: str) -> None:
+    with pytest.raises(StopError, match="its own values") as stopped:
+        Rewriter(Scope(), 9).take(in_mode(statement, sql_mode))
+    assert stopped.value.tables == [("shop", "t")]
+    assert Rewriter(Scope(), 9).take(in_mode(statement.replace("UUID()", "'UUID()'"), sql_mode))
+
+
+def test_a_copy_reads_names_in_their_sql_mode() -> None:
+    events = [b"\0" + in_mode("TRUNCATE [my table]", 1 << 10)]
+    ((_, statement),) = ddl_in(events, Coordinates(1, 4, "log.1"), Coordinates(2, 4, "log.2"), 4)
+    assert statement.may_change("shop", "my table")
 
 
 def test_the_rest_of_a_large_event_is_not_taken_for_an_event() -> None:

@@ -1,0 +1,58 @@
+"""Splits SQL into tokens, as a server with a given sql_mode does."""
+
+import re
+from collections.abc import Iterator
+from functools import cache
+from typing import NamedTuple
+
+
+class Token(NamedTuple):
+    """kind: word, quoted (an identifier), string or other. value: of an identifier, without its quotes."""
+
+    kind: str
+    value: str
+    start: int
+    end: int
+
+    @property
+    def is_name(self) -> bool:
+        """Whether it can be an identifier."""
+        return self.kind in ("word", "quoted")
+
+    def is_one_of(self, *texts: str) -> bool:
+        """Whether it is one of these keywords or signs."""
+        return self.kind in ("word", "other") and self.value.upper() in texts
+
+
+@cache
+def _pattern(sql_mode: str) -> re.Pattern[str]:
+    modes = sql_mode.split(",")
+    inside = r"[^{0}]++|{0}{0}" if "NO_BACKSLASH_ESCAPES" in modes else r"[^{0}\\]++|\\.|{0}{0}"
+    quoted, strings = [r"`(?:[^`]++|``)*+`"], [f"'(?:{inside.format(chr(39))})*+'"]
+    if "ANSI_QUOTES" in modes:
+        quoted.append(r'"(?:[^"]++|"")*+"')
+    else:
+        strings.append(f'"(?:{inside.format(chr(34))})*+"')
+    if "MSSQL" in modes:
+        quoted.append(r"\[(?:[^\]]++|\]\])*+\]")
+    return re.compile(
+        r"[ \t-\r]+|(?P<opening>/\*M?!\d*)|/\*.*?\*/|(?:#|--(?=[\x00- ]|\Z))[^\n]*"
+        f"|(?P<quoted>{'|'.join(quoted)})|(?P<string>{'|'.join(strings)})"
+        r"|(?P<word>[\w$\x80-\U0010ffff]+)|(?P<other>@[\w$.]+|.)",
+        re.DOTALL,
+    )
+
+
+def tokens(text: str, sql_mode: str = "") -> Iterator[Token]:
+    """The tokens, without comments. The content of an executable comment is code."""
+    pattern, at, is_executable = _pattern(sql_mode), 0, False
+    while one := pattern.match(text, at):
+        value, at = one[0], one.end()
+        if is_executable and text.startswith("*/", one.start()):
+            is_executable, at = False, at + 1
+        elif one.lastgroup == "opening":
+            is_executable = True
+        elif one.lastgroup == "quoted":
+            yield Token("quoted", value[1:-1].replace(value[-1] * 2, value[-1]), *one.span())
+        elif one.lastgroup:
+            yield Token(one.lastgroup, value, *one.span())
