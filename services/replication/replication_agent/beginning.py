@@ -1,6 +1,5 @@
 """Whether replication begins, and how: with a copy, or where this cluster has handed over to the source."""
 
-import json
 import time
 
 from .checks import collisions, examine
@@ -11,6 +10,7 @@ from .position import Position
 from .report import Report
 from .server import Server, is_stack, user_databases
 from .state import READ_ONLY, STATE, State, read_pairs
+from .stored import decode
 from .system import say
 from .upkeep import begin_following
 
@@ -24,7 +24,8 @@ def is_done(config: Config, member: Server, state: State) -> bool:
 def after_cutover(member: Server, state: State) -> Report:
     """A restore keeps a standby read-only, even with data from when it was the primary."""
     if read_pairs(member, READ_ONLY) is None or _token(member):
-        return Report(state="detached", position=state.get("handover", {}).get("last", ""))
+        handover = state.stored.get("handover")
+        return Report(state="detached", position=handover["last"] if handover else "")
     problem = (
         "the cluster is read-only, but its data is from a time when it did not replicate. `galera-swarm"
         " recopy` copies the source again; `galera-swarm cutover --force` opens the cluster for writes"
@@ -38,11 +39,9 @@ def _token(member: Server) -> str:
 
 
 def _is_another_source(config: Config, state: State) -> bool:
-    if state.get("hosts") is None:
+    if (hosts := state.stored.get("hosts")) is None:
         return False
-    return state.get("wanted") != sorted(config.databases) or not {*state.get("hosts")} & {
-        *config.source.hosts
-    }
+    return state.stored.get("wanted") != sorted(config.databases) or not {*hosts} & {*config.source.hosts}
 
 
 def begin(config: Config, source: Server, member: Server, state: State, *, replaces: bool = False) -> Report:
@@ -51,9 +50,11 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
     replaces: the operator has agreed that the cluster's databases are deleted.
     """
     token = _token(member)
-    theirs = (read_pairs(source, STATE) if token and not replaces and is_stack(source) else None) or {}
-    has_handed_over = bool(theirs) and token in theirs.get("handover", "")
-    if theirs and token in theirs.get("fence", "") and theirs["phase"] in ("following", "cutover", "opening"):
+    rows = (read_pairs(source, STATE) if token and not replaces and is_stack(source) else None) or {}
+    theirs = decode(rows)
+    has_handed_over = "handover" in theirs and theirs["handover"]["token"] == token
+    has_fenced_us = "fence" in theirs and theirs["fence"]["token"] == token
+    if has_fenced_us and rows["phase"] in ("following", "cutover", "opening"):
         return Report(state="waiting", source=source.name)
     findings = examine(source, member, config.databases)
     clashes = [] if has_handed_over or replaces else collisions(source, member, config.databases)
@@ -67,17 +68,17 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
         )
     state.set(
         # An earlier source's accounts stay. Those that the successor copied from here now count as its own.
-        accounts=json.loads(theirs.get("accounts", "[]"))
+        accounts=theirs.get("accounts", [])
         if has_handed_over or _is_another_source(config, state)
-        else state.get("accounts", []),
-        hosts=config.source.hosts,
+        else state.stored.get("accounts", []),
+        hosts=list(config.source.hosts),
         wanted=sorted(config.databases),
         databases=user_databases(source, config.databases),
         warnings=[one.text for one in findings if one.is_warning],
     )
     if has_handed_over:
         say(f"Following {source.name}, to which this cluster has handed over")
-        handover = json.loads(theirs["handover"])
+        handover = theirs["handover"]
         begin_following(member, state, Position(gtids=handover["position"]), handover["history"])
     else:
         state.set(phase="copying", stopped=None, repair=None, asked=time.time())
@@ -87,7 +88,7 @@ def begin(config: Config, source: Server, member: Server, state: State, *, repla
 def databases_to_copy(config: Config, source: Server, member: Server, state: State) -> list[str]:
     """The databases to copy. The copy replaces them, so any added since the check must be empty here too."""
     databases = user_databases(source, config.databases)
-    new = [name for name in databases if name not in state.get("databases")]
+    new = [name for name in databases if name not in state.stored["databases"]]
     if clashes := collisions(source, member, new) if new else []:
         raise ReplicationError(" ".join(one.text for one in clashes))
     if dangers := objections(source, member, state, config.databases):

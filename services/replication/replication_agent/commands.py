@@ -14,12 +14,13 @@ from .catalog import Name, read_catalog
 from .config import Config, read_config
 from .control import Control
 from .daemon import serve
-from .errors import ReplicationError, recopy_command
+from .errors import ReplicationError
 from .fence import plan_fence
 from .outcome import report_writable
 from .replica import Replica
 from .server import Server, user_databases
 from .state import READ_ONLY, State, make_writable, read_pairs
+from .stored import remedy
 from .system import say
 from .upkeep import checkpoint, resume_point
 from .verification import Verification, way_out
@@ -62,7 +63,7 @@ def _force(call: _Call) -> int:
             " repeat this command"
         )
         raise ReplicationError(message)
-    state.set(hosts=config.source.hosts, wanted=sorted(config.databases))
+    state.set(hosts=list(config.source.hosts), wanted=sorted(config.databases))
     if state.phase in ("following", "cutover"):
         cutover.force(config, call.member, state)
     else:
@@ -90,14 +91,15 @@ def _recopy_tables(call: _Call) -> int:
     if call.state.phase != "following":
         _require_running(call)
     state, replica = call.control.take(), Replica(call.member)
-    reason = f"{state.get('stopped')} {state.get('repair')} {replica.error}"
-    if (state.get("stopped") or "").endswith(f"`{recopy_command(())}`"):
-        message = f"single tables are not enough: {state.get('stopped')}"
+    needed = remedy(state.stored)
+    if needed and not needed["is_limited"]:
+        message = f"single tables are not enough: {needed['of']}"
         raise ReplicationError(message)
     with call.config.source.connect(60) as source:
-        databases = sorted({*user_databases(source, call.config.databases), *state.get("databases")})
+        databases = sorted({*user_databases(source, call.config.databases), *state.stored["databases"]})
         known = {one.name for side in (source, call.member) for one in read_catalog(side, databases).items}
-        names = [_named(text, known, databases, reason) for text in call.options.table]
+        blamed = [*(needed["tables"] if needed else ()), *state.repaired_tables]
+        names = [_named(text, known, databases, blamed, replica.error) for text in call.options.table]
         every = sorted(repair.with_dependents(names, source, call.member))
         if replica.is_applying:
             replica.pause()
@@ -110,11 +112,11 @@ def _recopy_tables(call: _Call) -> int:
     return 0
 
 
-def _named(text: str, known: set[Name], databases: Sequence[str], reason: str) -> Name:
+def _named(text: str, known: set[Name], databases: Sequence[str], blamed: Sequence[str], error: str) -> Name:
     """A table that neither side has any more may still be the one that stopped replication."""
     database, _, name = text.partition(".")
     found = [one for one in known if ".".join(one) == text]
-    if found or (database in databases and name and name in reason):
+    if found or (database in databases and name and (text in blamed or name in error)):
         return found[0] if found else Name(database, name)
     message = f"no replicated database has a table {text}; name it as DATABASE.TABLE. Nothing was changed"
     raise ReplicationError(message)
@@ -135,8 +137,8 @@ def _require_running(call: _Call) -> None:
         why = {"detached": "the cutover has been done"}.get(state.phase, "see galera-swarm status")
         message = f"the cluster is not replicating: {'the copy is not complete' if state.is_copying else why}"
         raise ReplicationError(message)
-    if state.get("stopped") or replica.has_failed:
-        message = f"replication is not running ({state.get('stopped') or replica.error}); nothing was changed"
+    if state.stopped or replica.has_failed:
+        message = f"replication is not running ({state.stopped or replica.error}); nothing was changed"
         raise ReplicationError(message)
 
 

@@ -13,14 +13,12 @@ from .gtids import by_domain, has_reached
 from .position import Position
 from .server import Server
 from .snapshot import Coordinates, current_position
+from .stored import LogFile
 from .wire import log_events, reconnect
 
 #: A file's first event, after its zero byte: when it was written, and the restart mark.
 _FORMAT = struct.Struct("<xI15x52xI")
 _FIRST_OFFSET = 4
-
-#: A binary log file: its server's id, its name, and when it was begun.
-LogFile = list[str | int]
 
 
 def newest_log(source: Server) -> LogFile | None:

@@ -41,8 +41,8 @@ class Control(ExitStack):
                 raise ReplicationError(message)
             if replica.is_running:
                 return state
-            if state.get("stopped") or time.monotonic() > deadline:
-                message = f"replication is not running ({state.get('stopped') or replica.error})"
+            if state.stopped or time.monotonic() > deadline:
+                message = f"replication is not running ({state.stopped or replica.error})"
                 raise ReplicationError(message)
             self.close()
             time.sleep(0.5)

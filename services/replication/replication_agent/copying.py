@@ -200,7 +200,7 @@ class _Copy:
                 self._unread -= {table.name}
                 release_tables(source)
             except SqlError as exc:
-                if exc.code in _AFTER_DDL and str(exc).startswith(source.name):
+                if exc.code in _AFTER_DDL and exc.server == source.name:
                     raise _changed(table.name) from exc
                 message = f"the copy of {table.name} failed: {exc}"
                 raise SqlError(message, exc.code) from exc

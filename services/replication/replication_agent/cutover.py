@@ -18,13 +18,14 @@ from .config import Config
 from .control import Control
 from .errors import ReplicationError, SqlError
 from .events import restore_events
-from .fence import Fence, accepts_writes, lower_fence, plan_fence, raise_fence, require_fenced
+from .fence import accepts_writes, lower_fence, plan_fence, raise_fence, require_fenced
 from .outcome import report_handover, report_source, report_writable
 from .position import Position
 from .replica import Replica
 from .server import Login, Server, is_stack
 from .snapshot import current_position
 from .state import State, is_writable, make_writable
+from .stored import Fence, Handover
 from .system import say
 from .upkeep import history_of, mirror_source
 from .verification import Verification, way_out
@@ -52,7 +53,7 @@ def cut_over(config: Config, member: Server, control: Control, *, compares: bool
         message = f"{str(exc).removesuffix('.')}.\nThere was no cutover, and the source was not changed."
         raise ReplicationError(message) from exc
     control.ignore_disconnect()
-    state.set(phase="cutover", fence=fence, hosts=config.source.hosts)
+    state.set(phase="cutover", fence=fence, hosts=list(config.source.hosts))
     say("Making the source read-only")
     began = time.monotonic()
     try:
@@ -95,7 +96,7 @@ def _align(config: Config, source: Server, member: Server, state: State) -> None
     """Gives the cluster what replication does not: the accounts, and the status of events."""
     _approach(source, Replica(member))
     mirror_source(config, source, member, state)
-    restore_events(member, state.get("events"), state.get("databases"))
+    restore_events(member, state.stored["events"], state.stored["databases"])
 
 
 def _confirm(verification: Verification, last: Position | None, deadline: float) -> None:
@@ -124,7 +125,7 @@ def force(config: Config, member: Server, state: State) -> None:
         with config.source.connect(_SECONDS) as source:
             login = replace(config.source, hosts=_answering(config.source))
             is_planned = state.phase == "cutover"
-            fence: Fence = state.get("fence") if is_planned else plan_fence(source, login, is_forced=True)
+            fence = state.stored["fence"] if is_planned else plan_fence(source, login, is_forced=True)
         state.set(phase="cutover", fence=fence)  # so that an agent undoes it if this command is killed
         raise_fence(fence, login, PAUSE_SECONDS)
         with login.connect(_SECONDS) as source:
@@ -139,13 +140,13 @@ def force(config: Config, member: Server, state: State) -> None:
             token = fence["token"]
             say("The cluster has applied the source's last transaction.")
         except ReplicationError as exc:
-            say(f"Warning: transactions of the source may be missing: {state.get('stopped') or exc}")
+            say(f"Warning: transactions of the source may be missing: {state.stopped or exc}")
     if replica.is_configured:
         replica.disconnect()
         _apply_backlog(replica)
-    last = replica.applied if replica.is_configured else Position(**state.get("position"))
-    if events := state.get("events"):
-        restore_events(member, events, state.get("databases"))
+    last = replica.applied if replica.is_configured else state.position
+    if events := state.stored.get("events"):
+        restore_events(member, events, state.stored["databases"])
     _decide(member, state, last, token, left_open=left_open)
     finish(member, state)
     report_writable(config)
@@ -218,12 +219,8 @@ def _drain(config: Config, replica: Replica, fence: Fence, deadline: float) -> P
 
 
 def _decide(member: Server, state: State, last: Position, token: str, *, left_open: bool = False) -> None:
-    """`position` is from where the old source can follow this cluster without a copy.
-
-    left_open: a forced cutover could not make the source read-only.
-    """
     Replica(member).reset()
-    handover = {
+    handover: Handover = {
         "token": token,
         "position": member.value("SELECT @@gtid_binlog_pos"),
         "last": str(last),
@@ -239,15 +236,14 @@ def finish(member: Server, state: State) -> None:
     if not wait_for(partial(is_writable, member), _OPEN_SECONDS, 0.05):
         message = "the cutover is decided, but this member is still read-only; its log says why"
         raise ReplicationError(message)
-    events = state.get("events") or {}
-    if events.get("enabled") and events["scheduler"]:
+    if (events := state.stored.get("events")) and events["enabled"] and events["scheduler"]:
         member.rows("SET GLOBAL event_scheduler = ON")
     state.set(phase="detached")
 
 
 def undo(config: Config, state: State) -> None:
     """Undoes the phase `cutover`: the source accepts writes again, and the cluster keeps following."""
-    lower_fence(state.get("fence"), config.source)
+    lower_fence(state.stored["fence"], config.source)
     state.set(phase="following")
 
 
@@ -259,7 +255,7 @@ def _recovered(config: Config) -> str:
             if state.phase != "cutover" or not state.is_ours:
                 return "The agents complete or undo it; see galera-swarm status"
             undo(config, state)
-        is_open = accepts_writes(state.get("fence"), config.source)
+        is_open = accepts_writes(state.stored["fence"], config.source)
     except SqlError as exc:
         return f"The source may still be read-only ({exc}); the agents keep trying to undo that"
     outcome = "accepts writes again" if is_open else "is still read-only"

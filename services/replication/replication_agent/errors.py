@@ -15,9 +15,9 @@ class ReplicationError(Exception):
 class SqlError(ReplicationError):
     """A server did not answer, or refused a statement. code: the server's or the client's error number."""
 
-    def __init__(self, message: str, code: int = 0) -> None:
+    def __init__(self, message: str, code: int = 0, server: str = "") -> None:
         super().__init__(message)
-        self.code = code
+        self.code, self.server = code, server
 
     @property
     def is_disconnect(self) -> bool:
@@ -43,6 +43,7 @@ class StopError(ReplicationError):
         command = recopy_command(tables) + " --differing" * needs_comparison
         super().__init__(f"{cause}. {f'{fix}, then run' if fix else 'Run'} `{command}`")
         self.tables, self.needs_comparison = tables, needs_comparison
+        self.is_limited = bool(tables) or needs_comparison
 
 
 def recopy_command(tables: Sequence[tuple[str, str]]) -> str:

@@ -1,18 +1,11 @@
 """Scheduled events. A read-only cluster runs none, and replicated ones arrive disabled."""
 
 from collections.abc import Sequence
-from typing import TypedDict
 
 from services.agent_common.quoting import identifier
 
 from .server import Server
-
-
-class Events(TypedDict):
-    """The status of events on the source. enabled: each as database and name."""
-
-    enabled: list[list[str]]
-    scheduler: bool
+from .stored import Events
 
 
 def read_events(source: Server, databases: Sequence[str]) -> Events:

@@ -2,7 +2,6 @@
 
 import secrets
 from contextlib import ExitStack, suppress
-from typing import NotRequired, TypedDict
 
 from services.agent_common.waiting import wait_for
 
@@ -13,25 +12,13 @@ from .grants import read_grants
 from .server import Login, Server, is_stack
 from .snapshot import DENIED
 from .state import READ_ONLY, is_read_only, is_writable, make_read_only, make_writable, read_pairs
+from .stored import Fence
 from .system import say
 
 #: Seconds for one statement. Each may hold up the source's clients.
 _SECONDS = 4
 _SWITCHES = {"event_scheduler": "OFF", "read_only": "ON", "super_read_only": "ON"}
 _NOT_CLIENTS = ("Binlog Dump", "Binlog Dump GTID", "Daemon", "Slave_IO", "Slave_SQL", "Slave_worker")
-
-
-class Fence(TypedDict):
-    """What a cutover changes on the source; stored before it is done, so that any agent can undo it.
-
-    token: for a galera-swarm source, which later recognises its successor by it. Empty for other sources.
-    before: for other sources, each host's variables that have to be changed, with their old values.
-    is_managed: the account may not set them, and the source's owner has made it read-only.
-    """
-
-    token: str
-    before: dict[str, dict[str, str]]
-    is_managed: NotRequired[bool]
 
 
 def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fence:

@@ -17,7 +17,6 @@ from .continuity import newest_log
 from .copying import Progress, copy_databases
 from .errors import ReplicationError, StopError, recopy_command
 from .exactness import Scope
-from .position import Position
 from .relay import Relay
 from .repair import repair
 from .replica import DISCONNECTED, Replica
@@ -74,10 +73,11 @@ class Holder:
                 self._copy_retry.back_off()
             elif isinstance(exc, StopError):
                 Replica(member).reset()
-                state.set(stopped=str(exc))
+                why, tables = str(exc), [".".join(one) for one in exc.tables]
+                state.set(stopped=why, remedy={"of": why, "tables": tables, "is_limited": exc.is_limited})
             state_name = "refused" if state.phase in ("", "detached") else "error"
             self._update(state=state_name, problems=[str(exc)], lag=None, checked=time.time())
-        if state.phase != "following" or self._has_started or state.is_copying or state.get("stopped"):
+        if state.phase != "following" or self._has_started or state.is_copying or state.stopped:
             self._last_worked = time.monotonic()
         return self._report
 
@@ -100,8 +100,8 @@ class Holder:
 
     def _is_copy_due(self, state: State) -> bool:
         """Whether to attempt the copy now; at once after each `galera-swarm recopy`."""
-        if self._attempted != state.get("asked"):
-            self._attempted, self._copy_retry = state.get("asked"), Timer(_COPY_RETRY_SECONDS)
+        if self._attempted != state.stored.get("asked"):
+            self._attempted, self._copy_retry = state.stored.get("asked"), Timer(_COPY_RETRY_SECONDS)
         return self._copy_retry.is_due()
 
     def _copy(self, member: Server, state: State) -> None:
@@ -116,7 +116,7 @@ class Holder:
         with config.source.connect(_SECONDS) as source:
             databases, history = databases_to_copy(config, source, member, state), history_of(source)
             log = newest_log(source)
-            self._report = Report(state="copying", source=source.name, warnings=state.get("warnings"))
+            self._report = Report(state="copying", source=source.name, warnings=state.stored["warnings"])
         say(f"Copying {len(databases)} databases from {self._report.source}")
         with self._publishing():
             position = copy_databases(config.source.connect, config.member.connect, databases, self._show)
@@ -125,7 +125,7 @@ class Holder:
 
     def _repair(self, member: Server, state: State) -> None:
         self._has_started, self._relay, self._retry, self._examine = False, None, Timer(5), Timer(600)
-        self._report = Report(state="copying", source=self._report.source, warnings=state.get("warnings"))
+        self._report = Report(state="copying", source=self._report.source, warnings=state.stored["warnings"])
         with self._publishing():
             repair(self._config, member, state, self._show)
         self._mirror, self._last_worked = Timer(60), time.monotonic()
@@ -155,10 +155,9 @@ class Holder:
         config, replica = self._config, Replica(member)
         _require_same_databases(config, state)
         make_read_only(member)
-        if stopped := state.get("stopped"):
-            position = str(Position(**state.get("position")))
-            self._update(state="error", problems=[stopped], lag=None, position=position)
-            self._update(contact=self._report.contact or state.get("contact"))
+        if stopped := state.stopped:
+            self._update(state="error", problems=[stopped], lag=None, position=str(state.position))
+            self._update(contact=self._report.contact or state.stored.get("contact"))
             return
         if not self._has_started or not (replica.is_running or replica.has_backlog):
             if not self._retry.is_due() and not self._has_started:
@@ -170,8 +169,9 @@ class Holder:
                 checkpoint(member, state, replica)
             if self._mirror.is_due():
                 self._mirror_source(member, state)
-        skipped = [f"account {name} was not copied: {why}" for name, why in state.get("skipped", {}).items()]
-        warnings = [*state.get("warnings", []), *skipped, *self._mirror_failure]
+        stored = state.stored
+        skipped = [f"account {name} was not copied: {why}" for name, why in stored.get("skipped", {}).items()]
+        warnings = [*stored.get("warnings", []), *skipped, *self._mirror_failure]
         self._update(position=str(replica.applied), lag=replica.lag, warnings=warnings, problems=[])
         if problems := [self._explained(replica)] if replica.error else self._unfit:
             self._update(state="error", problems=problems)
@@ -188,7 +188,7 @@ class Holder:
             self._publish(self._report)  # the attempt may take a while to fail
         self._has_started = False
         self._retry.restart()
-        self._update(position=str(Position(**state.get("position"))), contact=state.get("contact"))
+        self._update(position=str(state.position), contact=state.stored.get("contact"))
         self._stop_if_refused(member, state, replica)
         if not self._knows_engines:
             _require_innodb(member, state)
@@ -216,7 +216,7 @@ class Holder:
     def _explained(self, replica: Replica) -> str:
         if tables := replica.failed_tables:
             return f"{replica.error}. `{recopy_command(tables)}` copies what it failed on again"
-        if "error 1236" in replica.error:
+        if replica.cannot_read_log:
             return f"{replica.error}. If the source no longer has that binary log, run `galera-swarm recopy`"
         return str(self._refusal) if self._refusal and replica.is_applying else replica.error
 
@@ -238,14 +238,14 @@ class Holder:
 
 def _require_innodb(member: Server, state: State) -> None:
     """The relay lets no such table be created, but an older agent or an operator may have."""
-    scope = Scope(state.get("databases"))
+    scope = Scope(state.stored["databases"])
     if scope.databases and (tables := scope.replicated([Name(*row) for row in member.rows(_NOT_INNODB)])):
         cause = f"Galera does not replicate the rows of {tables[0]}, which is not InnoDB in the cluster"
         raise StopError(cause, tables=tables, fix="Convert it on the source with ALTER TABLE … ENGINE=InnoDB")
 
 
 def _require_same_databases(config: Config, state: State) -> None:
-    if state.get("wanted") != sorted(config.databases):
+    if state.stored.get("wanted") != sorted(config.databases):
         message = (
             "database.replicateFrom.databases has changed since the copy: change it back, or run"
             " `galera-swarm recopy`"

@@ -1,7 +1,6 @@
 """Keeps a new copy from deleting data that the source cannot give back."""
 
-import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from .catalog import read_catalog
 from .checks_facts import upstreams
@@ -9,6 +8,7 @@ from .checks_rules import listed
 from .server import Server, is_stack, user_databases
 from .snapshot import current_position
 from .state import READ_ONLY, STATE, State, read_pairs
+from .stored import decode
 
 _BY_HAND = (
     "If this cluster's data really is not needed, delete it with DROP DATABASE in `galera-swarm sql` first."
@@ -29,27 +29,25 @@ def objections(source: Server, member: Server, state: State, wanted: Sequence[st
 
 def _is_no_primary(source: Server, member: Server, state: State) -> str:
     theirs = (read_pairs(source, STATE) if is_stack(source) else None) or {}
-    if theirs.get("phase") == "copying" or theirs.get("repair", "null") != "null":
+    if theirs.get("phase") == "copying" or decode(theirs).get("repair"):
         return "The source is a stack whose own copy is incomplete"
     if read_pairs(member, READ_ONLY) is not None:
         return ""
     if is_stack(source):
         if read_pairs(source, READ_ONLY) is not None:
             return "The source is a read-only standby and this cluster takes the writes (is --stack right?)"
-        may_be_newer = theirs.get("phase") == "detached" and _was_forced(theirs)
+        handover = decode(theirs).get("handover")  # without a token, it took over by force
+        may_be_newer = theirs.get("phase") == "detached" and handover is not None and not handover["token"]
     elif source.variables["read_only"] != "OFF" or upstreams(source):
         return "The source is read-only or a replica, and this cluster takes the writes"
     else:
-        handover = state.get("handover", {})
-        may_be_newer = handover.get("left_open", False) and str(current_position(source)) != handover["last"]
+        handover = state.stored.get("handover")
+        may_be_newer = bool(
+            handover and handover.get("left_open") and str(current_position(source)) != handover["last"]
+        )
     if state.phase == "detached" and not may_be_newer:
         return "This cluster has taken the writes since its cutover"
     return ""
-
-
-def _was_forced(state: Mapping[str, str]) -> bool:
-    """Whether a stack took over without a handover from its primary, by its rows of STATE."""
-    return bool(json.loads(state.get("handover", "{}")).get("token") == "")
 
 
 def _has_rows(server: Server, database: str) -> bool:

@@ -8,10 +8,11 @@ from services.agent_common.waiting import wait_for
 from .briefing import privileged_accounts
 from .config import Config
 from .errors import ReplicationError
-from .fence import Fence, persist_fence, require_fenced
+from .fence import persist_fence, require_fenced
 from .position import Position
 from .snapshot import current_position
 from .state import State, is_writable
+from .stored import Fence
 from .system import say
 from .verification import member_sessions
 
@@ -63,10 +64,10 @@ def report_source(config: Config, fence: Fence, last: Position) -> None:
 
 def report_handover(state: State) -> None:
     """The positions from which the source could follow the cluster."""
-    handover, events = state.get("handover"), state.get("events") or {}
+    handover, events = state.stored["handover"], state.stored.get("events")
     say(f"Last transaction from the source: {handover['last'] or 'none'}")
     say(f"The cluster's own writes follow GTID position {handover['position']}")
-    if events.get("enabled") and events["scheduler"]:
+    if events and events["enabled"] and events["scheduler"]:
         say("Events run here now. Add event_scheduler=ON to database.myCnf, or a full restart stops them.")
-    elif events.get("enabled"):
+    elif events and events["enabled"]:
         say("No event runs here, because the source's event scheduler was off.")

@@ -7,7 +7,6 @@ are copied from that snapshot. The state's `repair` says what is left to do, so 
 import threading
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import TypedDict
 
 from .catalog import Name, read_catalog
 from .config import Config
@@ -18,6 +17,7 @@ from .position import Position
 from .replica import Replica
 from .server import Server, user_databases
 from .state import State
+from .stored import Repair
 from .system import say
 from .upkeep import catch_up, record
 from .verification import compare_members
@@ -29,16 +29,9 @@ _CHILDREN = (
 _TABLE_KINDS = ("TABLE", "VIEW", "SEQUENCE")
 
 
-class Repair(TypedDict):
-    """tables: each as database and name. compares: afterwards, all that differs is copied too."""
-
-    tables: list[list[str]]
-    compares: bool
-
-
 def request(state: State, tables: Iterable[tuple[str, str]], *, compares: bool) -> bool:
     """Adds to the repair, and returns whether that has changed it."""
-    before: Repair | None = state.get("repair")
+    before = state.stored.get("repair")
     names = {*map(tuple, before["tables"] if before else ()), *tables}
     after: Repair = {
         "tables": sorted(map(list, names)),
@@ -59,15 +52,14 @@ def with_dependents(tables: Iterable[Name], *servers: Server) -> set[Name]:
 
 def repair(config: Config, member: Server, state: State, progress: Callable[[Progress], None]) -> None:
     """Copies the requested tables until none is left. The replica is stopped afterwards."""
-    while wanted := state.get("repair"):
+    while wanted := state.stored.get("repair"):
         try:
             _copy(config, member, state, wanted, progress)
             state.set(repair={"tables": [], "compares": True} if wanted["compares"] else None)
             if wanted["compares"]:
                 _compare(config, member, state, progress)
         except StopError as exc:
-            is_limited = exc.tables or exc.needs_comparison
-            if not is_limited or not request(state, exc.tables, compares=exc.needs_comparison):
+            if not exc.is_limited or not request(state, exc.tables, compares=exc.needs_comparison):
                 raise
             say(f"The repair is extended: {exc}")
         finally:

@@ -95,6 +95,11 @@ class Replica:
         return bool(self._status.get("Last_SQL_Errno") or (self.is_applying and self.error))
 
     @property
+    def cannot_read_log(self) -> bool:
+        """Whether the source has refused to send its binary log from this position."""
+        return self._status.get("Last_IO_Errno") == 1236 and not self._status["Last_SQL_Errno"]
+
+    @property
     def failed_tables(self) -> list[Name]:
         """The tables on which the SQL thread has stopped, as far as its error names them."""
         text = self._status.get("Last_SQL_Error") or ""

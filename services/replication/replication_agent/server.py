@@ -118,7 +118,7 @@ def as_error(name: str, exc: Exception) -> SqlError:
     _forget_tls_errors()
     code = exc.args[0] if exc.args and isinstance(exc.args[0], int) else 0
     text = str(exc.args[-1] if exc.args else "") or "the connection is closed"
-    return SqlError(f"{name}: {presentable(text)}", code)
+    return SqlError(f"{name}: {presentable(text)}", code, name)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,18 +1,19 @@
 """What the agents share: a table that Galera replicates, and the one that makes the cluster read-only.
 
 The phases are "" (nothing has been touched), copying, following, cutover (the source may be read-only),
-opening (the cutover is decided) and detached. While following, `stopped` holds why replication must not
-go on, and `repair` the tables that are being copied again.
+opening (the cutover is decided) and detached. stored.py describes the other rows.
 """
 
 import json
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Unpack
 
 from .errors import ReplicationError, SqlError
+from .position import Position
 from .server import Server
+from .stored import Stored, decode
 
 STATE = "mysql.galera_swarm_replication"
 #: While it exists, all members are read-only (services/galera/read_only.sh).
@@ -99,16 +100,32 @@ class State:
     @property
     def is_copying(self) -> bool:
         """Whether all data or some tables are being copied."""
-        return self.phase == "copying" or (self.phase == "following" and bool(self.get("repair")))
+        return self.phase == "copying" or (self.phase == "following" and bool(self.stored.get("repair")))
 
     @property
     def is_ours(self) -> bool:
         """Whether this member is the holder."""
         return self._values["holder"] == self._identity
 
-    def get(self, name: str, default: Any = None) -> Any:
-        """A value that `set` has stored."""
-        return json.loads(self._values[name]) if name in self._values else default
+    @property
+    def stored(self) -> Stored:
+        """The values that `set` has stored."""
+        return decode(self._values)
+
+    @property
+    def stopped(self) -> str | None:
+        """Why replication must not go on, if so."""
+        return self.stored.get("stopped")
+
+    @property
+    def position(self) -> Position:
+        """The source's position at the last checkpoint."""
+        return Position(**self.stored["position"])
+
+    @property
+    def repaired_tables(self) -> list[str]:
+        """The tables that are being copied again, as DATABASE.TABLE."""
+        return [".".join(one) for one in repair["tables"]] if (repair := self.stored.get("repair")) else []
 
     @property
     def former_gtids(self) -> list[str]:
@@ -136,7 +153,7 @@ class State:
     def _pass(self, old: str, new: str) -> None:
         self._member.rows(f"UPDATE {STATE} SET value = %s WHERE name = 'holder' AND value = %s", new, old)
 
-    def set(self, *, phase: str | None = None, **values: object) -> None:
+    def set(self, *, phase: str | None = None, **values: Unpack[Stored]) -> None:
         """Stores all or nothing. Raises ReplicationError if another member has become the holder."""
         given = {name: json.dumps(value) for name, value in values.items()}
         given |= {} if phase is None else {"phase": phase}

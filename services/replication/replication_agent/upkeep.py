@@ -7,7 +7,7 @@ from services.agent_common.waiting import wait_for
 
 from .accounts import sync_accounts
 from .config import Config
-from .continuity import LogFile, require_continuity, require_same_log
+from .continuity import require_continuity, require_same_log
 from .errors import ReplicationError, SqlError, StopError
 from .events import read_events
 from .exactness import Scope
@@ -19,6 +19,7 @@ from .replica import Replica, own_domains
 from .server import Server, is_stack, user_databases
 from .snapshot import current_position
 from .state import CHECKPOINT, State, despite_conflicts
+from .stored import LogFile
 
 #: A comparison or a repair gives up when the replica has applied nothing for this long.
 _STALLED_SECONDS = 600
@@ -27,12 +28,12 @@ _CONNECT_SECONDS = 15
 
 def mirror_source(config: Config, source: Server, member: Server, state: State) -> None:
     """Bring the accounts up to date, and record the databases and events for the cutover."""
-    require_same_log(source, state.get("log"))
-    if not state.get("history"):
+    require_same_log(source, state.stored.get("log"))
+    if not state.stored.get("history"):
         state.set(history=history_of(source))
     databases = user_databases(source, config.databases)
     accounts = sync_accounts(
-        source, member, config.databases, ours=state.get("accounts", []), declared=config.declared
+        source, member, config.databases, ours=state.stored.get("accounts", []), declared=config.declared
     )
     state.set(
         databases=databases,
@@ -89,7 +90,7 @@ def checkpoint(member: Server, state: State, replica: Replica) -> None:
     applied = replica.applied
     if not applied.file:
         record(member, state, applied)
-    elif asdict(applied) != state.get("position"):
+    elif applied != state.position:
         was_applying = replica.is_applying
         replica.pause()
         try:
@@ -102,7 +103,7 @@ def checkpoint(member: Server, state: State, replica: Replica) -> None:
 def record(member: Server, state: State, applied: Position) -> None:
     """As `checkpoint`, while the replica applies nothing."""
     if not applied.file:
-        stored = state.get("position")["gtids"]
+        stored = state.position.gtids
         applied = Position(
             gtids=resume_gtids(checkpoint=stored, recorded=applied.gtids, own=own_domains(member))
         )
@@ -130,11 +131,11 @@ def start_replica(
 
 def resume_point(config: Config, source: Server, member: Server, state: State) -> Position:
     """As `_exact_position`, if the source still has all that the cluster has applied."""
-    require_same_log(source, state.get("log"))
+    require_same_log(source, state.stored.get("log"))
     if source.is_mysql:  # the exact position is looked up in its log
-        require_continuity(source, Position(**state.get("position")), state.get("log"))
+        require_continuity(source, state.position, state.stored.get("log"))
     position = _exact_position(config, source, member, state)
-    state.set(log=require_continuity(source, position, state.get("log")))
+    state.set(log=require_continuity(source, position, state.stored.get("log")))
     return position
 
 
@@ -173,7 +174,7 @@ def _mark(member: Server, position: Position) -> None:
 
 def _exact_position(config: Config, source: Server, member: Server, state: State) -> Position:
     """The position after the last transaction that any member applied. No replica thread may be running."""
-    if state.get("history") not in ("", history_of(source)):
+    if state.stored.get("history") not in ("", history_of(source)):
         message = (
             f"{source.name} has been restored from a backup, or is not the server that was copied: correct"
             " database.replicateFrom.host, or run `galera-swarm recopy`"
@@ -183,19 +184,18 @@ def _exact_position(config: Config, source: Server, member: Server, state: State
         file, _, offset = member.value(
             f"SET STATEMENT wsrep_sync_wait = 1 FOR SELECT position FROM {CHECKPOINT}"
         ).rpartition(":")
-        skipped = [".".join(one) for one in (state.get("repair") or {}).get("tables", ())]
         with unlimited_session(config.member.connect) as reader:
             start = Position(file=file, offset=int(offset))
-            return resume_position(source, reader, config.databases, start, skipped)
+            return resume_position(source, reader, config.databases, start, state.repaired_tables)
     gtids = resume_gtids(
-        checkpoint=state.get("position")["gtids"],
+        checkpoint=state.position.gtids,
         logged=member.value("SELECT @@gtid_binlog_pos"),
         recorded=member.value(
             "SELECT COALESCE(GROUP_CONCAT(CONCAT_WS('-', domain_id, server_id, seq_no)), '')"
             " FROM mysql.gtid_slave_pos WHERE (domain_id, seq_no) IN"
             " (SELECT domain_id, MAX(seq_no) FROM mysql.gtid_slave_pos GROUP BY 1)"
         ),
-        stale=",".join([state.get("stale"), *state.former_gtids]),
+        stale=",".join([state.stored["stale"], *state.former_gtids]),
         own=own_domains(member),
     )
     _require_own_writes(source, member, gtids)

@@ -109,7 +109,7 @@ class Verification:
         replica.pause()
         checkpoint(self._member, state, replica)
         with self._config.source.connect(60) as source:
-            require_same_log(source, state.get("log"))
+            require_same_log(source, state.stored.get("log"))
 
         def reach(target: Position) -> None:
             catch_up(self._config, self._member, state, target)

@@ -118,7 +118,7 @@ def _packets(server: Server, command: tuple[int, bytes] | None = None) -> Iterat
             if packet[0] == _ERROR:
                 text = presentable(packet[9:].decode(errors="replace"))
                 message = f"{server.name}: {text}"
-                raise SqlError(message, int.from_bytes(packet[1:3], "little"))
+                raise SqlError(message, int.from_bytes(packet[1:3], "little"), server.name)
             if packet[0] == _END and len(packet) < 9:
                 return
             yield packet

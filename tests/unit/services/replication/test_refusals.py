@@ -61,7 +61,7 @@ def test_recopy_spares_a_primary(
     monkeypatch.setattr(last_copy, "_has_rows", lambda *_: True)
     monkeypatch.setattr(last_copy, "current_position", lambda _: "0-1-10")
     member = fake_server(stack={READ_ONLY: {}} if phase == "following" else {})
-    state = MagicMock(phase=phase, get={"handover": handover}.get)
+    state = MagicMock(phase=phase, stored={"handover": handover})
     assert ("only current copy of shop" in str(last_copy.objections(source, member, state, []))) == is_refused
 
 
