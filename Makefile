@@ -34,8 +34,9 @@ help: ## list the targets
 
 # Shims over `galera-swarm`, which reads NAME=value like an option. A value is passed through the environment, so
 # that it stays text. Variables that skip a safeguard count only on make's command line, never from the shell.
+# Those that narrow a command count from both.
 CLI = $(PYTHON) $(HERE)tools/cli $@ --stack $(STACK)
-given = $(foreach name,$(1),$(name)="$$$(name)")
+given = $(foreach name,$(1),$(if $(filter-out undefined,$(origin $(name))),$(name)="$$$(name)"))
 typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call given,$(name))))
 .PHONY: recover-state test-alert top-queries report
 .PHONY: check doctor patch drill refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
@@ -71,7 +72,7 @@ report: python ## write an archive for a bug report, without secrets (FILE=repor
 	@$(CLI) $(call typed,FILE)
 
 patch: python ## install OS updates on one server at a time, and reboot where needed (REBOOT=1, DRY_RUN=1, SERVER=name, ALLOW_DOWNTIME=1)
-	@$(CLI) $(call given,DRY_RUN) $(call typed,REBOOT SERVER ALLOW_DOWNTIME)
+	@$(CLI) $(call given,DRY_RUN SERVER) $(call typed,REBOOT ALLOW_DOWNTIME)
 
 drill: python ## kill members, reboot a server and restore a table, and measure write pauses and lost rows (SAFE=1, JSON=1, YES=1)
 	@$(CLI) $(call given,SAFE) $(call typed,JSON YES)
@@ -106,7 +107,7 @@ cutover: python ## make the source read-only, stop replicating, and open this cl
 	@$(CLI) $(call typed,FORCE SKIP_CHECK YES)
 
 recopy: python ## delete the replicated databases on this cluster, and copy them from the source again (TABLE=shop.orders or DIFFERING=1: only those; YES=1)
-	@$(CLI) $(call typed,TABLE DIFFERING YES)
+	@$(CLI) $(call given,TABLE DIFFERING) $(call typed,YES)
 
 resync: python ## replace the data of a running member with a copy from the others (MEMBER=name, DONOR=name, YES=1)
 	@$(CLI) $(call given,MEMBER DONOR) $(call typed,YES)
@@ -130,7 +131,7 @@ backups: python ## list the backups and the moments that can be restored (FIND="
 	@$(CLI) $(call typed,FIND SINCE OWN)
 
 restore: python ## restore the cluster; later writes are lost (TO="2026-12-18 16:20:05" or a GTID, BACKUP=id, ABSENT=galera-3, YES=1), or TABLE=shop.orders INTO=new_db
-	@$(CLI) $(call given,TO BACKUP ABSENT) $(call typed,YES TABLE DATABASE INTO OWN KEEP_EVENTS RESUME)
+	@$(CLI) $(call given,TO BACKUP ABSENT TABLE DATABASE INTO OWN RESUME) $(call typed,YES KEEP_EVENTS)
 
 verify-backup: python ## run a restore test on a scratch server (BACKUP=id)
 	@$(CLI) $(call given,BACKUP)

@@ -35,7 +35,8 @@ ask need `--yes`.
 
 `make help` lists the commands that are also make targets. Options are variables there:
 `make restore STACK=prod TO="2026-12-18 16:20:05" YES=1`. A switch takes 1, true, yes or on, and 0, false, no
-or off. `YES`, `FORCE` and `KEPT` count only on make's command line, never from the environment.
+or off. Put variables after `make`: it ignores many in the environment, including `YES`, `FORCE` and `KEPT`.
+Those that narrow a command, such as `TABLE` and `INTO`, count there too.
 """
 
 

@@ -112,6 +112,9 @@ def _as_options(command: Command, words: Sequence[str]) -> list[str]:
 
 
 def _as_option(one: Option, value: str) -> list[str]:
+    if not value and one.variable in ("TABLE", "DATABASE", "INTO"):  # which must not mean everything
+        message = f"{one.variable} is set but empty; nothing was changed"
+        raise ToolError(message, "give it a value, or unset it")
     if not one.is_switch:
         # FORCE names a member here, and is a switch of `down`; FORCE=0 means the same for both.
         is_unset = value.lower() in (_FALSE if one.variable == "FORCE" else ("",))

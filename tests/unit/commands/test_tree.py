@@ -81,6 +81,13 @@ def test_a_bad_command_line_exits_with_1_since_2_means_unhealthy(capsys, words, 
         (["restore", "YES=0"], {}, "yes=False"),
         (["restore"], {"YES": "1"}, "yes=False"),
         (["restore"], {"TO": "a $b 'c'"}, "to=\"a $b 'c'\""),
+        (["restore"], {"TABLE": "shop.t"}, "table=['shop.t']"),
+        (["restore"], {"DATABASE": "shop"}, "database=['shop']"),
+        (["restore"], {"INTO": "copy"}, "into='copy'"),
+        (["restore"], {}, "table=None"),
+        (["recopy"], {"TABLE": "shop.t"}, "table=['shop.t']"),
+        (["recopy"], {"DIFFERING": "1"}, "differing=True"),
+        (["patch"], {"SERVER": "node-2"}, "'node-2'"),
         (["restore", "TO=; false `x`"], {}, "to='; false `x`'"),
         (["down", "FORCE=0", "KEPT=no"], {}, "force=False, kept=False"),
         (["down", "FORCE=1", "KEPT=yes"], {}, "force=True, kept=True"),
@@ -103,6 +110,12 @@ def test_make_variables(tmp_path, words, shell, expected):
     command = ["make", *words, f"PYTHON={python}"]
     done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
     assert expected in done.stdout
+
+
+@pytest.mark.parametrize("line", ["restore TABLE=", "restore DATABASE=", "restore INTO=", "recopy TABLE="])
+def test_an_empty_variable_does_not_mean_everything(line):
+    with pytest.raises(ToolError, match="set but empty"):
+        parse(line.split())
 
 
 def test_consent_is_force_bootstrap_and_takes_the_lock():
