@@ -49,6 +49,7 @@ CARRIED = frozenset(
 LEFT_THERE = frozenset(
     {
         ".ci",
+        ".github",
         ".shellcheckrc",
         "bench",
         "examples",
