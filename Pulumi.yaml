@@ -3,6 +3,7 @@ description: A verified MariaDB Galera cluster on Docker Swarm, from an empty So
 runtime:
   name: python
   options:
+    toolchain: pip
     virtualenv: .venv
 main: .
 template:

@@ -3,4 +3,5 @@ description: A MariaDB Galera cluster on three servers at Hetzner Cloud
 runtime:
   name: python
   options:
+    toolchain: pip
     virtualenv: .venv
