@@ -120,7 +120,7 @@ SERVICES = (
         )
         for image, release in ((f"{repository}:{tags[0]}", FORKY), (f"{repository}:{tags[1]}", TRIXIE))
     ),
-    ImageSource("grafana", "grafana/grafana:13.3.3", TRIXIE),
+    ImageSource("grafana", "grafana/grafana:13.3.2", TRIXIE),
 )
 """The images that the program's services use; the local registry serves those that were asked for."""
 

@@ -125,7 +125,7 @@ class Monitoring(Service):
     alert_image: str = "prom/alertmanager:v0.33.1"
     """Image of Alertmanager; 0.28 or newer for Teams."""
 
-    grafana_image: str = "grafana/grafana:13.3.3"
+    grafana_image: str = "grafana/grafana:13.3.2"
     """Image of Grafana."""
 
     def in_use(self, *fields: str) -> dict[str, Any]:
