@@ -2,6 +2,7 @@
 built from Go modules."""
 
 import functools
+import hashlib
 import http.client
 import os
 import platform
@@ -12,9 +13,11 @@ import tarfile
 import tempfile
 import urllib.error
 import urllib.request
+from io import BytesIO
 from pathlib import Path
 
 from tools.checkout import BIN, LANGUAGE_HOST_VERSION, SOURCE, engine_version
+from tools.errors import ToolError
 from tools.install.go_modules import build, module_directory, require_go
 from tools.install.steps import Step, fingerprint
 from tools.progress import say
@@ -24,6 +27,7 @@ LANGUAGE_HOST = "pulumi-language-python"
 #: Scripts that the language host and dynamic resources start.
 COMPANIONS = ("pulumi-language-python-exec", "pulumi-resource-pulumi-python")
 _DOWNLOADS = "https://get.pulumi.com"
+_RELEASES = "https://github.com/pulumi/pulumi/releases/download"
 _REACHABLE_SECONDS = 4
 _ENGINE_MODULE = SOURCE / "tools" / "engine"
 _LANGUAGE_MODULE = SOURCE / "tools" / "language_python"
@@ -91,7 +95,7 @@ def _install() -> str:
         try:
             return _download()
         except (OSError, EOFError, tarfile.TarError, http.client.HTTPException) as exc:
-            say(f"  downloading Pulumi from {_DOWNLOADS} failed: {exc}")
+            say(f"  downloading Pulumi from {_DOWNLOADS}, or its checksums from GitHub, failed: {exc}")
     return _build()
 
 
@@ -100,16 +104,23 @@ def _require_a_source() -> None:
         require_go()
 
 
+def _fetch(url: str) -> bytes:
+    with urllib.request.urlopen(url, timeout=30) as answer:  # noqa: S310 - constants of ours only
+        return bytes(answer.read())
+
+
 def _download() -> str:
     """Download the archive that Pulumi's installer would fetch; the installer itself needs curl."""
     machine = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
-    url = f"{_DOWNLOADS}/releases/sdk/pulumi-v{engine_version()}-{platform.system().lower()}-{machine}.tar.gz"
+    version = engine_version()
+    name = f"pulumi-v{version}-{platform.system().lower()}-{machine}.tar.gz"
+    sums = _fetch(f"{_RELEASES}/v{version}/pulumi-{version}-checksums.txt").decode(errors="replace")
+    packed = _fetch(f"{_DOWNLOADS}/releases/sdk/{name}")
+    if [hashlib.sha256(packed).hexdigest(), name] not in map(str.split, sums.splitlines()):
+        message = f"{name} does not match the release's checksum file, and was not installed"
+        raise ToolError(message, "try again, or put a Pulumi that you trust on PATH")
     BIN.mkdir(parents=True, exist_ok=True)
-    with (
-        tempfile.TemporaryDirectory(dir=BIN) as unfinished,
-        urllib.request.urlopen(url, timeout=30) as answer,  # noqa: S310 - a constant of ours
-        tarfile.open(fileobj=answer, mode="r|gz") as archive,
-    ):
+    with tempfile.TemporaryDirectory(dir=BIN) as unfinished, tarfile.open(fileobj=BytesIO(packed)) as archive:
         for member in archive:
             if member.isfile() and (content := archive.extractfile(member)):
                 Path(unfinished, Path(member.name).name).write_bytes(content.read())

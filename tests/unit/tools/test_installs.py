@@ -1,5 +1,6 @@
 """Where Pulumi and its plugins come from: the published ones, and ours only if those are unreachable."""
 
+import hashlib
 import platform
 import tarfile
 import urllib.error
@@ -123,7 +124,7 @@ def test_our_command_plugin_is_started_by_name_and_place(world: FakeWorld, tmp_p
         ("Darwin", "arm64", "darwin-arm64"),
     ],
 )
-def test_the_release_is_downloaded_without_any_program(
+def test_the_release_is_downloaded_and_verified_without_any_program(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, system: str, machine: str, suffix: str
 ) -> None:
     (tmp_path / "releases/sdk").mkdir(parents=True)
@@ -139,6 +140,18 @@ def test_the_release_is_downloaded_without_any_program(
     monkeypatch.setattr(engine_install, "reachable", lambda _url: True)
     monkeypatch.setattr(engine_install, "_DOWNLOADS", tmp_path.as_uri())
     monkeypatch.setattr(engine_install, "BIN", tmp_path / "bin")
+    monkeypatch.setattr(engine_install, "_RELEASES", tmp_path.as_uri())
+    (packed,) = (tmp_path / "releases/sdk").iterdir()
+    digest = hashlib.sha256(packed.read_bytes()).hexdigest()
+    sums = tmp_path / f"v{engine_version()}/pulumi-{engine_version()}-checksums.txt"
+    sums.parent.mkdir()
+    for wrong in ("", f"{'0' * 64}  {packed.name}\n{digest}  other.zip\n"):
+        sums.write_text(wrong)
+        with pytest.raises(ToolError, match="does not match"):
+            engine_install._install()
+        assert not (tmp_path / "bin").exists()
+
+    sums.write_text(f"{'0' * 64}  other.zip\n{digest}  {packed.name}\n")
     assert engine_install._install() == "the official release"
     assert sorted(one.name for one in (tmp_path / "bin").iterdir()) == sorted(names)
     assert engine_install.step().present()
