@@ -170,6 +170,7 @@ class Group:
             )
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
+        yield from rules.host_keys(server, is_new=is_new)
         if locked := rules.locked_disk(server, thorough=thorough):
             yield locked
             return  # the other checks would judge the empty mount point

@@ -105,6 +105,17 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
         yield Finding(name, "disk", problem, "remove dataDisk")
 
 
+def host_keys(server: Contact, *, is_new: bool) -> Iterator[Finding]:
+    """Pulumi's command plugin verifies an RSA key only with SHA-1, which OpenSSH 8.8 and newer refuse."""
+    for login in (server.login, server.login.jump):
+        if login and (login.host_key or "").startswith("ssh-rsa "):
+            problem = f"{login} is known by an RSA host key, with which servers cannot be prepared"
+            fix = "enable an Ed25519 or ECDSA host key there" + ", and set hostKey to it" * (
+                login is server.login
+            )
+            yield Finding(server.name, "host key", problem, fix, not is_new)
+
+
 def locked_disk(server: Contact, *, thorough: bool) -> Finding | None:
     """Docker waits for a mount, so every call would hang. Only `doctor` reports an unencrypted disk."""
     facts = server.facts

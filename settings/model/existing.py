@@ -69,7 +69,6 @@ class ExistingServer(Section):
     @property
     def pinned_host_key(self) -> str | None:
         """`hostKey` as "<type> <base64>", also when it was pasted from `ssh-keyscan` or a `.pub` file."""
-        found = re.search(
-            r"(?:^|\s)((?:ssh|ecdsa)-\S+)\s+(AAAA[A-Za-z0-9+/]+=*)(?:\s|$)", self.host_key or ""
-        )
-        return f"{found[1]} {found[2]}" if found else None
+        found = re.findall(r"(?<!\S)((?:ssh|ecdsa)-\S+)\s+(AAAA[A-Za-z0-9+/]+=*)(?!\S)", self.host_key or "")
+        found.sort(key=lambda key: key[0] == "ssh-rsa")  # which the command plugin cannot verify
+        return " ".join(found[0]) if found else None

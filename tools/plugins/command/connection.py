@@ -232,8 +232,10 @@ def _other_host_key_algorithms(expected: str | None) -> dict[str, list[str]] | N
     if not expected:
         return None
     algorithm, _ = _parsed_host_key(expected)
-    wanted = {"rsa-sha2-512", "rsa-sha2-256"} if algorithm == "ssh-rsa" else {algorithm}
-    return {"keys": [name for name in _HOST_KEY_ALGORITHMS if name not in wanted]}
+    if algorithm == "ssh-rsa":  # the published plugin asks for SHA-1 then, which OpenSSH 8.8 refuses
+        message = "an RSA host key cannot be verified; set the server's hostKey to its Ed25519 or ECDSA key"
+        raise CommandError(message)
+    return {"keys": [name for name in _HOST_KEY_ALGORITHMS if name != algorithm]}
 
 
 def _dial_message(endpoint: Endpoint, cause: Exception, failures: int) -> str:

@@ -4,14 +4,17 @@ import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from unittest import mock
 
+import paramiko
 import pytest
 
 from components.preflight.contact import ContactError, Dialer, examine
 from components.preflight.openssh import tried_with_openssh
+from components.preflight.rules import host_keys
 from operations.deploy import ssh_agent
 from providers.ssh import Completed, Login, Session, Target, connect
 from providers.ssh.key_server import serve_keys
@@ -179,6 +182,20 @@ def test_a_changed_host_key_is_accepted_only_once_it_is_written_down(sshd: FakeS
         enter(sshd, home, recorded, keyFile="key")
     assert f"hostKey: {now};" in str(failure.value)
     assert enter(sshd, home, recorded, keyFile="key", hostKey=f"[127.0.0.1]:22 {now} root@db").host_key == now
+
+
+def test_an_rsa_host_key_is_avoided_and_otherwise_reported(sshd: FakeSshd, home: Path) -> None:
+    def reported(login: Login, *, is_new: bool = True) -> list[bool]:
+        return [one.is_warning for one in host_keys(mock.Mock(login=login), is_new=is_new)]
+
+    write_key(home / "key", sshd.client_key)
+    sshd.host_keys.insert(0, paramiko.RSAKey.generate(2048))
+    scanned = [f"db-1 {written(key)}" for key in sshd.host_keys]
+    good = enter(sshd, home, keyFile="key", hostKey="\n".join(scanned))
+    assert reported(good) == reported(enter(sshd, home, keyFile="key")) == []
+    rsa = enter(sshd, home, keyFile="key", hostKey=scanned[0])
+    assert reported(rsa) == reported(replace(good, jump=rsa)) == [False]
+    assert reported(rsa, is_new=False) == [True]
 
 
 def test_a_jump_host_with_a_key_of_its_own_is_pinned_too(sshd: FakeSshd, home: Path) -> None:

@@ -84,6 +84,7 @@ def test_a_host_key_may_carry_a_comment_or_a_host_name(
     ("change", "problem"),
     [
         ({"privateKey": "no key at all"}, "cannot be read"),
+        ({"hostKey": "ssh-rsa AAAAB3Nz"}, "RSA host key cannot be verified"),
         ({"hostKey": "something"}, "must be a public key"),
         ({"privateKey": None, "password": "wrong-pass"}, "after 3 attempts"),
     ],
