@@ -19,6 +19,7 @@ LAST = ("make faults", "make test-vm")
 PARTS = ("make test", *(module.path for module in MODULES), *LAST)
 #: Ends a part that hangs.
 _PART_SECONDS = 3 * 3600
+_WITH_SKIPS = "passed WITH SKIPS"
 
 
 def source_digest() -> str:
@@ -48,6 +49,8 @@ class Results:
     def run(self, parts: Sequence[str], command: Sequence[str], prefix: str = "") -> Result:
         result = execute(command, seconds=_PART_SECONDS, prefix=prefix)
         outcome = "FAILED" if result.failed else "passed" if result.passed else "skipped"
+        if outcome == "passed" and result.skipped:
+            outcome = _WITH_SKIPS
         if source_digest() != self._digest:
             outcome = "void, since the source changed meanwhile"
         for part in parts:
@@ -84,7 +87,8 @@ def main() -> int:
     for part in PARTS:
         say(f"{part}: {results.read(part)}")
     passed = sum(map(results.passed, PARTS))
-    say(f"{passed} of {len(PARTS)} parts have passed on this source")
+    partly = sum(results.read(part).startswith(_WITH_SKIPS) for part in PARTS)
+    say(f"{passed} of {len(PARTS)} parts have passed on this source, {partly} of them with skipped tests")
     return 0 if passed == len(PARTS) else 1
 
 

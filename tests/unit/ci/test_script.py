@@ -136,6 +136,9 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     assert (status, calls[0], calls[-2:]) == (1, "make test", ["make faults", "make test-vm"])
     assert paths(calls, "python") == {module.path for module in MODULES}
     assert f"{CHANGED}: FAILED" in shown
+    assert "make test: passed WITH SKIPS (" in shown
+    assert "make faults: passed (" in shown
+    assert shown.endswith(", 1 of them with skipped tests\n")
 
     status, _, calls = complete()
     assert (status, len(calls), paths(calls, "python")) == (0, 1, {CHANGED})
