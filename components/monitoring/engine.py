@@ -15,7 +15,7 @@ SERVICE, PORT = "monitoring-engine", 9323
 SOCKET, INSIDE = "/var/run/docker/metrics.sock", "/run/engine.sock"
 #: Only root may open the socket. socat then drops to `nobody` before it reads from a client.
 COMMAND = (
-    *("socat", "-T", "60", f"TCP-LISTEN:{PORT},reuseaddr,fork,max-children=8"),
+    *("socat", "-T", "60", f"TCP4-LISTEN:{PORT},reuseaddr,fork,max-children=8"),
     f"UNIX-CONNECT:{INSIDE},su=nobody",
 )
 
