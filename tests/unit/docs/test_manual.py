@@ -11,8 +11,8 @@ import yaml
 from tests.unit.docs.test_docs import PAGES, ROOT, anchors, name_of
 
 DOCS = ROOT / "docs"
-#: Decision records are never rewritten, and operations.md consists of old headings.
-CURRENT = [page for page in PAGES if page.parent.name != "adr" and page != DOCS / "operations.md"]
+#: operations.md consists of old headings.
+CURRENT = [page for page in PAGES if page != DOCS / "operations.md"]
 
 #: Words that have no ordinary use in this manual, and what to write instead.
 DIALECT = {
