@@ -151,7 +151,7 @@ test-all: setup ## every test that has not yet passed on this source, with the f
 test-status: venv ## which parts of test-all have passed on this source
 	@$(VENV)/python -m tests.ci.complete --status
 
-test-long: ## only the end-to-end tests marked long
+test-long: ## only the tests of test-e2e that are marked long
 	@$(MAKE) --no-print-directory test-e2e E2E='-m long'
 
 # Three parts fill two cores, since the providers' part mostly waits. More parts would each import all packages again,

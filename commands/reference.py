@@ -1,5 +1,6 @@
 """Prints docs/reference/commands.md: `python -m commands.reference`."""
 
+from commands.command import VERBOSE, YES, Option
 from commands.tree import GROUPS, parser_of
 
 _HEAD = """\
@@ -11,7 +12,7 @@ _HEAD = """\
 
 `galera-swarm` works in any directory of a project, and runs the project's own version of a command.
 `--stack NAME` selects the stack; the default is `$STACK`, or `dev`. The commands `new`, `update`, `convert`,
-`run` and `completion` manage [projects](../how-to/project.md).
+`run` and `completion` manage [projects](../how-to/project.md). `--verbose` shows Pulumi's full output.
 
 ## Exit codes
 
@@ -19,7 +20,7 @@ _HEAD = """\
 | --- | --- |
 | 0 | Success. For `status`: the stack is healthy. |
 | 1 | The command failed, was refused, or has a bad option. `status`: no answer, or nothing is deployed. |
-| 2 | `status`: the stack is unhealthy. `check-consistency`: the members differ. `drill`: a step failed. |
+| 2 | `status`, `doctor`, `check-consistency`, `drill` or `test-alert` found a problem. |
 | 130 | Interrupted. Run the command again to continue. |
 
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every
@@ -27,9 +28,9 @@ failure into 2, so scripts should call `galera-swarm`.
 
 ## Confirmation
 
-On a terminal, a command that destroys data outside the sandbox asks for the stack's name. `--yes` skips the
-question. Without a terminal, `up`, the rotations, `down` and `etcd-restore` go ahead; all other commands that
-ask need `--yes`.
+On a terminal, a command that destroys data outside the sandbox asks for the stack's name (`restore`: the
+cluster's). `--yes` skips the question. Without a terminal, `up`, the rotations, `down` and `etcd-restore` go
+ahead; all other commands that ask need `--yes`.
 
 ## Make targets
 
@@ -38,6 +39,10 @@ ask need `--yes`.
 or off. Put variables after `make`: it ignores many in the environment, including `YES`, `FORCE` and `KEPT`.
 Those that narrow a command, such as `TABLE` and `INTO`, count there too.
 """
+
+
+def _name(one: Option) -> str:
+    return one.names[-1] if one.names[0][0] == "-" else str(one.settings.get("metavar", "ACTION"))
 
 
 def markdown() -> str:
@@ -53,14 +58,10 @@ def markdown() -> str:
                     "\n".join(f"  {line}" if line.startswith("  ") else line for line in lines) + "\n"
                 )
             usage = " ".join(parser_of(command).format_usage().split()[1:])
-            parts.append(f"```text\n{usage.replace(' [-h]', '').replace(' [-s NAME]', '')}\n```\n")
-            rows = [
-                f"| `{one.names[-1] if one.names[0][0] == '-' else one.settings.get('metavar', 'ACTION')}`"
-                f" | {one.settings['help']} |"
-                for one in command.options
-            ]
-            if rows:
-                parts.append("\n".join(["| Argument | Meaning |", "| --- | --- |", *rows, ""]))
+            if command.options:
+                parts.append(f"```text\n{usage.replace(' [-h]', '').replace(' [-s NAME]', '')}\n```\n")
+            if own := [one for one in command.options if one not in (YES, VERBOSE)]:
+                parts.append("".join(f"- `{_name(one)}`: {one.settings['help']}\n" for one in own))
     return "\n".join(parts)
 
 

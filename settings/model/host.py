@@ -19,8 +19,8 @@ class DataDisk(Section):
     """Device, such as `/dev/xvdc`. `auto` takes the only empty disk."""
 
     filesystem: Filesystem | None = None
-    """Default: `btrfs`, but `xfs` on Rocky Linux and CentOS, which lack btrfs. `none` leaves Docker's data on
-    the system disk."""
+    """Default: `btrfs`, but `xfs` on Rocky Linux and CentOS, which lack btrfs, and `ext4` on existing
+    servers. `none` leaves Docker's data on the system disk."""
 
     def filesystem_on(self, os: str | None) -> Filesystem:
         """The filesystem for a server with this operating system; `os` is None for a custom image."""
@@ -78,8 +78,8 @@ class Host(Section):
     """Number of log files kept for each container."""
 
     firewall: bool = True
-    """Allow only SSH on the public interface, and only published ports of containers. If off, every port is
-    public, including the database's."""
+    """Allow only SSH on the public interface, and only published ports of containers. On existing servers it
+    filters only the stack's ports. If off, every port is public, including the database's."""
 
     trusted_subnets: tuple[str, ...] = ()
     """Networks (CIDR) that may reach the private addresses, including the servers' own. By default the whole
