@@ -172,7 +172,8 @@ class EngineStack:
         """Run `pulumi VERB` with progress; returns the changes by operation.
 
         Raises ToolError with the causes when it fails. After Ctrl-C Pulumi finishes its running steps and
-        saves the state; a second Ctrl-C ends it at once. `on_change` is called when Pulumi begins a change.
+        saves the state; a second Ctrl-C ends it at once. With the published language host, steps that need
+        the program's SSH agent or tunnel fail instead. `on_change` is called when Pulumi begins a change.
         """
         command = ["pulumi", verb, "--stack", self.name, *self.config_options()]
         command += ["--yes", "--skip-preview", "--suppress-outputs"] * (verb != "preview")
