@@ -69,7 +69,13 @@ def _sql(options: Namespace) -> int:
     from operations.shell.sql import run_sql
 
     outputs = DeployedStack(options.stack).outputs()
-    return run_sql(outputs, statement=options.execute, member=options.member, database=options.database)
+    return run_sql(
+        outputs,
+        statement=options.execute,
+        member=options.member,
+        database=options.database,
+        output=options.output or (),
+    )
 
 
 def _ssh(options: Namespace) -> int:
@@ -161,6 +167,18 @@ COMMANDS = (
             option("database", nargs="?", default="", metavar="DATABASE", help="the default database"),
             option("-e", "--execute", metavar="STATEMENT", help="run this and exit"),
             option("--member", default="", metavar="NAME", help="connect to this member, not to the writer"),
+            *(
+                option(short, name, action="append_const", const=name, dest="output", help=text)
+                for short, name, text in (
+                    ("-N", "--skip-column-names", "omit the column names"),
+                    ("-B", "--batch", "print tab-separated rows"),
+                    ("-r", "--raw", "do not escape values"),
+                    ("-t", "--table", "print tables"),
+                    ("-E", "--vertical", "print each column on its own line"),
+                    ("-H", "--html", "print HTML"),
+                    ("-X", "--xml", "print XML"),
+                )
+            ),
         ),
         is_target=False,
         run=_sql,

@@ -10,7 +10,7 @@ import secrets
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field
 from itertools import chain
@@ -44,21 +44,26 @@ _NO_FILES = (
 )
 
 
-def run_sql(outputs: Outputs, *, statement: str | None, member: str, database: str) -> int:
-    """Run the statement, or else stdin; returns the client's exit status. Raises OperationError."""
+def run_sql(
+    outputs: Outputs, *, statement: str | None, member: str, database: str, output: Sequence[str] = ()
+) -> int:
+    """Run the statement, or else stdin; returns the client's exit status. Raises OperationError.
+
+    output: the client's options for the format of results.
+    """
     members, servers = members_of(outputs), hosts(outputs)
     with servers[members[0].server].shared() as first:  # usually the writer's, so one login serves
         chosen = _chosen(members, member, first)
         host = first if chosen.server == members[0].server else servers[chosen.server]
-        return _run_client(host, chosen, statement, database)
+        return _run_client(host, chosen, statement, [*output, *[f"--database={database}"] * bool(database)])
 
 
-def _run_client(host: Host, chosen: Member, statement: str | None, database: str) -> int:
+def _run_client(host: Host, chosen: Member, statement: str | None, given: Sequence[str]) -> int:
     def in_member(*words: str, terminal: bool = False) -> AbstractContextManager[list[str]]:
         program = f'exec docker exec -{"it" if terminal else "i"} "$c" {shlex.join(words)}'
         return host.openssh(f"{require_container(chosen.service)}; {program}", terminal=terminal)
 
-    options = ["--max-allowed-packet=1G", "--local-infile=1", *[f"--database={database}"] * bool(database)]
+    options = ["--max-allowed-packet=1G", "--local-infile=1", *given]
     if statement is not None:
         return _Batch(in_member).run(io.BytesIO(os.fsencode(statement)), options)
     if not is_interactive():
@@ -88,7 +93,8 @@ class _Batch:
         start, is_whole = self._start()
         has_nul = any(b"\0" in one for one in start if isinstance(one, bytes))
         is_binary = has_nul or not is_whole or not any(isinstance(one, Command) for one in start)
-        options = [*options, *["--binary-mode"] * is_binary, *["--table"] * sys.stdout.isatty()]
+        is_table = sys.stdout.isatty() and {"--batch", "--raw"}.isdisjoint(options)
+        options = [*options, *["--binary-mode"] * is_binary, *["--table"] * is_table]
         pieces = start if is_whole else chain(start, iter(self.queue.get, None))
         try:
             with self.in_member("bash", "-c", _CLIENT, "sql", *options) as command:

@@ -8,6 +8,7 @@ import time
 import pytest
 
 from client.hosts import hosts
+from commands.tree import parse
 from operations.errors import OperationError
 from operations.shell.logs import parse_since
 from operations.shell.sql import run_sql
@@ -97,3 +98,11 @@ def test_since(monkeypatch, text, seconds):
 def test_since_refuses_what_it_cannot_read(text):
     with pytest.raises(OperationError, match="neither a duration"):
         parse_since(text)
+
+
+def test_output_options_reach_the_client(reach, fake_ssh):
+    reach(None)
+    (fake_ssh / "answer").write_text(SYNCED)
+    _, options = parse(["sql", "-N", "-rBe", "SELECT 1"])
+    run_sql(OUTPUTS, statement=options.execute, member="", database="", output=options.output)
+    assert " --skip-column-names --raw --batch" in (fake_ssh / "arguments").read_text()
