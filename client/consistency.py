@@ -18,7 +18,7 @@ class Difference:
 
 @dataclass(frozen=True, kw_only=True)
 class Incident:
-    """A lost inconsistency vote or, without a position, a resync.
+    """A lost inconsistency vote; without votes, other data that was replaced; without a position, a resync.
 
     time: seconds since the epoch, which also identifies it. is_new: not acknowledged yet.
     data: the old data is `kept`, `pending` (not moved yet) or `deleted`; else why it was not kept.
@@ -42,9 +42,16 @@ class Incident:
         known = {"kept": f"kept in {self.path}", "pending": "still in place", "deleted": "not kept"}
         return known.get(self.data, f"not kept: {self.data}")
 
+    @property
+    def summary(self) -> str:
+        """What happened to the member."""
+        return "was voted out" if self.votes else "had data that may differ from the cluster's"
+
     def __str__(self) -> str:
         if not self.position:
             return "resync"
+        if not self.votes:
+            return self.summary
         return f"voted out at {self.position} ({self.votes}); statement: {self.statement or 'unknown'}"
 
 

@@ -15,8 +15,8 @@ _SHOWN = 10
 def problems(found: Mapping[str, Findings]) -> list[str]:
     """For the first line of the screen. `found` is by member."""
     differ = ["the members differ"] if any(one.differences for one in found.values()) else []
-    voted = [name for name, one in found.items() if any(incident.is_new for incident in one.incidents)]
-    return [*differ, *(f"{name} was voted out" for name in voted)]
+    voted = [f"{name} {new.summary}" for name, one in found.items() for new in one.incidents if new.is_new]
+    return [*differ, *dict.fromkeys(voted)]
 
 
 def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
@@ -49,7 +49,7 @@ def _differences(findings: Findings, stack: str) -> Iterator[str]:
 
 
 def _voted_out(member: str, incident: Incident, stack: str) -> Iterator[str]:
-    yield f"\n{member} was voted out at {utc_time(incident.time)}. Acknowledged changes may be missing."
+    yield f"\n{member} {incident.summary} at {utc_time(incident.time)}. Acknowledged changes may be missing."
     yield f"  statement: {printable(incident.statement) or 'unknown'}"
     yield f"  votes:     {incident.votes or 'unknown'} (position {incident.position})"
     yield f"  old data:  {incident.whereabouts}"

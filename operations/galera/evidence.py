@@ -18,6 +18,7 @@ class Evidence:
 
     uuid, seqno: its position, as far as it is known. view: the members of its last Primary view.
     data: what its volume holds, as the member names it ("position", "foreign", "none", …).
+    flaw: "inconsistent" after a lost vote, "ddl" if a schema change may have been interrupted.
     """
 
     member: str
@@ -27,6 +28,7 @@ class Evidence:
     uuid: str = ""
     seqno: int | None = None
     data: str = ""
+    flaw: str = ""
     discard: str = ""
     view_seqno: int = -1
     view: tuple[str, ...] = ()
@@ -35,6 +37,11 @@ class Evidence:
     def is_silent(self) -> bool:
         """Whether it is unreachable, so that it may hold any data and may even be Primary."""
         return self.phase == _SILENT
+
+    @property
+    def is_unusable(self) -> bool:
+        """Whether it has data that no election can choose."""
+        return self.phase == "failed" or self.data == "lost" or self.flaw == "inconsistent"
 
     @property
     def position(self) -> str:
@@ -75,6 +82,7 @@ def read_answer(member: Member, answer: Answer) -> Evidence:
         uuid=_known(notes.get("uuid")),
         seqno=seqno,
         data=_known(notes.get("data")),
+        flaw=_known(notes.get("flaw")),
         discard=_known(notes.get("discard")),
         view_seqno=_view_seqno(notes),
         view=_names(notes.get("view")),

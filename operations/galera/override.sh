@@ -12,7 +12,7 @@ readonly patience=60 longest=900
 
 main() {
     file=$keep_dir/operator/$word
-    [[ $(phase) == parked ]] || refuse "it is $(phase), and this command works only on a parked member"
+    [[ $(phase) =~ ^(parked|failed)$ ]] || refuse "it is $(phase), and this command works only on a parked member"
     if ! { mkdir -p "${file%/*}" && chmod 0755 "${file%/*}" && note_durably "$file" "$value"; } 2>/dev/null; then
         refuse "its volume cannot be written$(room_left)"
     fi
@@ -32,7 +32,7 @@ await_deed() {
         case $word/$now in
         discard/joining) printf 'takes the data of the Primary\n' && return ;;
         */primary) printf 'is Primary\n' && return ;;
-        consent/bootstrapping) until=$((SECONDS + patience)) ;; # it recovers its data, which may take long
+        consent/bootstrapping | discard/failed) until=$((SECONDS + patience)) ;; # recovery may take long
         esac
         pause 0.5
     done

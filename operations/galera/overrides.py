@@ -18,6 +18,8 @@ from providers.ssh import connect
 #: The timeout for the member to act on an override; its script gives up earlier.
 OVERRIDE_SECONDS = 930
 _SSH_SECONDS = 20.0
+#: Phases without a server. A failed member retries its crash recovery.
+_WAITING = ("parked", "failed")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -72,14 +74,17 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
     """The override that lets a member delete its data, so that it can receive an SST."""
     name = forced or named
     if not name:
-        parked = [one.member for one in seen if one.phase == "parked"]
+        parked = [one.member for one in seen if one.phase in _WAITING]
         message = (
             "name the member whose data is to be deleted, with --member; parked:"
             f" {', '.join(parked) or 'none'}"
         )
         raise OperationError(message)
     chosen = _parked(seen, name)
-    if chosen.data not in ("position", "foreign"):
+    value = (
+        "unusable" if chosen.is_unusable else {"position": chosen.uuid, "foreign": "foreign"}.get(chosen.data)
+    )
+    if not value:
         message = f"{name} has no data to discard"
         raise OperationError(message)
     primary = any(one.phase == "primary" for one in seen)
@@ -92,7 +97,7 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
         )
     return Override(
         name="discard",
-        value="foreign" if chosen.data == "foreign" else chosen.uuid,
+        value=value,
         member=chosen,
         effect=f"delete its data, at {chosen.position}, and receive an SST from the Primary component",
         acts_now=primary,
@@ -101,7 +106,7 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
 
 
 def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
-    """The override that lets a member bootstrap when none knows the last Primary view."""
+    """The override that lets a member bootstrap without the last Primary view, or from unusable data."""
     nobody_is_primary(seen)
     running = [one.member for one in seen if one.phase == "nonprimary"]
     if running:
@@ -114,11 +119,14 @@ def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
             message = f"{chosen.member} does not know its position, so it cannot bootstrap"
             raise OperationError(message)
     elif able:
-        chosen = max(able, key=lambda one: (one.view_seqno, one.seqno or 0))
+        chosen = max(able, key=lambda one: (not one.is_unusable, one.view_seqno, one.seqno or 0))
     else:
         message = "no parked member knows its position, so none can bootstrap"
         raise OperationError(message)
     against = objections(chosen, seen)
+    if chosen.is_unusable:
+        flaw = "has lost its position" if chosen.data == "lost" else "was found inconsistent"
+        against.append(f"its data {flaw}, so it may lack acknowledged writes")
     if chosen.member != forced:
         _refuse(against, chosen, "bootstraps")
     return Override(
@@ -133,7 +141,7 @@ def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
 
 def _parked(seen: Sequence[Evidence], name: str) -> Evidence:
     for one in seen:
-        if one.member == name and one.phase == "parked":
+        if one.member == name and one.phase in _WAITING:
             return one
         if one.member == name:
             why = f" ({one.why})" if one.why else ""
@@ -144,13 +152,16 @@ def _parked(seen: Sequence[Evidence], name: str) -> Evidence:
 
 
 def _copies_lost(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
-    """Why discarding the member would certainly lose data, judging by the reachable members."""
-    others = [one for one in seen if one is not chosen and one.uuid == chosen.uuid and not one.is_silent]
+    """Why discarding the member would probably lose data, judging by the reachable members."""
+    others = [one for one in seen if one is not chosen and one.uuid and not one.is_silent]
+    others = [one for one in others if chosen.uuid in ("", one.uuid)]
     if chosen.data == "foreign" or any(one.phase == "primary" for one in others):
         return []
-    kept = [one.seqno or 0 for one in others if one.discard != one.uuid]
+    kept = [one.seqno or 0 for one in others if one.discard != one.uuid and not one.is_unusable]
     if not kept:
         return ["no other reachable member has data with its cluster UUID, so this may be the last copy"]
+    if chosen.data in ("lost", "unknown"):
+        return ["its position is unknown, so it may be ahead of the other members"]
     if (chosen.seqno or 0) > max(kept):
         return [f"it is ahead of the other members, at {chosen.seqno} and not {max(kept)}"]
     return []

@@ -112,7 +112,7 @@ def silent_losses(seen: Sequence[Evidence]) -> list[str]:
 def _uncertainties(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
     """Warnings about what cannot be determined from here."""
     found = silent_losses(seen)
-    found += [f"{one.member} cannot report its position" for one in seen if one.phase == "failed"]
+    found += [f"{one.member} cannot report its position" for one in seen if one.is_unusable]
     known = {one.member for one in seen}
     strangers = [name for name in chosen.view if name not in known]
     if strangers:

@@ -12,13 +12,15 @@
 #     member    the member's name                 epoch     random id, new each time it recovers its position
 #     address   where it can be joined            phase     recovering failed parked birth joining bootstrapping
 #                                                           primary nonprimary stopping (birth: initial bootstrap)
-#     data      none     no data directory        uuid      cluster UUID of its data (of the cluster when Primary)
-#               null     data without a position  seqno     its final recovered position
-#               foreign  data that never was in   safe      safe_to_bootstrap; displayed, never used
-#                        a cluster                permit    yes: its volume has an unused bootstrap permit, and
-#                                                           any data was created under that permit
-#               position data at uuid:seqno       discard   override: the UUID (or "foreign") that it may delete
-#               unknown  not determined (yet)     consent   override: it may bootstrap from uuid:seqno without a view
+#     data      none      no data directory       uuid      cluster UUID of its data (of the cluster when Primary)
+#               null      half overwritten,       seqno     its final recovered position; if lost, the last one noted
+#                         discarded, inconsistent safe      safe_to_bootstrap; displayed, never used
+#               foreign   never was in a cluster  permit    yes: its volume has an unused bootstrap permit, and
+#               lost      its position is lost              any data was created under that permit
+#               position  data at uuid:seqno      discard   override: what it may delete: a UUID, foreign or unusable
+#               unknown   not determined (yet)    consent   override: it may bootstrap from uuid:seqno without a view,
+#                                                           or with lost or inconsistent data
+#     flaw      no | ddl (may hold part of a schema change beyond its position) | inconsistent; absent up to 0.4.0
 #     view_uuid view_seqno view    the last Primary view that it recorded; view_seqno is -1 if unknown
 #     quiet     if its data ends in a run of view changes, the first seqno of that run
 #     ahead     the members of a Primary component that continued without transactions which this member holds
@@ -63,6 +65,7 @@ decide() {
     _sort answered
     _decide_join && return
     _decide_unsettled && return
+    _decide_unusable && return
     _decide_initial_bootstrap && return
     _decide_bootstrap
 }
@@ -212,6 +215,21 @@ _decide_unsettled() {
 }
 
 # ---- the initial bootstrap, and members without a position -------------------------------------------------------
+
+# Data that is inconsistent or has lost its position starts a cluster only at the operator's request.
+_decide_unusable() {
+    local voters="" until="a member becomes Primary, or you choose this data with \`galera-swarm force-bootstrap --force $self\`"
+    [[ ${field[$self.data]} == lost || ${field[$self.flaw]} == inconsistent ]] || return 1
+    if [[ ${field[$self.uuid]} != - && ${field[$self.consent]} == "$(_at "$self")" ]]; then
+        _decide_voters
+        _verdict bootstrap forced-bootstrap "the operator forces a bootstrap from $(_at "$self")" "" winner "$self" voters "$voters"
+    elif [[ ${field[$self.data]} == lost ]]; then
+        _verdict park position-lost "this member has data without a position, and no member is Primary" \
+            "$until, or give it up with \`galera-swarm discard\` (discard unusable)"
+    else
+        _verdict park inconsistent "Galera found this member's data inconsistent, and no member is Primary" "$until"
+    fi
+}
 
 _decide_initial_bootstrap() {
     local data=${field[$self.data]} other=""

@@ -24,9 +24,16 @@ _decide_bootstrap() {
         return
     fi
     for member in ${required//,/ }; do
-        [[ ${field[$member.phase]} == parked && ${field[$member.data]} != unknown ]] && continue
+        [[ ${field[$member.phase]} == parked && ! ${field[$member.data]} =~ ^(unknown|lost)$ ]] && continue
         _verdict park peer-recovery-failed "$member was in the last Primary view, and cannot recover its position" \
-            "$member recovers, or a member becomes Primary" "${view[@]}"
+            "$member recovers, a member becomes Primary, or you give up its data with \`galera-swarm discard\`" "${view[@]}"
+        return
+    done
+    for member in ${required//,/ }; do # up to 0.4.0, data was also null after a crash during DDL
+        [[ ${field[$member.data]} == null && ${field[$member.flaw]} == - && ${field[$member.view]} != - ]] || continue
+        [[ ${field[$self.consent]} != "$(_at "$self")" ]] || continue
+        _verdict park peer-outdated "$member may hold newer transactions, and its release does not recover their position" \
+            "you delete its grastate.dat and restart it, or go on without it by \`galera-swarm force-bootstrap\`" "${view[@]}"
         return
     done
     _decide_winner
@@ -171,10 +178,10 @@ _decide_winner() {
             "a member becomes Primary, or you accept older data by adding the empty members to database.absent" "${view[@]}"
         return
     fi
-    for member in "${candidates[@]}"; do # candidates are sorted by name, so the first name wins a tie
-        [[ -n $winner ]] && ((${field[$member.seqno]} <= ${field[$winner.seqno]})) && continue
-        winner=$member
+    for member in "${candidates[@]}"; do # candidates are sorted by name
+        [[ -n $winner ]] && ! _is_better "$member" "$winner" || winner=$member
     done
+    _decide_inconsistent_ahead && return
     if [[ " $left_behind " == *" $self "* ]]; then
         _verdict park diverged "this member holds transactions that the others do not have" \
             "a member becomes Primary, and you delete them with \`galera-swarm discard\` (discard $uuid)" winner "$winner" "${view[@]}"
@@ -187,6 +194,24 @@ _decide_winner() {
             "all required members have answered, and this member has the highest position, $(_at "$self")" "" \
             winner "$self" voters "$voters" "${view[@]}"
     fi
+}
+
+# Galera also assumes an inconsistency when a vote is interrupted, so such a member may hold the only copy of a write.
+_decide_inconsistent_ahead() {
+    for member in ${required//,/ }; do
+        [[ ${field[$member.flaw]} == inconsistent && ${field[$member.discard]} != unusable ]] || continue
+        [[ ${field[$member.seqno]} == - ]] || ((${field[$member.seqno]} > ${field[$winner.seqno]})) || continue
+        _verdict park inconsistent "$member may hold newer transactions than $winner, but Galera found it inconsistent" \
+            "you choose its data with \`galera-swarm force-bootstrap\`, or give it up with \`galera-swarm discard\`" "${view[@]}"
+        return
+    done
+    return 1
+}
+
+# In a tie, data without a flaw wins. A member that reports no flaw at all does not know this rule, and goes by name.
+_is_better() { # MEMBER OTHER
+    ((${field[$1.seqno]} > ${field[$2.seqno]})) ||
+        [[ ${field[$1.seqno]} == "${field[$2.seqno]}" && ${field[$1.flaw]} == no && ${field[$2.flaw]} == ddl ]]
 }
 
 _decide_voters() {

@@ -2,14 +2,17 @@
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # Explains a verdict in the log: each member's answer, who is missing, and what would end the wait.
 
-state_text() { # DATA UUID SEQNO SAFE
+state_text() { # DATA UUID SEQNO SAFE [FLAW]
     case $1 in
     position) printf 'position %s:%s' "$2" "$3" ;;
     none) printf 'no data' ;;
-    null) printf 'data without a position (only an SST can replace it)' ;;
+    null) printf 'data that an SST has to replace' ;;
+    lost) printf 'data without a position' ;;
     foreign) printf 'data that never belonged to a cluster' ;;
     *) printf 'an unknown position' ;;
     esac
+    [[ ${5-} != ddl ]] || printf ', perhaps with an interrupted schema change'
+    [[ ${5-} != inconsistent ]] || printf ', inconsistent at %s:%s' "$2" "$3"
     [[ $4 == - ]] || printf ', safe_to_bootstrap %s (only a hint)' "$4"
 }
 
@@ -42,7 +45,7 @@ _show_answer() { # LINE
     if [[ ${a[phase]} == primary ]]; then
         text+=" in ${a[uuid]}"
     else
-        text+=", $(state_text "${a[data]}" "${a[uuid]}" "${a[seqno]}" "${a[safe]}")"
+        text+=", $(state_text "${a[data]}" "${a[uuid]}" "${a[seqno]}" "${a[safe]}" "${a[flaw]-}")"
     fi
     [[ ${a[view]} == - ]] || text+=", last view ${a[view_uuid]}:${a[view_seqno]} ${a[view]//,/ }"
     [[ ${a[lineage]} == - ]] || text+=", bootstrapped again at $(_last_points "${a[lineage]}")"

@@ -65,13 +65,13 @@ listening_among() { # ADDRESS... -> those that accept a connection
 
 # Builds this member's answer from its state files. "-" means unknown.
 own_answer() { # [voted]
-    local result data uuid seqno safe now epoch of_epoch line quiet ahead at flow backlog
+    local result data uuid seqno safe flaw now epoch of_epoch line quiet ahead at flow backlog
     read_note "$run_dir/epoch" 00000000
     epoch=$result
     read_phase
     now=$result
     read_note "$run_dir/state" "- unknown - - -"
-    read -r of_epoch data uuid seqno safe <<<"$result"
+    read -r of_epoch data uuid seqno safe flaw <<<"$result"
     if [[ $now =~ ^(primary|nonprimary)$ ]]; then # a running server's seqno is neither reported nor needed
         read_note "$run_dir/status"
         uuid=${result##* } data=unknown seqno=- safe=-
@@ -90,6 +90,7 @@ own_answer() { # [voted]
     read_promise && line+=" vote=$result voted=${1:--}"
     read_given "$now" && line+=" gives=$result"
     read_server_line && line+=" line=$result"
+    [[ $data == unknown ]] || line+=${flaw:+ flaw=$flaw}
     line+=${GALERA_SEGMENT:+ segment=$GALERA_SEGMENT}
     ! read_progress 3000000 || line+=" applied=$at flow=$flow"
     [[ ! -e $read_only_table ]] || line+=" read_only=yes"

@@ -58,7 +58,7 @@ monitor_options() { printf '%s\n' skip-ssl; }
 
 readonly transfer_dir=.sst # where an SST is received, inside the data directory
 
-# Removes the PID file of a killed SST before a join. The image's script would wait for a process with that PID and
+# Removes the PID file of a killed SST before a start. The image's script would wait for a process with that PID and
 # then give up, and in a new container another process often has it (wsrep_sst_common, check_pid).
 clear_transfer() { rm -f "$data_dir/wsrep_sst.pid"; }
 

@@ -197,7 +197,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     local server address=$1 result demand file
     local -a options=("${@:3}")
     server=$(program mariadbd mysqld) || return 1
-    if [[ -n $address ]] && ! clear_transfer; then
+    if ! clear_transfer; then
         say "Cannot remove the files of an interrupted SST from the volume"
         return 1
     fi
@@ -210,7 +210,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     secure_transport
     [[ $demand == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$demand"
-    rm -f "$run_dir"/{status,was_primary,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes,trusted}
+    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes,trusted}
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"
     [[ $result == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$result" || return 1

@@ -1,9 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Determines what this member's volume holds, and the data's position. Read-only, except for the server's recovery run
-# (--wsrep-recover), which writes only what crash recovery writes.
+# Determines what this member's volume holds, and the data's position. docs/explanation/recovery.md lists the states.
 #
-# Sets: data (none | null | foreign | position | unknown), uuid, seqno, safe; and why, when data is unknown.
+# Sets data, uuid, seqno, safe and flaw (see decide.sh); and why, when data is unknown.
+#
+# Galera writes a zero UUID into grastate.dat during DDL, during a state transfer and after an inconsistency, so that
+# UUID alone proves nothing. mark_file says more. It is part of the data directory, so an SST or a restore removes it:
+#   discarded                   the data is being moved aside or replaced
+#   inconsistent                Galera found that the data differs from the cluster's
+#   bootstrap UUID SEQNO FLAW   a bootstrap from this position has not finished
 
 # Reads grastate.dat, and ignores all of it if the UUID or seqno is malformed (a power cut leaves it empty).
 read_grastate() { # sets saved_uuid saved_seqno saved_safe
@@ -39,30 +44,58 @@ has_strange_files() {
 made_by() { noted "$data_dir/galera-swarm-birth"; } # the permit that created this data; an SST removes it
 
 find_state() {
-    data=unknown uuid=- seqno=- safe=- why=""
+    local mark marked_uuid marked_seqno marked_flaw
+    data=unknown uuid=- seqno=- safe=- flaw=no why=""
     read_grastate
     safe=$saved_safe
-    if [[ -e $data_dir/sst_in_progress || $saved_uuid == "$null_uuid" ]]; then
+    read -r mark marked_uuid marked_seqno marked_flaw <<<"$(noted "$mark_file")"
+    if [[ $saved_uuid == "$null_uuid" && -z $mark ]]; then # up to 0.4.0 no mark was written
+        ! is_pending event || mark=inconsistent
+        ! is_pending data || mark=discarded
+    fi
+    if [[ $mark == discarded || -d $data_dir/$transfer_dir ]]; then # an SST creates it before it deletes anything
         data=null
     elif [[ -n $(other_server) ]]; then
         why="the data belongs to $(other_server), which this image does not run: revert database.flavor"
     elif [[ ! -e $data_dir/ibdata1 && ! -d $data_dir/mysql ]]; then
         data=none
         ! has_strange_files || data=foreign
-    elif [[ $saved_uuid != - ]] && ((saved_seqno >= 0)); then
-        data=position uuid=$saved_uuid seqno=$saved_seqno
-    else
+        [[ $saved_uuid != "$null_uuid" ]] || data=null # what an empty joiner leaves
+    elif [[ $mark == bootstrap && $marked_seqno == 0 && ! -e $keep_dir/view ]]; then # restored: InnoDB has the backup's position
+        data=position uuid=$marked_uuid seqno=0
+    elif ! has_saved_uuid || ((saved_seqno < 0)); then
         recover_state
+    elif [[ -z $mark && ! -e $data_dir/ibtmp1 ]]; then # InnoDB deletes that file when it shuts down
+        data=position uuid=$saved_uuid seqno=$saved_seqno
+    elif write_grastate "$saved_uuid" -1 0; then # a read lock also saves the seqno, which InnoDB may not have flushed
+        recover_state
+    else
+        why="grastate.dat cannot be written"
     fi
+    [[ $mark != inconsistent || -d $data_dir/$transfer_dir ]] || data=null flaw=inconsistent
 }
+
+has_saved_uuid() { [[ $saved_uuid != - && $saved_uuid != "$null_uuid" ]]; }
 
 # Seconds until the next try. Short at first: a killed recovery does not mean bad data, and all peers are waiting.
 recovery_delay() { # FAILED_TRIES
     printf '%s' "$(($1 < 6 ? 1 << ($1 - 1) : 30))"
 }
 
+# Does the operator give the data up? An SST that lost power just before its sync also leaves data that cannot recover.
+is_beyond_recovery() { # FAILED_TRIES
+    [[ $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
+    read_grastate
+    (($1 >= 3)) && [[ $saved_uuid == "$null_uuid" && -z $(room_left)$(other_server) && $(ask_all) == *' phase=primary '* ]]
+}
+
+forget_overrides() { # NAME...
+    [[ ! -d $keep_dir/operator ]] || { rm -f "${@/#/$keep_dir/operator/}" && sync "$keep_dir/operator"; }
+}
+
 recover_state() {
-    local position found
+    local position found before=""
+    [[ $saved_uuid != "$null_uuid" || -n $mark ]] || before=$(table_definitions)
     position=$(run_recovery | recovered_position)
     if [[ ! $position =~ ^($uuid_pattern):(-?[0-9]+)$ ]]; then
         why="the server's --wsrep-recover did not report a position"
@@ -72,24 +105,59 @@ recover_state() {
     if [[ $found == "$null_uuid" ]] || ((seqno < 0)); then
         seqno=-
         unrecovered_state
-    elif [[ $saved_uuid != - && $saved_uuid != "$found" ]]; then
+    elif has_saved_uuid && [[ $saved_uuid != "$found" ]]; then
         seqno=-
         why="grastate.dat has the cluster UUID $saved_uuid, but the data has $found"
     else
         data=position uuid=$found
+        has_saved_uuid || { was_alter_undone "$before" && write_grastate "$uuid" -1 0; } || flaw=ddl
+        [[ $mark != bootstrap || $marked_seqno != "$seqno" || $marked_flaw == no ]] || flaw=ddl
     fi
 }
 
-# Classifies data without a position. If a bootstrap permit created it, nothing has been committed to it yet.
+table_definitions() { find "$data_dir" -maxdepth 2 '(' -name '*.frm' -o -name '*.par' ')' -printf '%P %i\n' | LC_ALL=C sort; }
+
+# InnoDB records the position after a DDL statement has committed, so an IST might run the statement a second time.
+# An ALTER TABLE is known to be rolled back if crash recovery deleted its new definition and replaced no other.
+# Altering a partitioned table is not atomic.
+was_alter_undone() { # TABLE_DEFINITIONS before the recovery
+    local draft='/#sql-alter-[^ ]*\.frm '
+    [[ $(grep -c "$draft" <<<"$1") == 1 && $(grep -v "$draft" <<<"$1") == "$(table_definitions)" ]]
+}
+
+# Classifies data for which InnoDB has no position. Every bootstrap erases it until the first view is stored.
 unrecovered_state() {
-    if [[ -n $(made_by) ]]; then
+    read_view
+    if [[ $mark == bootstrap ]]; then
+        data=position uuid=$marked_uuid seqno=$marked_seqno flaw=ddl
+    elif [[ -n $(made_by) && ! -e $keep_dir/born ]]; then # the initial bootstrap: nothing has been committed yet
         data=none
-        [[ $saved_uuid == - ]] || { data=position uuid=$saved_uuid seqno=0; }
-    elif [[ $saved_uuid == - ]]; then
-        data=foreign
+        ! has_saved_uuid || { data=position uuid=$saved_uuid seqno=0; }
+    elif [[ $saved_uuid != - && $view_uuid != - ]]; then
+        seqno=$(noted "$keep_dir/lineage") seqno=${seqno##*,} seqno=${seqno%%/*}
+        [[ $seqno =~ ^[0-9]+$ ]] || seqno=0
+        data=lost uuid=$view_uuid seqno=$((seqno > view_seqno ? seqno : view_seqno))
+    elif has_saved_uuid; then
+        data=lost uuid=$saved_uuid seqno=0
     else
-        data=null
+        data=foreign
     fi
+}
+
+# Prepares the data for a bootstrap, and sets position. Flawed data may hold a change that no write set describes. The
+# cluster then skips a seqno, which no gcache has, so that Galera gives every other member an SST.
+prepare_bootstrap() {
+    local first=$seqno
+    [[ $data == position ]] || flaw=ddl
+    note_durably "$mark_file" "bootstrap $uuid $seqno $flaw" || return 1
+    if [[ $flaw != no ]]; then
+        say "A schema change may have been interrupted here, so the other members will receive an SST"
+        first=$((seqno + 1))
+        rm -f "$data_dir/galera.cache" || return 1
+    fi
+    rm -f "$voted_out_dir"/*/pending "$data_dir/sst_in_progress"
+    position=$uuid:$first
+    forget_overrides resync discard && extend_lineage "$uuid" "$seqno" && write_grastate "$uuid" "$first" 1
 }
 
 run_recovery() { # prints the log of the recovery run

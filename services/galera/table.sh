@@ -34,12 +34,13 @@ _decide_answer() {
     done
     _decide_valid || return 0
     member=${a[member]}
+    [[ ${a[data]} != lost || ${a[discard]-} != unusable || ${a[consent]:--} != - ]] || a[data]=null
     if [[ -n ${known[$member]-} && ${epoch_of[$member]} != "${a[epoch]}" ]]; then
         conflict[$member]=yes
         return 0
     fi
     known[$member]=yes epoch_of[$member]=${a[epoch]}
-    for key in address phase data uuid seqno safe permit discard consent view_uuid view_seqno view quiet ahead line lineage; do
+    for key in address phase data uuid seqno safe flaw permit discard consent view_uuid view_seqno view quiet ahead line lineage; do
         field[$member.$key]=${a[$key]:--}
     done
 }
@@ -57,9 +58,10 @@ _decide_valid() { # of the array a
     esac
     case ${a[data]-} in
     position) [[ ${a[uuid]-} =~ ^$_uuid$ && ${a[seqno]-} =~ ^$number$ ]] || return 1 ;;
-    none | null | foreign | unknown) ;;
+    none | null | lost | foreign | unknown) ;;
     *) return 1 ;;
     esac
+    [[ ${a[flaw]-} != inconsistent || ${a[seqno]-} =~ ^(-|$number)$ ]] || return 1
     [[ ${a[phase]} != primary || ${a[uuid]-} =~ ^$_uuid$ ]] || return 1
     if [[ ${a[view]:--} != - ]]; then
         [[ ${a[view]} =~ ^$_name(,$_name)*$ && ${a[view_uuid]-} =~ ^$_uuid$ ]] || return 1

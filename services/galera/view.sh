@@ -103,6 +103,17 @@ count_ahead() { # PHASE, after read_view; sets ahead, and adds it to view_member
     done
 }
 
+# A joiner whose last view has none of the Primary members must not bootstrap without them if all crash now.
+widen_view() { # NAMES, with spaces between them
+    local name
+    read_view
+    [[ $view_uuid != - && -n $1 ]] || return 0
+    for name in $1; do
+        [[ ,$view_members, != *,"$name",* ]] || return 0
+    done
+    note_durably "$keep_dir/view" "$view_uuid $view_seqno $view_members,${1// /,}"
+}
+
 newest_primary_view() { # (answers on stdin) -> the highest view seqno among Primary members, else -1
     sed -n 's/.* phase=primary .* view_seqno=\([0-9-]*\) .*/\1/p' | { cat && printf '%s\n' -1; } | sort -rn | grep -m 1 -E '^-?[0-9]+$'
 }

@@ -2,26 +2,70 @@
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
 # A member that loses Galera's inconsistency vote leaves the cluster, and an SST overwrites its data. That data may hold changes
 # that were acknowledged and that no other member has, so the event is recorded and the data is moved aside first.
+# So is other data that is not shown to be contained in the cluster's.
 #
 # $keep_dir/voted-out/TIME/ holds:
-#   event         POSITION, VOTES and STATEMENT, with tabs between them; missing after `galera-swarm resync`
+#   event         POSITION, VOTES and STATEMENT, with tabs between them ("-" without a vote); missing after `galera-swarm resync`
 #   pending       until the data has been dealt with
 #   data/         the old data directory; or `not-kept`, with the reason
 #   acknowledged  by the operator
 
 readonly voted_out_dir=$keep_dir/voted-out resync_file=$keep_dir/operator/resync
 
+# The server's log is lost with the container, so its verdict is saved at once (the messages of replicator_smm.cpp).
+mark_inconsistent() {
+    local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to vote on|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
+    [[ $(noted "$mark_file") != inconsistent ]] && grep -qsaE "\[ERROR\][^:]*[]:] $verdicts" "$log_file" || return 0
+    note_durably "$mark_file" inconsistent
+}
+
 record_vote() { # if the server's log says that it has lost one
-    local position votes statement place=$voted_out_dir/$EPOCHSECONDS
+    local position votes statement
+    mark_inconsistent
     position=$(grep -aE '\[ERROR\].*(is inconsistent with group|Inconsistent by consensus|Could not reach consensus)' "$log_file" |
         grep -aoE -m 1 "$uuid_pattern:[0-9]+" | head -n 1)
     [[ -n $position ]] && ! grep -qs "^$position"$'\t' "$voted_out_dir"/*/event || return 0
     votes=$(votes_on "$position" <"$log_file")
     statement=$(timeout 60 perl "$program_dir/write-set" "$data_dir/galera.cache" "${position#*:}" 2>/dev/null |
         iconv -c -f UTF-8 -t UTF-8 2>/dev/null)
-    mkdir -p "$place" 2>/dev/null || { rm -f "$keep_dir/reserve" && mkdir -p "$place"; }
-    note_durably "$place/pending" yes && note_durably "$place/event" "$position"$'\t'"${votes:--}"$'\t'"${statement:--}"
+    record_event "$position" "$votes" "$statement"
     report voted-out "Voted out of the cluster as inconsistent at $position ($votes): ${statement:-statement unknown}"
+}
+
+record_event() { # POSITION [VOTES STATEMENT]
+    local place=$voted_out_dir/$EPOCHSECONDS
+    mkdir -p "$place" 2>/dev/null || { rm -f "$keep_dir/reserve" && mkdir -p "$place"; }
+    note_durably "$place/event" "$1"$'\t'"${2:--}"$'\t'"${3:--}" && note_durably "$place/pending" yes
+}
+
+is_pending() { # ENTRY: does a record whose data has not been dealt with have it?
+    local pending
+    for pending in "$voted_out_dir"/*/pending; do
+        [[ ! -e ${pending%/*}/$1 ]] || return 0
+    done
+    return 1
+}
+
+# Sets unproven if this member's data may hold writes that the cluster lacks, and the operator has not discarded it.
+may_overwrite() { # otherwise sets verdict
+    unproven=""
+    [[ ($data == lost || $flaw == inconsistent) && $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
+    unproven=yes
+    ! has_room || return 0
+    verdict=$'verdict=park\ncode=no-room\nreason=this member may hold writes that the cluster lacks, and has no room to keep a copy'
+    verdict+=$(room_left)$'\nuntil=you free some space, or delete the data with `galera-swarm discard` (discard unusable)'
+    return 1
+}
+
+# Commits this member to keeping its data, whatever happens to the free space afterwards.
+record_unproven() {
+    local pending
+    [[ -n ${unproven-} ]] || return 0
+    is_pending event || record_event "${uuid/#-/$null_uuid}:${seqno/#-/-1}" || return 1
+    for pending in "$voted_out_dir"/*/pending; do
+        [[ ! -e ${pending%/*}/event ]] || break
+    done
+    mkdir -p "${pending%/*}/data" && sync "${pending%/*}"
 }
 
 votes_on() { # POSITION (a server's log on stdin) -> galera-1: success, galera-2: error 1146
@@ -40,30 +84,31 @@ take_resync_request() { # 1 if there is none; sets wanted_donor
         mv -f "$resync_file" "$voted_out_dir/$EPOCHSECONDS/pending"
 }
 
-# Runs before an SST, once grastate.dat has no position, so that an interrupted move resumes at the next start.
+# Runs before an SST, once the data is marked as discarded, so that an interrupted move resumes at the next start.
 keep_data_aside() {
-    local pending place kilobytes
+    local pending place
     for pending in "$voted_out_dir"/*/pending; do
         [[ -e $pending && (-d ${pending%/*}/data || -e $data_dir/ibdata1) ]] || continue
         place=${pending%/*}
-        kilobytes=$(old_data -exec du -sk {} + | awk '{ sum += $1 } END { print sum + 0 }')
-        if [[ -d $place/data ]] || { has_room_for "$kilobytes" && mkdir "$place/data"; }; then
+        if [[ -d $place/data ]] || { has_room && mkdir "$place/data"; }; then
             old_data -exec mv -t "$place/data" {} + && chown mysql: "$place/data" && sync "$place/data" "$data_dir" || return 1
             say "Moved the old data to $place/data before the SST"
         else
             note "$place/not-kept" "the volume had no room for a second copy"
-            say "The volume has no room to keep the old data ($kilobytes KiB); the SST overwrites it"
+            say "The volume has no room to keep the old data; the SST overwrites it, as the operator asked"
         fi
     done
 }
 
 old_data() { # ACTION of find...
     find "$data_dir" -mindepth 1 -maxdepth 1 ! -name .galera-swarm ! -name lost+found ! -name grastate.dat ! -name galera.cache \
-        ! -name '*.pem' "$@"
+        ! -name '*.pem' ! -path "$mark_file" "$@"
 }
 
 # After the SST, a tenth of the volume (the disk alert's threshold) or the size of the data must be free, whichever is
 # less.
-has_room_for() { # KILOBYTES
-    df -Pk "$data_dir" | awk -v data="$1" 'NR == 2 { spare = $2 / 10; exit !($4 >= data + (spare < data ? spare : data)) }'
+has_room() {
+    local kilobytes
+    kilobytes=$(old_data -exec du -sk {} + | awk '{ sum += $1 } END { print sum + 0 }')
+    df -Pk "$data_dir" | awk -v data="$kilobytes" 'NR == 2 { spare = $2 / 10; exit !($4 >= data + (spare < data ? spare : data)) }'
 }

@@ -47,6 +47,7 @@ watch_change() { # PHASE
         permit=$(noted "$run_dir/permit")
         [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
         rm -f "$keep_dir/vote"
+        [[ $(noted "$mark_file") != bootstrap* ]] || rm -f "$mark_file"
         { renew_tables; load_time_zones; } &
         [[ $action != join ]] ||
             { ask_all | in_one_view | learn_lineage "$(noted "$run_dir/status" "- - -" | cut -d' ' -f3)" "$(own_way)"; }

@@ -47,7 +47,7 @@ monitor_options() { :; } # this client uses TLS on a socket only on request
 # Where an SST is received, inside the data directory, unless the user sets a tmpdir. The server's script fails if the
 # directory exists, and a killed SST leaves it behind.
 readonly transfer_dir=sst-xb-tmpdir
-clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # before a join; never while a server runs
+clear_transfer() { rm -rf "${data_dir:?}/$transfer_dir"; } # never while a server runs
 
 other_server() { [[ ! -e $data_dir/aria_log_control ]] || printf 'MariaDB'; } # names the data's flavor, if not ours
 

@@ -5,8 +5,8 @@ from contextlib import contextmanager
 
 from tests.e2e.galera_service.members import Members, docker
 
-#: Room for a member of a small cluster, most of it the gcache and the redo log.
-MEGABYTES = 640
+#: Room for a member of a small cluster, mostly its gcache and redo log, and for data that it keeps aside.
+MEGABYTES = 768
 #: Where an SST does not clear it away.
 FILLER = "/var/lib/mysql/lost+found/filler"
 

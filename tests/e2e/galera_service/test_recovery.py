@@ -145,7 +145,7 @@ def test_crashes_of_all_with_the_rust_coreutils(members: Members) -> None:
 
 
 def test_null_position_marked_safe(members: Members) -> None:
-    """A member with a null UUID that claims to be safe never wins against two with data."""
+    """A member with a null UUID that claims to be safe gains nothing by it."""
     members.bootstrap(1, 2, 3)
     uuid = members.uuid(1)
     with Ledger(members, (1, 2, 3)) as ledger:

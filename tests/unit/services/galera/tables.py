@@ -42,12 +42,13 @@ class Answer:
     release: str = "1011"
     permit: bool = False
     safe: int = 0
+    flaw: str = "no"
     discard: str = "-"
     consent: str = "-"
     epoch: str = "0123456789abcdef"
 
     def line(self) -> str:
-        positioned = self.data == "position"
+        positioned = self.data in ("position", "lost") or self.flaw == "inconsistent"
         words = {
             "member": self.member,
             "epoch": self.epoch,
@@ -56,6 +57,7 @@ class Answer:
             "uuid": self.uuid if positioned or self.phase == "primary" else "-",
             "seqno": str(self.seqno) if positioned else "-",
             "safe": str(self.safe),
+            "flaw": self.flaw,
             "permit": "yes" if self.permit else "no",
             "discard": self.discard,
             "consent": self.consent,

@@ -57,6 +57,34 @@ def test_a_lost_vote_is_recorded_once(shell: Shell, ending: str) -> None:
     assert incident.statement == "DROP VIEW v"
 
 
+@pytest.mark.parametrize(
+    ("line", "is_marked"),
+    [
+        (LOST, True),
+        (FAILED, True),
+        (f"8 [ERROR] WSREP: Failed to vote on request for {UUID}:7: 107. Assuming inconsistency\n", True),
+        ("2 [ERROR] [MY-000000] [Galera] Node consistency compromized, leaving cluster...\n", True),
+        ("0 [ERROR] WSREP: ./gcs/src/gcs_group.cpp:group_post():4: Reversing history: 9 -> 7\n", True),
+        ("2 [ERROR] Slave SQL: Duplicate entry 'WSREP: Inconsistency detected'\n", False),
+        (VOTES, False),
+    ],
+    ids=range(7),
+)
+def test_an_inconsistency_is_on_disk_when_the_server_leaves(shell: Shell, line: str, is_marked: bool) -> None:
+    shell.log.write_text(line)
+    shell.run('"$program_dir/notify" --status disconnecting --primary no')
+    assert (shell.data / "galera-swarm-mark").exists() == is_marked
+
+
+@pytest.mark.parametrize("free", [0, 500_000])
+def test_a_full_disk_does_not_hide_an_inconsistency(shell: Shell, free: int) -> None:
+    (shell.run_dir / "was_primary").touch()
+    (shell.data / "grastate.dat").write_text("uuid: 00000000-0000-0000-0000-000000000000")
+    shell.peers.program("df", f"echo; echo volume 1000000 0 {free}")
+    shell.run('"$program_dir/notify" --status disconnecting --primary no')
+    assert (shell.data / "galera-swarm-mark").exists() == (free == 0)
+
+
 def test_its_own_success_counts_although_the_others_had_decided(shell: Shell) -> None:
     output = shell.run(f"votes_on {UUID}:1022", stdin=VOTES.replace("galera-1", "galera-2") + LOST)
     assert output.startswith("galera-1: success, galera-2: success, galera-3: error")

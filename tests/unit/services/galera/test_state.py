@@ -53,22 +53,104 @@ def test_after_a_crash_the_position_is_recovered_from_the_data(shell: Shell, sav
     assert shell.run(FIND).split()[:3] == ["position", UUID_A, "42"]
 
 
-def test_null_data_claims_to_be_safe(shell: Shell) -> None:
-    with_data(shell, grastate(NULL, -1, 1))
-    recovers(shell, position(UUID_A, 42))
-    assert shell.run(FIND) == "null - - 1"
+MARK, RECORD = "galera-swarm-mark", ".galera-swarm/voted-out/1"
+FLAW = 'find_state; printf "%s %s %s" "$data" "$seqno" "$flaw"'
+ZERO, CRASHED = grastate(NULL, -1, 1), grastate(UUID_A, -1)
+FIRST = {"galera-swarm-birth": "permit-1", ".galera-swarm/born": "permit-1"}
+#: grastate.dat, further files, the seqno that InnoDB recovers (None: the recovery fails), and the result.
+STATES = {
+    "DDL": (ZERO, {}, 42, "position 42 ddl"),
+    "DDL, recovery fails": (ZERO, {}, None, "unknown - no"),
+    "grastate.dat is empty": ("", {}, 42, "position 42 ddl"),
+    "read lock": (grastate(UUID_A, 50), {"ibtmp1": ""}, 42, "position 42 no"),
+    "start of an IST": (ZERO, {"sst_in_progress": ""}, 42, "position 42 ddl"),
+    "stale sst_in_progress": (CRASHED, {"sst_in_progress": ""}, 42, "position 42 no"),
+    "SST": (ZERO, {"sst_in_progress": "", ".sst/ibdata1": ""}, 42, "null - no"),
+    "SST failed": (grastate(UUID_A, 42), {".sst/ibdata1": ""}, 42, "null - no"),
+    "discarded": (grastate(UUID_A, 42), {MARK: "discarded"}, 42, "null - no"),
+    "voted out": (ZERO, {MARK: "inconsistent"}, 42, "null 42 inconsistent"),
+    "voted out, recovery fails": (ZERO, {MARK: "inconsistent"}, None, "null - inconsistent"),
+    "voted out in 0.4.0": (
+        ZERO,
+        {f"{RECORD}/pending": "", f"{RECORD}/event": ""},
+        42,
+        "null 42 inconsistent",
+    ),
+    "half moved by 0.4.0": (ZERO, {f"{RECORD}/pending": "", f"{RECORD}/data/x": ""}, 42, "null - no"),
+    "earlier vote": (ZERO, {f"{RECORD}/event": "", f"{RECORD}/data/x": ""}, 42, "position 42 ddl"),
+    "bootstrap begun": (CRASHED, {MARK: f"bootstrap {UUID_A} 42 no"}, 42, "position 42 no"),
+    "bootstrap after DDL": (
+        grastate(UUID_A, 43),
+        {MARK: f"bootstrap {UUID_A} 42 ddl"},
+        42,
+        "position 42 ddl",
+    ),
+    "bootstrap erased it": (CRASHED, {MARK: f"bootstrap {UUID_A} 42 no", **FIRST}, -1, "position 42 ddl"),
+    "bootstrap done": (CRASHED, {MARK: f"bootstrap {UUID_A} 42 ddl"}, 44, "position 44 no"),
+    "no position": (CRASHED, {}, -1, "lost 0 no"),
+    "no position, first member": (CRASHED, {".galera-swarm/view": f"{UUID_A} 7 a", **FIRST}, -1, "lost 7 no"),
+}
 
 
-def test_an_aborted_sst_is_null_whatever_else_is_there(shell: Shell) -> None:
-    with_data(shell, grastate(UUID_A, 42))
-    (shell.data / "sst_in_progress").touch()
-    assert shell.run(FIND).startswith("null - -")
+@pytest.mark.parametrize("state", STATES)
+def test_what_a_crash_leaves(shell: Shell, state: str) -> None:
+    saved, files, seqno, found = STATES[state]
+    with_data(shell, saved)
+    for name, text in files.items():
+        (shell.data / name).parent.mkdir(parents=True, exist_ok=True)
+        (shell.data / name).write_text(text)
+    recovers(shell, position(NULL if seqno == -1 else UUID_A, seqno) if seqno else "[ERROR] corrupt")
+    assert shell.run(FLAW) == found
+    assert (shell.run_dir / "recovered").exists() == (found != "null - no"), "no server runs on half the data"
+    (shell.data / "ibtmp1").unlink(missing_ok=True)
+    assert shell.run(FLAW) == found, "nor does another crash change the result"
 
 
-def test_crashed_data_without_a_position(shell: Shell) -> None:
-    with_data(shell, grastate(UUID_A, -1))
-    recovers(shell, position(NULL, -1))
-    assert shell.run(FIND).startswith("null - -")
+@pytest.mark.parametrize(
+    ("files", "recovery", "flaw"),
+    [
+        ("t.frm #sql-alter-1-2.frm", "rm ./#*", "no"),
+        ("t.frm #sql-alter-1-2.frm", "mv ./#* t.frm", "ddl"),
+        ("t.frm #sql-alter-1-2.frm", ":", "ddl"),
+        ("t.frm t.par #sql-alter-1-2.frm #sql-alter-1-2.par", "rm ./#*", "ddl"),
+        ("t.frm", ":", "ddl"),
+    ],
+    ids=["rolled back", "rolled forward", "stale file", "partitioned", "other DDL"],
+)
+def test_only_an_alter_that_was_rolled_back_allows_an_ist(
+    shell: Shell, files: str, recovery: str, flaw: str
+) -> None:
+    with_data(shell, ZERO)
+    for name in files.split():
+        (shell.data / "mysql" / name).touch()
+    shell.peers.program("mariadbd", f"cd {shell.data}/mysql; {recovery}; echo '{position(UUID_A, 42)}'")
+    assert [shell.run(FLAW), shell.run(FLAW)] == [f"position 42 {flaw}"] * 2
+
+
+def test_a_restore_that_crashed_in_its_bootstrap_keeps_its_position(shell: Shell) -> None:
+    with_data(shell, grastate(UUID_A, 0))
+    (shell.keep / "operator").mkdir()
+    (shell.keep / "operator" / "discard").write_text("unusable")
+    recovers(shell, position(UUID_B, 42))
+    shell.run(f"find_state; prepare_bootstrap; write_grastate {UUID_A} -1 0")
+    assert shell.run(FIND) == f"position {UUID_A} 0 0"
+    assert not (shell.keep / "operator" / "discard").exists(), "it must not apply to a later crash"
+
+
+@pytest.mark.parametrize(
+    ("saved", "tries", "phase", "gives_up"),
+    [
+        (ZERO, 3, "primary", True),
+        (ZERO, 2, "primary", False),
+        (ZERO, 3, "parked", False),
+        (CRASHED, 9, "primary", False),
+    ],
+    ids=range(4),
+)
+def test_when_recovery_is_given_up(shell: Shell, saved: str, tries: int, phase: str, gives_up: bool) -> None:
+    with_data(shell, saved)
+    output = shell.run(f"ask_all() {{ echo 'answer phase={phase} x'; }}; is_beyond_recovery {tries}; echo $?")
+    assert (output == "0") == gives_up
 
 
 def test_data_that_never_was_in_a_cluster(shell: Shell) -> None:

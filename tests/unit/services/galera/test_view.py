@@ -221,13 +221,20 @@ def test_discarding_data_forgets_its_view(shell: Shell, discard: str) -> None:
         parts='/^prepare_join()/,/^}}/p; /^primary_history()/p; /^verdict_field()/p'
         eval "$(sed -n "$parts" "$program_dir/entrypoint")"
         note_ahead {UUID_A} galera-2
-        data=position uuid={UUID_A} seqno=16 position={UUID_A}:16
+        data=position flaw=no uuid={UUID_A} seqno=16 position={UUID_A}:16
         verdict=$'verdict=join\nlineage=12/aa\ndiscard={discard}'
         prepare_join
     """)
     assert recorded(shell) == ("" if discard else f"{UUID_A} 16 galera-1")
     assert not (shell.keep / "ahead").exists()
     assert (shell.data / "grastate.dat").exists() == bool(discard)
+
+
+@pytest.mark.parametrize(("view", "widened"), [("a", "a,b,c"), ("a,c", "a,c")])
+def test_a_joiners_view_includes_a_primary_member(shell: Shell, view: str, widened: str) -> None:
+    shell.rest(seqno=16, uuid=UUID_A, view=view, view_seqno=17)
+    shell.run("widen_view 'b c'")
+    assert recorded(shell) == f"{UUID_A} 17 {widened}"
 
 
 def test_a_view_has_room_on_a_full_volume(shell: Shell) -> None:
