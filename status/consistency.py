@@ -45,6 +45,7 @@ def _differences(findings: Findings, stack: str) -> Iterator[str]:
         yield f"  {printable(one.object)}: on {', '.join(one.members)}"
     if len(findings.differences) > _SHOWN:
         yield f"  and {len(findings.differences) - _SHOWN} more"
+    yield "  These members are the minority, which may alone have the right data."
     yield f"  For details and the repair: galera-swarm check-consistency --stack {stack}"
 
 

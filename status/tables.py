@@ -40,5 +40,6 @@ def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
             yield (
                 f"{one.count} {'tables have' if many else 'table has'} no primary key: {names}\n  Each"
                 " changed row costs the other members a table scan, and row order may differ. Add one"
-                " (docs/how-to/schema-changes.md#add-a-primary-key)."
+                " as docs/how-to/schema-changes.md#add-a-primary-key describes: a plain ALTER TABLE with"
+                " AUTO_INCREMENT can number the rows differently on each member."
             )
