@@ -90,7 +90,7 @@ an_older_one_serves() {
     for address in $older; do
         read_status_of "$address"
         case $result in
-        200)
+        200 | 203)
             unset "silent_since[$address]" "refusals[$address]"
             return 0
             ;;

@@ -28,7 +28,7 @@ await_limit() { # SECONDS CONDITION...
 heir_claims() {
     local address
     while read -r _ address; do
-        [[ $(status_of "$address" /writer) != 200 ]] || return 0
+        [[ $(status_of "$address" /writer) != 20[03] ]] || return 0
     done < <(others)
     return 1
 }

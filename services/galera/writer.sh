@@ -6,14 +6,17 @@
 # The writer is the oldest member of the current view that can serve clients. The view's ids, which all members share,
 # contain the time of joining, so no election is needed, and a returning member comes last.
 # Load balancers poll two paths on port 9200:   /  may clients read here?   /writer  is this the writer?
-#   200 yes   404 no, but keep existing connections   503 no, and close them
+#   200 yes   203 yes, for lack of a better member   404 no, but keep existing connections   503 no, and close them
 # A load balancer that is about to stop requests /leaving, and its sessions are closed.
 
 readonly leavers_dir=$run_dir/leavers
 readonly asked_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer serves_file=$run_dir/serves
 readonly recent=5              # seconds within which a live load balancer polls again
 readonly fresh_us=3000000      # how long a cached health result is valid
-readonly remembered_us=5000000 # how long it may replace a poll without a result
+readonly remembered_us=15000000 # how long a good one is, while the next poll is slow
+readonly most_late_polls=20 most_queued=100 most_queued_polls=10
+# A wrong or expired password, a locked or missing account, or a limit of the account.
+readonly login_refused='ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) '
 # Within this time a dead member has left the view, and a slow one has answered.
 readonly silence_seconds=$((3 + ${GALERA_EXTRA_SILENCE_SECONDS:-0}))
 
@@ -38,7 +41,7 @@ seniors() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /,\$d"; }
 
 others() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /d"; }
 
-# Prints the HTTP status from another member's port 9200: 200, 404 or 503; 000 if the connection fails; nothing if the
+# Prints the HTTP status from another member's port 9200; 000 if the connection fails; nothing if the
 # connection is accepted but no answer arrives.
 status_of() { # ADDRESS PATH
     local output
@@ -60,7 +63,7 @@ readonly see_service="
     SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_desync', 'wsrep_reject_queries', 'read_only', 'event_scheduler',
         'max_connections')"
 
-serves_clients() { # prints the reason; 0 yes, 1 no, 2 if the server does not answer at all
+serves_clients() { # prints the reason; 0 yes, 1 no, 2 if the server does not answer at all, 3 as a last resort
     local client name value
     local -A is=()
     client=$(program mariadb mysql) || return 1
@@ -74,8 +77,8 @@ judge() { # evaluates the array `is`
     local word="" reason
     if ((!${#is[@]})); then
         printf 'no answer over SQL' && return 2
-    elif [[ "${!is[*]}" == "ERROR 1040"* ]]; then # a server at max_connections is not unhealthy
-        printf 'full of clients'
+    elif [[ "${!is[*]}" == "ERROR 1040"* || "${!is[*]}" =~ $login_refused ]]; then # neither says that it is unhealthy
+        if [[ "${!is[*]}" =~ $login_refused ]]; then printf 'login refused'; else printf 'full of clients'; fi
         ! read_service "$remembered_us" || [[ $word != no ]]
         return
     elif [[ -z ${is[wsrep_cluster_status]-} ]]; then
@@ -84,12 +87,12 @@ judge() { # evaluates the array `is`
         printf 'cluster status %s' "${is[wsrep_cluster_status]}"
     elif [[ ${is[wsrep_ready]-} != ON ]]; then
         printf 'not ready'
-    elif [[ ${is[wsrep_desync]-} == ON ]]; then
-        printf 'desynced by hand'
     elif [[ ${is[wsrep_reject_queries]-NONE} != NONE ]]; then
         printf 'rejects queries by hand'
     elif [[ ${is[read_only]-OFF} != OFF && ! -e $read_only_file ]]; then
         printf 'read only'
+    elif [[ ${is[wsrep_desync]-} == ON ]]; then
+        printf 'desynced by hand' && return 3
     elif [[ ${is[wsrep_local_state]-} == 4 ]]; then
         printf 'Synced' && return 0
     elif [[ ${is[wsrep_local_state]-} == 2 ]]; then
@@ -102,7 +105,7 @@ judge() { # evaluates the array `is`
 
 # Runs apart from keep_claim, since a poll may be slow.
 keep_noting() {
-    local looker="" looks=0 asks="" hears="" synced_by="" position=- suspected="" examiner=""
+    local looker="" looks=0 asks="" hears="" synced_by="" position=- suspected="" examiner="" late=0 queued=0 ticks=""
     trap '' PIPE # a closed session is reopened
     while :; do
         note_service
@@ -117,7 +120,15 @@ look_at_service() { # sets is
         ask_looker
         (($? == 1)) || return 0
     fi
-    begin_looks && ask_looker || :
+    begin_looks && ask_looker && return
+    [[ "${!is[*]}" =~ $login_refused ]] && switch_login && begin_looks && ask_looker || :
+}
+
+# All scripts that only read the server's state share this login, which alternates between two accounts.
+switch_login() {
+    local login=$run_dir/monitor.cnf user=root secret=root
+    ! grep -qsx user=root "$login" || user=galera_swarm_monitor secret=monitor
+    client_config "$login.new" "$user" "$secrets_dir/galera_${secret}_password" "$(monitor_options)" && mv -f "$login.new" "$login"
 }
 
 begin_looks() {
@@ -151,27 +162,61 @@ ask_looker() { # 1 if the session was closed, 2 on a timeout
     return "$((status > 128 ? 2 : 1))"
 }
 
-# Polls the server and caches the result for health checks. A single unanswered poll is tolerated: the member may only
-# be slow, and on 503 a load balancer closes all sessions.
+# Polls the server and caches the result for health checks: yes, spare (203), behind (404) or no.
 note_service() {
-    local judged word reason now=no
+    local judged word=no reason now=no verdict=0
     local -A is=()
     look_at_service
+    if ((${#is[@]})); then late=0; else late=$((${late-0} + 1)); fi
+    # A donor asks for no flow control, so nothing limits its queue.
+    if [[ ${is[wsrep_local_state]-} == 2 ]] && ((${is[wsrep_local_recv_queue]:-0} > most_queued)); then
+        queued=$((${queued-0} + 1))
+    elif ((!late)); then
+        queued=0
+    fi
     note_crowding
     note_progress
     if [[ "${!is[*]} ${is[*]}" == "${synced_by-}" ]]; then # the usual case, without a subshell
         now=yes judged=Synced
     else
-        judged=$(judge)
-        case $? in
+        judged=$(judge) || verdict=$?
+        read_service "$remembered_us" || word=no
+        case $verdict in
         0) now=yes ;;
-        2) ! read_service "$remembered_us" || [[ $word != yes || $reason == "$judged" ]] || now=yes ;;
+        2) judge_late_poll ;;
+        3) ! is_last_resort || now=spare ;;
         esac
+        [[ $now == no ]] || ((${queued-0} < most_queued_polls)) || now=behind judged="far behind the other members"
         [[ $judged != Synced ]] || synced_by="${!is[*]} ${is[*]}"
     fi
     printf '%s\n' "${is[event_scheduler]-}" >"$run_dir/scheduler_seen"
     [[ $judged != 'local state 3' ]] || return 0 # Joined: the phase already refuses clients; do not cache it longer
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$judged" >"$serves_file"
+}
+
+# On 503 a load balancer closes all sessions. So one late poll is tolerated, and more while the server uses the CPU: it
+# is overloaded then, not frozen.
+judge_late_poll() { # sets now
+    local result before=${ticks:-0}
+    local -a stat=()
+    read_note "$run_dir/server_pid" -
+    { read -ra stat <"$proc_dir/$result/stat"; } 2>/dev/null
+    ticks=$((${stat[13]:-0} + ${stat[14]:-0}))
+    [[ $word != no ]] || return 0
+    [[ $reason != "$judged" ]] || ((ticks - before >= 10)) || return 0
+    if ((late <= most_late_polls)); then now=$word; elif is_last_resort; then now=spare; fi
+}
+
+# A member that serves stays until a healthy one answers. One that does not steps in when all others decline.
+is_last_resort() {
+    local address
+    while read -r _ address; do
+        case $(status_of "$address" /) in
+        200) return 1 ;;
+        404 | 503) ;;
+        *) [[ $word == @(yes|spare) ]] || return 1 ;;
+        esac
+    done < <(others)
 }
 
 # A full server has one more connection for administrators, which any client occupies while it logs in. So from 90 % of
@@ -193,7 +238,7 @@ crowded_login() { # FILE
         printf '%s\n' host=127.0.0.1 "port=$extra_port" ${GALERA_TLS_CLIENTS:+ssl} >>"$1"
 }
 
-read_service() { # MICROSECONDS; sets word (yes or no) and reason from the cache; 1 if it is older
+read_service() { # MICROSECONDS; sets word and reason from the cache; 1 if it is older
     local stamp=""
     { read -r stamp word reason <"$serves_file"; } 2>/dev/null
     [[ $stamp =~ ^[0-9]+$ && -n $word ]] && ((${EPOCHREALTIME/[.,]/} - stamp < $1))

@@ -184,6 +184,7 @@ MODULES = (
     Module("galera_service/upgrade", 2, 13, _members("upgrade", "flavor")),
     Module("galera_service/wordpress_installation", 3, 14, "services/wordpress/"),
     Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
+    Module("galera_service/fail_open", 3, 24, _members("writer", "claim", "lb-")),
     # Stacks with the database alone.
     Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
     Module("galera_stack/alone", 2, 1, _HOMOGENEOUS),

@@ -44,14 +44,14 @@ def test_health_and_stop(members: Members) -> None:
     members.synced(1)
     assert health(members, 1) == (0, "primary")
     eventually("serves", lambda: lb(members, 1) == (200, "Synced"))
-    for switch, word in (
-        ("wsrep_desync=ON", "desynced"),
-        ("wsrep_reject_queries=ALL", "rejects"),
-        ("read_only=ON", "read"),
+    for switch, word, status in (
+        ("wsrep_desync=ON", "desynced", 203),
+        ("wsrep_reject_queries=ALL", "rejects", 503),
+        ("read_only=ON", "read", 503),
     ):
         name = switch.partition("=")[0]
         members.sql(1, f"SET GLOBAL {switch}")
-        eventually("the next poll refuses clients", lambda: lb(members, 1)[0] == 503)
+        eventually("the next poll", lambda wanted=status: lb(members, 1)[0] == wanted)
         assert word in lb(members, 1)[1]
         back = "NONE" if name == "wsrep_reject_queries" else "OFF"
         members.root_client(1, f"SET GLOBAL {name}={back}")

@@ -28,6 +28,7 @@ def contends(shell: Shell, *answers: str, claims: bool = False) -> list[str]:
     ("answers", "serves"),
     [
         (["200"], ["serves"]),
+        (["203"], ["serves"]),
         (["503"], ["not"]),
         (["404"], ["not"]),
         (["000"], ["serves"]),

@@ -155,10 +155,12 @@ def test_the_record_of_a_poll_is_never_empty(shell: Shell, listener: Listener) -
 def test_stale_state_and_other_paths_are_not_cached(shell: Shell, listener: Listener) -> None:
     notes(shell)
     assert [listener.get("/leaving"), listener.get("/leaving")] == ["/leaving 1", "/leaving 2"]
-    notes(shell, serves=f"{stamp(-3)} yes Synced")
+    notes(shell, serves=f"{stamp(-15)} yes Synced")
     assert [listener.get("/"), listener.get("/")] == ["/ 3", "/ 4"]
+    notes(shell, serves=f"{stamp(-3)} no read only")
+    assert [listener.get("/"), listener.get("/")] == ["/ 5", "/ 6"]
     (shell.run_dir / "serves").unlink()
-    assert listener.get("/") == "/ 5"
+    assert listener.get("/") == "/ 7"
 
 
 def test_a_fragmented_request_blocks_no_other(shell: Shell, listener: Listener) -> None:

@@ -1,0 +1,87 @@
+"""Administration and overload must not close the writer port of a healthy cluster."""
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+
+from operations.drill.ledger import is_alive
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.ledger import ask, connect
+from tests.unit.settings.config import WAN_ENVIRONMENT
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+
+ALL = (1, 2, 3)
+NOTES = "/dev/shm/galera-swarm"
+
+
+@pytest.fixture(scope="module")
+def balancers(lasting: Members) -> Iterator[Balancers]:
+    build_image(IMAGE)
+    lasting.settings = [f"{name}={value}" for name, value in WAN_ENVIRONMENT.items()]
+    lasting.bootstrap(*ALL)
+    lasting.sql(1, "CREATE DATABASE app")
+    lasting.sql(1, "CREATE TABLE app.t (id SERIAL)")
+    with closing(Balancers(lasting, lasting.scratch)) as made:
+        made.start(1)
+        yield made
+
+
+def await_writer(balancers: Balancers, n: int) -> None:
+    eventually(f"galera-{n} as the writer", lambda: balancers.writers() == {f"galera-{n}"})
+    ask(balancers.endpoints[0], balancers.members.password, "INSERT INTO app.t VALUES ()")
+
+
+def test_the_last_member_to_be_desynced_keeps_serving(balancers: Balancers) -> None:
+    members = balancers.members
+    for n in (1, 2):
+        members.sql(n, "SET GLOBAL wsrep_desync = ON")
+        await_writer(balancers, n + 1)
+    with closing(connect(balancers.endpoints[0], members.password, seconds=30)) as held:
+        members.sql(3, "SET GLOBAL wsrep_desync = ON")
+        balancers.await_checks(3, "desynced")
+        await_writer(balancers, 3)
+        assert is_alive(held)
+    for n in (1, 3):
+        members.sql(n, "SET GLOBAL read_only = ON")
+    await_writer(balancers, 2)
+    for n in (3, 2, 1):
+        members.sql(n, "SET GLOBAL read_only = OFF")
+        members.sql(n, "SET GLOBAL wsrep_desync = OFF")
+        await_writer(balancers, n)
+
+
+def test_an_overloaded_writer_keeps_its_sessions(balancers: Balancers) -> None:
+    members = balancers.members
+    await_writer(balancers, 1)
+    sessions = [connect(balancers.endpoints[0], members.password, seconds=120) for _ in range(60)]
+    busy = "SET STATEMENT max_statement_time = 30 FOR SELECT BENCHMARK(1e10, MD5(1))"
+    docker("update", "--cpus", "0.25", members.name(1))
+    try:
+        with ThreadPoolExecutor(len(sessions)) as pool:
+            for one in sessions:
+                pool.submit(one.query, busy)
+    finally:
+        docker("update", "--cpus", "2", members.name(1))
+    assert all(map(is_alive, sessions)), docker("logs", balancers.name(1))[-3000:]
+    for one in sessions:
+        one.close()
+
+
+def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancers) -> None:
+    members = balancers.members
+    await_writer(balancers, 1)
+    with closing(connect(balancers.endpoints[0], members.password, seconds=30)) as held:
+        members.sql(1, "ALTER USER galera_swarm_monitor@localhost PASSWORD EXPIRE")
+        eventually("another login", lambda: "root" in members.inside(1, f"grep user= {NOTES}/monitor.cnf"))
+        members.sql(2, "SET GLOBAL read_only = ON")
+        balancers.await_checks(2, "no read only")
+        members.sql(1, "ALTER USER root@localhost ACCOUNT LOCK")
+        balancers.await_checks(1, "yes login refused")
+        balancers.await_checks(2, "no login refused")
+        await_writer(balancers, 1)
+        assert is_alive(held)

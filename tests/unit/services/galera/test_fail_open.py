@@ -1,0 +1,60 @@
+"""What a member's polls conclude when it is desynced, overloaded or behind, or its login is refused."""
+
+import time
+
+import pytest
+
+from tests.unit.services.galera.shell import Shell
+
+DONOR = "[wsrep_cluster_status]=Primary [wsrep_ready]=ON [wsrep_local_state]=2"
+DESYNCED = f"{DONOR} [wsrep_desync]=ON"
+EXPIRED = "['ERROR 1820 (HY000) at line 2: You must SET PASSWORD']="
+
+
+def polled(shell: Shell, before: str, polls: list[str], others: str = "200", ticks: int = 0) -> list[str]:
+    """The result of each poll. others: their HTTP statuses. ticks: the server's CPU time in each poll."""
+    (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {before} earlier\n")
+    (shell.run_dir / "server_pid").write_text(".\n")
+    fakes = f"others() {{ printf 'm %s\\n' {others}; }}; status_of() {{ echo $1; }}; note_progress() {{ :; }}"
+    steps = [
+        f"look_at_service() {{ is=({poll}); }}; echo {'0 ' * 14}{ticks * n} >$run_dir/stat; "
+        "proc_dir=$run_dir note_service; cut -d ' ' -f 2 $serves_file"
+        for n, poll in enumerate(polls)
+    ]
+    return shell.run("; ".join([fakes, *steps])).split()
+
+
+@pytest.mark.parametrize(
+    ("before", "poll", "others", "result"),
+    [
+        ("yes", DESYNCED, "503 200", "no"),
+        ("yes", DESYNCED, "503 503", "spare"),
+        ("spare", DESYNCED, "203 000", "spare"),
+        ("spare", DESYNCED, "203 200", "no"),
+        ("no", DESYNCED, "503 404", "spare"),
+        ("no", DESYNCED, "503 203", "no"),
+        ("no", DESYNCED, "503 000", "no"),
+        ("yes", f"{DESYNCED} [read_only]=ON", "503", "no"),
+        ("yes", f"{DESYNCED} [wsrep_reject_queries]=ALL", "503", "no"),
+        ("yes", DESYNCED.replace("Primary", "non-Primary"), "503", "no"),
+        ("yes", EXPIRED, "200", "yes"),
+        ("no", EXPIRED, "503", "no"),
+    ],
+)
+def test_one_poll(shell: Shell, before: str, poll: str, others: str, result: str) -> None:
+    assert polled(shell, before, [poll], others) == [result]
+
+
+@pytest.mark.parametrize(
+    ("ticks", "others", "results"),
+    [(0, "200", ["yes", "no"]), (90, "200", ["yes"] * 20 + ["no"]), (90, "503", ["yes"] * 20 + ["spare"])],
+)
+def test_late_polls_are_tolerated_while_the_server_works(
+    shell: Shell, ticks: int, others: str, results: list[str]
+) -> None:
+    assert polled(shell, "yes", [""] * len(results), others, ticks) == results
+
+
+def test_a_donor_gets_no_new_clients_while_its_queue_stays_long(shell: Shell) -> None:
+    polls = [f"{DONOR} [wsrep_local_recv_queue]={queue}" for queue in [5000] * 11 + [3]]
+    assert polled(shell, "yes", polls) == ["yes"] * 9 + ["behind"] * 2 + ["yes"]
