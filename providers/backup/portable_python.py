@@ -44,7 +44,10 @@ def install(tools: Path) -> None:
     draft.write_text(_LAUNCHER.format(name=home.name, loader=loader))
     draft.chmod(0o755)
     subprocess.run([draft, "-S", "-B", "-c", "import hashlib, json, mmap, socket"], check=True)
+    # Nothing copies the tools again after a power cut.
+    subprocess.run(["sync", "-f", tools], check=True)
     draft.replace(launcher)
+    subprocess.run(["sync", tools], check=True)
 
 
 if __name__ == "__main__":

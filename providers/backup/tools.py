@@ -23,7 +23,8 @@ PATIENCE_SECONDS = 60.0
 
 # Replaced by a rename, so that a running restic keeps the file that it was started from.
 _COPY = (
-    'cp "$(command -v restic)" /tools/.restic && chmod 0755 /tools/.restic && mv /tools/.restic /tools/restic'
+    'cp "$(command -v restic)" /tools/.restic && chmod 0755 /tools/.restic'
+    " && sync /tools/.restic && mv /tools/.restic /tools/restic"
 )
 
 

@@ -124,7 +124,7 @@ def _write_peers(server: Session, volume: str, addresses: Sequence[str]) -> None
     server.must(
         f"set -e; docker volume create {name} >/dev/null;"
         f" m=$(docker volume inspect -f '{{{{.Mountpoint}}}}' {name}); f=$m/{PEERS_FILE};"
-        " cat >$f.new; chmod 0644 $f.new; sync $f.new; mv -f $f.new $f",
+        " cat >$f.new; chmod 0644 $f.new; sync $f.new; mv -f $f.new $f; sync $m",
         stdin="".join(f"{address}\n" for address in addresses),
         doing=f"writing the peers of Consul's agent into the volume {volume}",
     )

@@ -32,8 +32,10 @@ docker volume create "$v" >/dev/null
 m=$(docker volume inspect -f '{{{{.Mountpoint}}}}' "$v")
 umask 077
 cat >"$m/{config}.new"
+sync "$m/{config}.new"
 {aside}
 mv "$m/{config}.new" "$m/{config}"
+sync "$m"
 """
 _ASIDE = """rm -rf "$m/{removed}"
 [ ! -e "$m/{data}" ] || mv "$m/{data}" "$m/{removed}"

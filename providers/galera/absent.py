@@ -21,7 +21,8 @@ PATIENCE_SECONDS = 30.0
 # Members read the file for each decision, so none has to restart. One without a volume is skipped.
 _WRITE = r"""
 notes=$m/.galera-swarm/operator
-mkdir -p "$notes" && chmod 0755 "$notes" && cat >"$notes/absent.new" && mv "$notes/absent.new" "$notes/absent"
+mkdir -p "$notes" && chmod 0755 "$notes" && cat >"$notes/absent.new" &&
+  sync "$notes/absent.new" && mv "$notes/absent.new" "$notes/absent" && sync "$notes"
 """
 
 

@@ -41,7 +41,10 @@ found=$(docker volume ls -q --filter 'name=^{volume}$') || exit 1
 [ -z "$found" ] || ls "$(docker volume inspect -f '{{{{.Mountpoint}}}}' {volume})"
 """
 # The size is checked because a broken session looks like the end of the input to `cat`.
-_WRITE = 'cat >{name}.new && [ "$(wc -c <{name}.new)" -eq {size} ] && sync {name}.new && mv {name}.new {name}'
+_WRITE = (
+    'cat >{name}.new && [ "$(wc -c <{name}.new)" -eq {size} ] && sync {name}.new && mv {name}.new {name}'
+    " && sync ."
+)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -243,7 +243,7 @@ MODULES = (
     Module(
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
     ),
-    Module("power_cut", 1, 9, "sandbox/nodes/power sandbox/nodes/guest.py sandbox/cli/faults.py"),
+    Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module("make", 12, 16, "Makefile tools/ operations/deploy/ commands/ sandbox/cli/", alone=True),
 )

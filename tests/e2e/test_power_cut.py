@@ -1,16 +1,21 @@
-"""The sandbox's power cut, on one plain server."""
+"""The sandbox's power cut and what has to survive it, on one plain server."""
 
 import fcntl
+import json
+import shlex
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 
+from components.host.scripts import prefetch_script
+from providers.backup.tools import copy_commands
 from sandbox.cli.faults import NODE_ACTIONS
 from sandbox.nodes.docker_cli import Docker
-from sandbox.nodes.layout import checkout_layout
+from sandbox.nodes.layout import REGISTRY_ADDRESS, REGISTRY_PORT, checkout_layout
 from sandbox.nodes.plain import PlainServer, plain_servers
-from tests.e2e.cloud import docker, sandbox
+from settings.model.backup import Backup
+from tests.e2e.cloud import bring_images, docker, sandbox
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
 
@@ -32,7 +37,7 @@ def server(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> I
     key = tmp_path_factory.mktemp(NAME) / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     try:
-        added = sandbox("plain", "add", NAME, f"--key={key}.pub", "--disk=1", "--reinstall")
+        added = sandbox("plain", "add", NAME, f"--key={key}.pub", "--disk=2", "--reinstall")
         assert added.returncode == 0, added.stderr
         made = plain_servers(Docker(), checkout_layout())[NAME]
         on(made, "apt-get install -y -qq --no-install-recommends e2fsprogs; mkfs.ext4 -q /dev/xvdc")
@@ -60,3 +65,26 @@ def test_synced_writes_survive_and_others_are_lost(server: PlainServer) -> None:
 def test_the_private_network_is_on_eth0_after_a_boot(server: PlainServer) -> None:
     assert f" {server.private_ip}/" in on(server, "ip address show eth0")
     assert f" {server.public_ip}/" in on(server, "ip address show eth1")
+
+
+def test_images_and_backup_tools_survive_a_power_cut_just_after_they_arrive(server: PlainServer) -> None:
+    restic, python = Backup().image, Backup().agent_image
+    bring_images(restic, python)
+    settings = json.dumps({"registry-mirrors": [f"http://{REGISTRY_ADDRESS}:{REGISTRY_PORT}"]})
+    started = "until docker info >/dev/null 2>&1; do sleep 1; done"
+    run = f"{started}; docker run --rm --network=none --volume=tools:/tools {python}"
+    on(
+        server,
+        "echo '/dev/xvdc /var/lib/docker ext4 defaults' >>/etc/fstab; mount -a;"
+        f" mkdir -p /etc/docker; echo '{settings}' >/etc/docker/daemon.json;"
+        " apt-get install -y -qq --no-install-recommends docker.io iptables;"
+        f" service docker start >/dev/null </dev/null || true; {started}",
+    )
+    on(server, prefetch_script(NAME, [restic, python], ()))
+    crash_and_boot(server)
+    assert on(server, f"{run} python3 -c 'import ssl; print(42)'") == "42"
+
+    on(server, "\n".join(map(shlex.join, copy_commands("tools", restic, python))))
+    crash_and_boot(server)
+    assert on(server, f"{run} /tools/python -c 'import json; print(42)'") == "42"
+    assert on(server, f"{run} /tools/restic version").startswith("restic")

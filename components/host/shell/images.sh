@@ -13,11 +13,19 @@ pull() (
   logged docker pull -q "$1"
 )
 
+# Docker syncs its record of an image, but not the layers. After a power cut it could neither run nor pull that image.
+sync_layers() {
+  local store
+  for store in "$(docker info -f '{{.DockerRootDir}}' 2>/dev/null)" /var/lib/containerd; do
+    [ ! -d "$store" ] || logged sync -f "$store" || return
+  done
+}
+
 fetch_image() {
   local attempt
   if docker image inspect "$1" >/dev/null 2>&1; then return 0; fi
   for attempt in 1 2 3 4 5; do
-    if pull "$@"; then
+    if pull "$@" && sync_layers; then
       say "pulled $1"
       return 0
     fi

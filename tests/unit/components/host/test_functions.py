@@ -175,7 +175,7 @@ def fetch(room: Path, docker: str, images: tuple[str, ...]) -> tuple[int, list[s
         room,
         files=["images"],
         values={"images": images},
-        fakes={"docker": f'[ "$1" = image ] && exec false\n{RECORD}\n{docker}'},
+        fakes={"docker": f'[ "$1" = pull ] || exec false\n{RECORD}\n{docker}'},
         call="fetch_images",
     )
     return done.returncode, sorted(calls(room)), done.stderr
