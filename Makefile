@@ -237,6 +237,10 @@ test-vm: setup ## virtual machines under QEMU: up, port scan, reboots with a lat
 faults: setup ## break the running cluster on purpose and measure its recovery
 	@GALERA_SWARM_BACKEND=file $(RUN) python -m pytest tests -m faults $(E2E)
 
+.PHONY: soak
+soak: setup ## faults during DDL, backups, SST and `up`, on a stack that stays (SOAK=--help)
+	@GALERA_SWARM_BACKEND=file $(RUN) python -m tests.faults.soak $(SOAK)
+
 bench: setup ## run the benchmarks; prints a table and writes bench/results
 	@GALERA_SWARM_BACKEND=file $(RUN) python -m bench
 
@@ -264,7 +268,7 @@ fmt: venv ## format the code and apply automatic fixes
 
 else
 
-test test-all test-status test-story test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm faults bench bench-load lint fmt docs:
+test test-all test-status test-story test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm faults soak bench bench-load lint fmt docs:
 	@echo 'make $@ works in a clone of the repository, which has the tests; to check a project, run: make preview' >&2; exit 1
 
 endif

@@ -1,0 +1,1 @@
+"""Faults during everything else, on a deployed stack: `make soak`."""

@@ -1,0 +1,94 @@
+"""What has to hold after a round. Each check yields what does not."""
+
+import json
+import random
+import time
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from typing import Any
+
+from tests.e2e.ledger import ask
+from tests.faults.soak.clients import contents
+from tests.faults.soak.record import Record
+from tests.faults.soak.site import PATIENCE_SECONDS, Site, say
+
+_PATIENCE_SECONDS = PATIENCE_SECONDS // 2
+_COPY = "soak_restored"
+
+
+def members(site: Site, record: Record) -> Iterator[str]:
+    cluster = site.cluster
+    held = {member.name: contents(member.endpoint, cluster.password) for member in cluster.members}
+    for name, one in held.items():
+        yield from (f"{name} {fault}" for fault in record.faults_of_member(one))
+    everywhere = frozenset.intersection(*(one.numbers for one in held.values()))
+    if len(set(held.values())) > 1:
+        extra = {name: sorted(one.numbers - everywhere)[:5] for name, one in held.items()}
+        yield f"the members differ; writes that not all have: {extra}"
+    if {cluster.status(member).get("wsrep_cluster_state_uuid") for member in cluster.members} - {
+        cluster.uuid,
+        None,
+    }:
+        yield "the cluster has a new UUID"
+    record.settle(held[cluster.members[0].name])
+
+
+def status_of(site: Site) -> dict[str, Any]:
+    done = site.command("status", "--json", seconds=_PATIENCE_SECONDS)
+    return dict(json.loads(done.stdout)) if done.stdout else {"problems": ["no answer"]}
+
+
+def database_problems(status: dict[str, Any]) -> set[str]:
+    """Clients cannot see backups fail, and alerts outlast their cause."""
+    return set(status["problems"]) - {"backup", "alerts"}
+
+
+def status_afterwards(site: Site, *, is_damaged: bool) -> Iterator[str]:
+    deadline = time.monotonic() + _PATIENCE_SECONDS
+    while problems := database_problems(status := status_of(site)):
+        if is_damaged:
+            return
+        if time.monotonic() > deadline:
+            yield f"the clients write to equal members, but `status` reports {sorted(problems)}"
+            return
+        if events := status.get("consistency", {}).get("votedOut"):
+            say(f"  nothing is lost, so this report is acknowledged: {events}")
+            site.command("acknowledge", "--delete-data", "--yes", seconds=_PATIENCE_SECONDS)
+    if is_damaged:
+        yield "the data is damaged, and `status` reports no problem of the database"
+
+
+def offered(site: Site) -> list[range]:
+    """The seconds to which `backups` says that a restore can go."""
+    done = site.command("backups", "--json", seconds=_PATIENCE_SECONDS)
+    spans = [
+        [int(datetime.fromisoformat(backup[key]).timestamp()) for key in ("time", "restorableUntil")]
+        for backup in (json.loads(done.stdout)["backups"] if done.stdout else [])
+    ]
+    return [range(first, last + 1) for first, last in spans]
+
+
+def restore(site: Site, record: Record, chance: random.Random, begun: float, healed: float) -> Iterator[str]:
+    """The archive goes on, and a moment of this round, or sometimes of any round, is restored exactly."""
+    deadline = time.monotonic() + _PATIENCE_SECONDS
+    while not (spans := offered(site)) or max(span.stop for span in spans) < healed:
+        if time.monotonic() > deadline:
+            yield "`backups` offers no moment after the recovery"
+            break
+        time.sleep(5)
+    since = begun if chance.random() < 0.75 else record.writes[0].begun
+    seconds = sorted({second for span in spans for second in span if since <= second <= healed + 5})
+    second = chance.choice(seconds or [max((span[-1] for span in spans if span), default=0)])
+    if second < record.writes[0].begun:
+        return
+    moment = f"{datetime.fromtimestamp(second, UTC):%Y-%m-%d %H:%M:%S}"
+    endpoint, password = site.cluster.endpoints[0], site.cluster.password
+    ask(endpoint, password, f"DROP DATABASE IF EXISTS {_COPY}", _PATIENCE_SECONDS)
+    done = site.command(
+        "restore", "--to", moment, "--database", "soak", "--into", _COPY, seconds=PATIENCE_SECONDS
+    )
+    if done.returncode:
+        yield f"the restore to {moment} failed: {done.stderr.strip()[-400:]}"
+        return
+    for fault in record.faults_of_restore(contents(endpoint, password, _COPY), second):
+        yield f"the restore to {moment} {fault}"

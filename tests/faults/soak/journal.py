@@ -1,0 +1,97 @@
+"""The plan of a round, and the results of all rounds so far."""
+
+import itertools
+import json
+import random
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+from tests.faults.soak.activities import ACTIVITIES
+from tests.faults.soak.faults import FAULTS
+
+PAIRS = list(itertools.product(ACTIVITIES, FAULTS))
+EXTENTS = {"one": 1, "two": 2, "all": None}
+
+
+@dataclass(frozen=True)
+class Plan:
+    """Its name, ACTIVITY:FAULT:SERVERS:SEED, replays it. The effects also depend on the machine."""
+
+    activity: str
+    fault: str
+    extent: str
+    seed: int
+
+    @property
+    def name(self) -> str:
+        return f"{self.activity}:{self.fault}:{self.extent}:{self.seed}"
+
+    def chance(self, purpose: str) -> random.Random:
+        return random.Random(f"{self.seed} {purpose}")  # noqa: S311 - it has to repeat
+
+    @classmethod
+    def named(cls, name: str) -> "Plan":
+        """The seed, and then the servers, may be left out. Raises ValueError."""
+        activity, fault, extent, seed = name.split(":") + [""] * (3 - name.count(":"))
+        number = int(seed or random.SystemRandom().randrange(10**6))
+        if (activity, fault) not in PAIRS or extent not in ("", *EXTENTS):
+            raise ValueError(name)
+        return cls(activity, fault, extent or list(EXTENTS)[number % len(EXTENTS)], number)
+
+
+@dataclass
+class Result:
+    """hit: the fault struck while the activity ran. findings: by area: data, healing, status or archive."""
+
+    name: str
+    program: str
+    hit: bool = False
+    seconds: int = 0
+    writes: int = 0
+    findings: dict[str, list[str]] = field(default_factory=dict)
+
+    @property
+    def verdict(self) -> str:
+        return "+".join(self.findings).upper() or ("passed" if self.hit else "missed")
+
+
+class Journal:
+    def __init__(self, file: Path) -> None:
+        self._file = file
+        lines = file.read_text().splitlines() if file.exists() else []
+        self.results = [Result(**json.loads(line)) for line in lines]
+
+    def add(self, result: Result) -> None:
+        self.results.append(result)
+        with self._file.open("a") as file:
+            print(json.dumps(asdict(result)), file=file)
+
+    def of(self, pair: tuple[str, str]) -> list[Result]:
+        return [one for one in self.results if tuple(one.name.split(":")[:2]) == pair]
+
+    def open_pairs(self) -> list[tuple[str, str]]:
+        return [pair for pair in PAIRS if not any(one.hit for one in self.of(pair))]
+
+    def next_plan(self) -> Plan:
+        """Of the pairs that have not run, or else of all, one that was tried least often."""
+        pairs = self.open_pairs() or list(PAIRS)
+        random.SystemRandom().shuffle(pairs)
+        return Plan.named(":".join(min(pairs, key=lambda pair: len(self.of(pair)))))
+
+    def report(self) -> str:
+        """The latest verdict of each pair, and all findings by area."""
+        latest = {pair: one.verdict for pair in PAIRS for one in self.of(pair)}
+        rows = [
+            ["", *FAULTS],
+            *([one, *(latest.get((one, fault), "-") for fault in FAULTS)] for one in ACTIVITIES),
+        ]
+        lines = [" ".join(cell.ljust(16) for cell in row).rstrip() for row in rows]
+        done = len(PAIRS) - len(self.open_pairs())
+        lines.append(f"{done} of {len(PAIRS)} pairs have run, in {len(self.results)} rounds")
+        for area in ("data", "healing", "status", "archive"):
+            lines += [
+                f"{area}: round {number} ({one.name} on {one.program}): {text}"
+                for number, one in enumerate(self.results, 1)
+                for text in one.findings.get(area, [])
+            ]
+        return "\n".join(lines)

@@ -1,0 +1,128 @@
+"""What the clients were told, and whether a member or a restored copy agrees with it."""
+
+import json
+import threading
+import time
+from collections.abc import Iterable, Iterator
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Literal
+
+ACCOUNTS = 10
+Kind = Literal["row", "transfer", "large", "ddl", "long ddl"]
+#: An `unknown` write becomes `found` or `absent` after its round, and has to stay so.
+Outcome = Literal["acknowledged", "refused", "unknown", "found", "absent"]
+
+
+@dataclass
+class Write:
+    """A transaction adds its number to the table `entries`, and DDL adds a column named after it."""
+
+    number: int
+    kind: Kind
+    begun: float
+    ended: float = 0.0
+    outcome: Outcome = "unknown"
+    error: str = ""
+
+
+@dataclass(frozen=True)
+class Contents:
+    """A database's writes, its balances by account, and the distinct totals in the rows of `bulk`."""
+
+    numbers: frozenset[int]
+    balances: tuple[int, ...]
+    totals: frozenset[int]
+
+
+def parties(number: int) -> tuple[int, int]:
+    """The accounts from and to which a transfer moves its own number."""
+    return number % ACCOUNTS, (number + 1 + number % 7) % ACCOUNTS
+
+
+class Record:
+    """All writes in the stack's life. Each is in the file before it is sent, so a killed run can resume."""
+
+    def __init__(self, file: Path) -> None:
+        self._file, self._lock = file, threading.Lock()
+        lines = file.read_text().splitlines() if file.exists() else []
+        self._writes = {one["number"]: Write(**one) for one in map(json.loads, lines)}
+
+    @property
+    def writes(self) -> list[Write]:
+        with self._lock:
+            return list(self._writes.values())
+
+    def begin(self, kind: Kind) -> Write:
+        with self._lock:
+            write = Write(len(self._writes) + 1, kind, time.time())
+            self._writes[write.number] = write
+            self._save(write)
+        return write
+
+    def end(self, write: Write, outcome: Outcome, error: str = "") -> None:
+        with self._lock:
+            write.ended, write.outcome, write.error = write.ended or time.time(), outcome, error
+            self._save(write)
+
+    def _save(self, write: Write) -> None:
+        with self._file.open("a") as file:
+            print(json.dumps(asdict(write)), file=file)
+
+    def acknowledged(self, since: float, until: float = float("inf")) -> int:
+        return sum(one.outcome == "acknowledged" and since <= one.ended <= until for one in self.writes)
+
+    def faults_of_member(self, held: Contents) -> list[str]:
+        writes = self.writes
+        required = [one for one in writes if one.outcome in ("acknowledged", "found")]
+        forbidden = [one for one in writes if one.outcome in ("refused", "absent")]
+        return list(self._faults(held, required, forbidden))
+
+    def faults_of_restore(self, held: Contents, second: int) -> list[str]:
+        """For a restore to the end of that second, which does not include the tables of long DDL.
+
+        The binary log has the time at which a statement began, so one that was running then may be restored,
+        with all that overtook it.
+        """
+        writes, end = self.writes, second + 1
+        latest = max([end, *(one.ended for one in writes if one.begun < end)])
+        required = [
+            one
+            for one in writes
+            if one.outcome == "acknowledged" and one.ended < end and one.kind != "long ddl"
+        ]
+        forbidden = [one for one in writes if one.outcome == "refused" or one.begun > latest]
+        return list(self._faults(held, required, forbidden))
+
+    def _faults(self, held: Contents, required: list[Write], forbidden: list[Write]) -> Iterator[str]:
+        if lost := [one for one in required if one.number not in held.numbers]:
+            yield f"lacks {len(lost)} committed writes: {_some(lost)}"
+        if extra := [one for one in forbidden if one.number in held.numbers]:
+            yield f"has {len(extra)} writes that it must not have: {_some(extra)}"
+        present = [one for one in self.writes if one.number in held.numbers]
+        if len(present) != len(held.numbers):
+            yield "has writes that no client sent"
+        if held.balances != balances(one.number for one in present if one.kind == "transfer"):
+            yield "has balances that do not follow from its transfers"
+        if held.totals != {sum(one.number for one in present if one.kind == "large")}:
+            yield "has part of a large transaction"
+
+    def settle(self, held: Contents) -> None:
+        """Accept what the cluster has now, so that a loss is reported by only one round."""
+        for one in self.writes:
+            is_held = one.number in held.numbers
+            if one.outcome not in (("acknowledged", "found") if is_held else ("refused", "absent")):
+                self.end(one, "found" if is_held else "absent", one.error)
+
+
+def balances(transfers: Iterable[int]) -> tuple[int, ...]:
+    amounts = [0] * ACCOUNTS
+    for number in transfers:
+        source, target = parties(number)
+        amounts[source] -= number
+        amounts[target] += number
+    return tuple(amounts)
+
+
+def _some(writes: list[Write]) -> str:
+    return ", ".join(f"{one.kind} {one.number} {one.error}".strip() for one in writes[:5])

@@ -1,0 +1,143 @@
+"""One round: clients, an activity, a fault while it runs, the recovery, and the checks."""
+
+import subprocess
+import time
+from collections.abc import Iterable
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+
+import pymysql
+
+from tests.e2e.stack import ROOT, await_condition
+from tests.faults.soak import checks
+from tests.faults.soak.activities import ACTIVITIES, Scene, Sign
+from tests.faults.soak.clients import TIMEOUT_SECONDS, Clients
+from tests.faults.soak.faults import DATABASE_SERVER, FAULTS, undo
+from tests.faults.soak.journal import EXTENTS, Journal, Plan, Result
+from tests.faults.soak.record import Record
+from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes, say
+
+
+def prepare(site: Site, journal: Journal) -> list[str]:
+    """Deploy or resume the stack. Returns the damage to its data that no round has checked for."""
+    undo(site.servers())
+    site.deploy()
+    await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
+    record = Record(site.directory / "writes.jsonl")
+    if not record.writes:
+        await_condition("the first backup", lambda: bool(checks.offered(site)), PATIENCE_SECONDS, every=5)
+        return []
+    if damage := list(checks.members(site, record)):
+        journal.add(
+            Result("the check before resuming", "the stack as it was left", findings={"data": damage})
+        )
+    return damage
+
+
+class Round:
+    def __init__(self, site: Site, journal: Journal, plan: Plan) -> None:
+        self.site, self.journal, self.plan = site, journal, plan
+        self.number, self.record = len(journal.results) + 1, Record(site.directory / "writes.jsonl")
+        head = subprocess.check_output(
+            ["git", "describe", "--always", "--dirty"], cwd=ROOT, text=True
+        ).strip()
+        self.result = Result(plan.name, site.commit or head)
+        self._green: list[Future[tuple[float, float] | None]] = []
+
+    def run(self) -> Result:
+        say(f"round {self.number}: {self.plan.name}")
+        started, clients = time.time(), Clients(self.site.outputs, self.record, self.number)
+        with ThreadPoolExecutor() as pool:
+            with clients.running():
+                begun, scene = self._await_writes(), Scene(self.site, clients, pool)
+                with scene.held:
+                    self._disturb(scene, ACTIVITIES[self.plan.activity](scene))
+                healed = self._heal(scene)
+            if healed:
+                self._find("data", checks.members(self.site, self.record))
+                status = pool.submit(self._check_status)
+                self._find(
+                    "archive",
+                    checks.restore(self.site, self.record, self.plan.chance("moment"), begun, healed),
+                )
+                status.result()
+        result = self.result
+        result.seconds, result.writes = int(time.time() - started), self.record.acknowledged(started)
+        self.journal.add(result)
+        say(f"round {self.number}: {result.verdict}, {result.writes} writes, {result.seconds} s")
+        if result.findings:
+            say(f"  the logs are in {self.site.save_logs(self.number, started)}")
+        return result
+
+    def _find(self, area: str, findings: Iterable[str]) -> None:
+        try:
+            for text in findings:
+                say(f"  {area.upper()}: {text}")
+                self.result.findings.setdefault(area, []).append(text)
+        except pymysql.Error as error:
+            self._find(area, [f"could not be checked: {error}"])
+
+    def _await_writes(self) -> float:
+        since = time.time()
+        await_condition("20 writes", lambda: self.record.acknowledged(since) >= 20, PATIENCE_SECONDS)
+        return since
+
+    def _disturb(self, scene: Scene, sign: Sign) -> None:
+        plan, servers, busy = self.plan, self.site.servers(), []
+        with suppress(AssertionError):  # the round then counts as missed
+            await_condition("the activity", lambda: bool(busy.extend(sign()) or busy), PATIENCE_SECONDS, 0.2)
+        if scene.needs_up:
+            servers = self.site.servers()
+        plan.chance("victims").shuffle(servers)
+        if plan.chance("aim").random() < 0.7:
+            servers.sort(key=lambda server: server not in busy)
+        victims = servers[: EXTENTS[plan.extent]]
+        self.result.hit = self._inject(scene, victims, sign)
+        if plan.chance("again").random() < 0.25:
+            victims = [one for one in self.site.servers() if one in victims]
+            with suppress(AssertionError):
+                await_condition("the recovery", lambda: bool(processes(victims, DATABASE_SERVER)), 120)
+            time.sleep(plan.chance("delay").uniform(0, 8))
+            self._inject(scene, victims, list)
+
+    def _inject(self, scene: Scene, victims: list[Server], sign: Sign) -> bool:
+        """Returns whether the activity was running when the fault struck."""
+        busy: list[Server] = []
+        try:
+            FAULTS[self.plan.fault](victims, lambda: busy.extend(sign()))
+            say(f"  {self.plan.fault} on {', '.join(one.name for one in victims)}")
+            self._green.append(scene.pool.submit(self._green_status))
+            is_brief = self.plan.fault in ("kill", "power-cut")
+            time.sleep(self.plan.chance("length").uniform(*((1, 8) if is_brief else (4, 30))))
+        finally:
+            undo([one for one in self.site.servers() if one in victims])
+        return bool(busy)
+
+    def _green_status(self) -> tuple[float, float] | None:
+        """From when to when `status` ran, if it found the database in order."""
+        begun = time.time()
+        return None if checks.database_problems(checks.status_of(self.site)) else (begun, time.time())
+
+    def _heal(self, scene: Scene) -> float | None:
+        """Wait for the recovery, and return its time."""
+        begun, site = time.time(), self.site
+        try:
+            if scene.work:
+                scene.work.result()
+            if scene.needs_up:
+                site.repeat_up()
+            await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
+            site.cluster.await_recovered(PATIENCE_SECONDS)
+            say(f"  healed after {time.time() - begun:.0f} s")
+            return self._await_writes()
+        except AssertionError as error:
+            self._find("healing", [str(error)])
+            return None
+
+    def _check_status(self) -> None:
+        for begun, ended in filter(None, (one.result() for one in self._green)):
+            if not self.record.acknowledged(begun, ended + TIMEOUT_SECONDS):
+                self._find(
+                    "status", ["no client could write, and `status` reported no problem of the database"]
+                )
+        self._find("status", checks.status_afterwards(self.site, is_damaged="data" in self.result.findings))

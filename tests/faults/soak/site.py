@@ -1,0 +1,172 @@
+"""The soak's stack, which outlives a run, and the commands that an operator has for it."""
+
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from sandbox.nodes.layout import GUEST_LABEL, NAME_LABEL, checkout_layout
+from settings import stack_file
+from tests.e2e.cloud import bring_images, docker
+from tests.e2e.cluster import Cluster
+from tests.e2e.full_stack import images_of
+from tests.e2e.galera_stack.test_takeover import checkout_of
+from tests.e2e.stack import ROOT, Stack, dev_config
+
+_SETTINGS = {
+    "database.failureDetection": "tolerant",
+    "loadBalancer.enabled": True,
+    "monitoring.enabled": True,
+    "backup.enabled": True,
+    "backup.passwordStored": True,
+    # Only the data disk loses writes in a power cut.
+    "backup.to.path": "/var/lib/docker/repository",
+}
+#: How long a recovery, or any other step of a round, may take.
+PATIENCE_SECONDS = int(os.environ.get("GALERA_SWARM_SOAK_PATIENCE") or 420)
+_COMMAND_SECONDS = 4 * PATIENCE_SECONDS
+
+
+def say(text: str) -> None:
+    print(f"{time.strftime('%H:%M:%S', time.gmtime())} {text}", flush=True)
+
+
+@dataclass(frozen=True, order=True)
+class Server:
+    name: str
+    guest_id: int
+    container: str
+
+    def run(self, command: str) -> str:
+        return docker("exec", self.container, "sh", "-c", command, timeout=180)
+
+
+def processes(servers: list[Server], pattern: str) -> dict[int, Server]:
+    """The servers' processes whose command line matches, by their id on this machine; also frozen ones."""
+    found = {}
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if re.search(pattern.encode(), (process / "cmdline").read_bytes().replace(b"\0", b" ")):
+                groups = (process / "cgroup").read_text()
+                found |= {int(process.name): server for server in servers if server.container in groups}
+    return found
+
+
+class Site:
+    """commit: deploy that commit's program. All other commands are the checkout's."""
+
+    def __init__(self, name: str, commit: str | None = None) -> None:
+        self.directory = ROOT / ".test-results" / name
+        self.directory.mkdir(parents=True, exist_ok=True)
+        self.stack, self.commit = Stack(name, ROOT / f"Pulumi.{name}.yaml"), commit
+        self.outputs: dict[str, Any] = {}
+        self.cluster: Cluster
+        self._deployed = self.directory / "deployed"
+
+    def deploy(self) -> None:
+        """Create the stack, or bring the one of an earlier run up to date."""
+        stack = self.stack
+        if stack.config_file.exists():
+            stack.config = dict(stack_file.read(stack.config_file))
+        else:
+            stack.config = dev_config()
+            own = {"servers.hostnamePrefix": stack.name, "cloud.sshKeyFile": str(self.directory / "ssh_key")}
+            for key, value in (_SETTINGS | own).items():
+                stack.set(key, value)
+            stack.run("init")
+        if self.commit:
+            bring_images(*images_of(stack.config), systems=[stack.config["servers"]["os"]], timeout=2700)
+            shutil.rmtree(self.directory / "program", ignore_errors=True)
+            stack.program = checkout_of(self.commit, self.directory / "program")
+            (stack.program / stack.config_file.name).symlink_to(stack.config_file)
+        if self._deployed.exists() and self._deployed.read_text() == self._wanted():
+            self._read_outputs()
+        else:
+            self.repeat_up()
+
+    def _wanted(self) -> str:
+        """A digest of the program and the configuration."""
+        source = b"".join(
+            subprocess.check_output(["git", *words, "--", ":!tests", ":!*.md"], cwd=ROOT)
+            for words in (["ls-files", "--stage"], ["diff"])
+        )
+        program = self.commit.encode() if self.commit else source
+        return hashlib.sha256(program + self.stack.config_file.read_bytes()).hexdigest()
+
+    def repeat_up(self, times: int = 3) -> None:
+        is_up = any(self.up().returncode == 0 for _ in range(times))
+        assert is_up, f"`up` failed {times} times; see {self.directory}/commands.log"
+        self._deployed.write_text(self._wanted())
+        self._read_outputs()
+
+    def _read_outputs(self) -> None:
+        self.outputs = self.stack.outputs()
+        self.cluster = Cluster.of(self.outputs)
+
+    def up(self) -> subprocess.CompletedProcess[str]:
+        self._deployed.unlink(missing_ok=True)
+        if self.commit:
+            return self._logged("up", self.stack.command("up", "--yes", "--skip-preview"), _COMMAND_SECONDS)
+        return self.command("up")
+
+    def command(
+        self, verb: str, *words: str, seconds: int = _COMMAND_SECONDS
+    ) -> subprocess.CompletedProcess[str]:
+        """`galera-swarm VERB`, interrupted if it takes too long."""
+        line = [sys.executable, "-m", "galera_swarm", verb, "--stack", self.stack.name, *words]
+        return self._logged(" ".join([verb, *words]), line, seconds)
+
+    def _logged(self, title: str, line: list[str], seconds: int) -> subprocess.CompletedProcess[str]:
+        begun, limited = (
+            time.time(),
+            ["timeout", "--foreground", "-s", "INT", "-k", "60", str(seconds), *line],
+        )
+        done = subprocess.run(limited, cwd=ROOT, input="", capture_output=True, text=True, check=False)
+        summary = f"`{title}` ended with {done.returncode} after {time.time() - begun:.0f} s"
+        say(f"  {summary}")
+        with (self.directory / "commands.log").open("a") as log:
+            log.write(f"--- {time.asctime(time.gmtime(begun))}: {summary}\n{done.stdout}{done.stderr}\n")
+        return done
+
+    def servers(self) -> list[Server]:
+        shown = f'--format={{{{.Label "{NAME_LABEL}"}}}} {{{{.Label "{GUEST_LABEL}"}}}} {{{{.ID}}}}'
+        lines = docker("ps", "--all", "--no-trunc", f"--filter=label={checkout_layout().label}", shown)
+        found = re.findall(rf"^({re.escape(self.stack.name)}-\d+)\.\S+ (\d+) (\w+)$", lines, re.MULTILINE)
+        return sorted(Server(name, int(number), container) for name, number, container in found)
+
+    def save_logs(self, number: int, since: float) -> Path:
+        place = self.directory / f"round-{number}"
+        place.mkdir(exist_ok=True)
+        script = (
+            "for c in $(docker ps -a --format '{{.Names}}'); do echo \"--- $c\";"
+            f" timeout 20 docker logs -t --since {since:.0f} $c; done;"
+            " echo --- dockerd; tail -n 500 /var/log/docker.log"
+        )
+        for server in self.servers():
+            with (place / f"{server.name}.log").open("w") as log:
+                line = [
+                    "timeout",
+                    "180",
+                    "docker",
+                    "exec",
+                    server.container,
+                    "sh",
+                    "-c",
+                    f"exec 2>&1; {script}",
+                ]
+                subprocess.run(line, stdout=log, stderr=log, check=False)
+        return place
+
+    def remove(self) -> None:
+        """Destroy the stack and forget its history. The sandbox stays up."""
+        if self.stack.config_file.exists():
+            self.stack.take_away()
+        self.stack.config_file.unlink(missing_ok=True)
+        shutil.rmtree(self.directory)
