@@ -223,6 +223,18 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     log_pid=$!
 }
 
+# The gcache is not synced, so a power cut can tear it. This member's may then fail its start, and a donor's every IST.
+avoid_damaged_gcache() { # after the server has exited
+    [[ ! -e $run_dir/was_primary ]] || return 0
+    if grep -qF 'Receiving IST failed' "$log_file"; then
+        [[ $(noted "$keep_dir/ist-failed") != "$position" ]] || write_grastate "$null_uuid" -1 0
+        note "$keep_dir/ist-failed" "$position"
+    elif [[ ! -e $run_dir/step_down ]] && grep -qF 'Found saved state' "$log_file" && ! grep -qF 'Passing config to GCS' "$log_file"; then
+        say "The server failed while it opened its gcache; deleting galera.cache"
+        rm -f "$data_dir/galera.cache"
+    fi
+}
+
 # Kills SST scripts, which outlive their server and would block the next SST.
 end_transfer() {
     local -a begun=()

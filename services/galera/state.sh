@@ -8,6 +8,7 @@
 # UUID alone proves nothing. mark_file says more. It is part of the data directory, so an SST or a restore removes it:
 #   discarded                   the data is being moved aside or replaced
 #   inconsistent                Galera found that the data differs from the cluster's
+#   unsynced                    a power cut may have undone a schema change (schema_sync.sh)
 #   bootstrap UUID SEQNO FLAW   a bootstrap from this position has not finished
 
 # Reads grastate.dat, and ignores all of it if the UUID or seqno is malformed (a power cut leaves it empty).
@@ -112,6 +113,7 @@ recover_state() {
         data=position uuid=$found
         has_saved_uuid || { was_alter_undone "$before" && write_grastate "$uuid" -1 0; } || flaw=ddl
         [[ $mark != bootstrap || $marked_seqno != "$seqno" || $marked_flaw == no ]] || flaw=ddl
+        [[ $mark != unsynced ]] || flaw=ddl
     fi
 }
 

@@ -92,7 +92,7 @@ def locally(members: Members, n: int, statement: str) -> None:
 
 def restart_all(members: Members) -> None:
     members.start(*sorted(members.started))
-    members.synced(*sorted(members.started))
+    members.synced(*sorted(members.started), seconds=400)
 
 
 def incidents(members: Members, n: int) -> tuple[Incident, ...]:
@@ -220,11 +220,11 @@ def test_a_failed_recovery_ends_with_discard(three: Members) -> None:
 @pytest.mark.parametrize(
     "damage",
     [
-        "truncate -s 5000 galera.cache",
+        "truncate -s 5000 galera.cache; chmod 0 galera.cache",
         "dd if=/dev/urandom of=galera.cache bs=1k seek=2 count=4096 conv=notrunc",
         "perl -0777 -pi -e 's/d.t .id. VALUES/chr(0) x 15/ge' galera.cache",
     ],
-    ids=["truncated", "overwritten", "torn write sets"],
+    ids=["unreadable", "overwritten", "torn write sets"],
 )
 def test_a_damaged_gcache(three: Members, damage: str) -> None:
     leave_rows_on_the_third(three)

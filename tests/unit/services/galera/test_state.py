@@ -153,6 +153,22 @@ def test_when_recovery_is_given_up(shell: Shell, saved: str, tries: int, phase: 
     assert (output == "0") == gives_up
 
 
+@pytest.mark.parametrize(
+    ("afterwards", "flaw"),
+    [("ddl; reboot", "ddl"), ("ddl", "no"), ("ddl; sync_schema; reboot", "no"), ("ddl; stop; reboot", "no")],
+)
+def test_a_power_cut_before_ddl_was_synced_requires_an_sst(shell: Shell, afterwards: str, flaw: str) -> None:
+    with_data(shell, CRASHED)
+    recovers(shell, position(UUID_A, 42))
+    shell.run(f"""
+        cd "$data_dir"; touch ibtmp1; boot=1
+        mounts_id() {{ echo "$boot"; }}; reboot() {{ boot=2; }}
+        ddl() {{ touch -d tomorrow grastate.dat; }}; stop() {{ rm ibtmp1; }}
+        sync_schema; {afterwards}; check_schema_sync
+    """)
+    assert shell.run(FLAW) == f"position 42 {flaw}"
+
+
 def test_data_that_never_was_in_a_cluster(shell: Shell) -> None:
     with_data(shell)
     recovers(shell, position(NULL, -1))

@@ -1,0 +1,35 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
+# MariaDB syncs neither db.opt nor the deletion of a definition. A power cut could therefore undo CREATE, ALTER or DROP
+# DATABASE, DROP TABLE or DROP VIEW on one member, behind its position. Galera rewrites grastate.dat around every DDL
+# statement, and the member syncs those files whenever that has happened.
+# File schema-synced: TIME MOUNTS   the last change of grastate.dat that is covered, and mounts_id at that time
+
+keep_schema_synced() {
+    while pause 0.5; do
+        sync_schema 2>/dev/null # a database may be dropped meanwhile; the next call tries again
+    done
+}
+
+sync_schema() {
+    local saved=$data_dir/grastate.dat stamp=$run_dir/schema_synced
+    local -a since=()
+    [[ -e $saved && ($saved -nt $stamp || $saved -ot $stamp) ]] || return 0
+    [[ ! -e $stamp || $saved -ot $stamp ]] || since=(-newer "$stamp")
+    touch -r "$saved" "$stamp.$BASHPID" &&
+        find "$data_dir" -maxdepth 2 -name '.*' -prune -o '(' -type d -o -name db.opt ')' "${since[@]}" -exec sync {} + &&
+        mv -f "$stamp.$BASHPID" "$stamp" && _note_durably "$keep_dir/schema-synced" "$(changed_at "$stamp") $(mounts_id)"
+}
+
+changed_at() { find "$1" -printf '%T@'; }
+
+# Changes when the page cache may have been lost: at a reboot, or when a file system is mounted again.
+mounts_id() { { cat /proc/sys/kernel/random/boot_id && ls -di /sys/fs/{ext4,xfs,btrfs}/*; } 2>/dev/null | cksum; }
+
+# Runs once, before sync_schema. Marks the data if the power failed between a schema change and its sync.
+check_schema_sync() {
+    local time mounts
+    read -r time mounts <<<"$(noted "$keep_dir/schema-synced")"
+    [[ -n $time && -e $data_dir/ibtmp1 && -e $data_dir/grastate.dat && ! -e $mark_file ]] || return 0
+    [[ $time == "$(changed_at "$data_dir/grastate.dat")" || $mounts == "$(mounts_id)" ]] || note_durably "$mark_file" unsynced
+}
