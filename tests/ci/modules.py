@@ -145,7 +145,8 @@ MODULES = (
         "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
-    Module("galera_service/disk_states", 16, 16, f"{_RECOVERY} operations/galera/"),
+    Module("galera_service/schema_sync", 1, 23, _members("schema_sync")),
+    Module("galera_service/disk_states", 15, 9, f"{_RECOVERY} operations/galera/"),
     Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst")),
     Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),
     Module("galera_service/init_scripts", 2, 8, f"{_members('birth', 'scripts')} settings/sql_script.py"),
