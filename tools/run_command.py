@@ -1,15 +1,20 @@
 """Runs a command in the environment of a stack: `tools/run pulumi preview`, `tools/run slcli vs list`.
 
-The stack is that of the command's own `--stack`, else STACK, else dev. Before an engine command that changes
-a stack, what a killed run left behind is cleared.
+The stack is that of the command's own `--stack`, else STACK, else for Pulumi the selected one, else dev.
+Before an engine command that changes a stack, what a killed run left behind is cleared.
 """
 
 import importlib.util
 import os
+import re
+import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 
+from client.pulumi import pulumi
 from operations.deploy.recovery import recover
 from operations.deploy.stack_config import effective_config, project_directory
 from tools.checkout import DEV_STACK, VENV
@@ -23,9 +28,9 @@ from tools.environment import (
 from tools.errors import ToolError, of_another_user
 
 #: Pulumi commands that take the stack's lock.
-_CHANGING = frozenset({"up", "update", "destroy", "down", "refresh"})
+_CHANGING = frozenset({"up", "update", "destroy", "down", "dn", "refresh"})
 #: Pulumi commands that destroy a whole stack, unless an option narrows them.
-_DESTROYING = frozenset({"destroy", "down"})
+_DESTROYING = frozenset({"destroy", "down", "dn"})
 _NARROWING = ("--target", "-t", "--exclude")
 #: Pulumi commands that read the stack's config.
 _CONFIGURED = _CHANGING | {"preview", "watch"}
@@ -43,15 +48,17 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if not command or command[0] in {"-h", "--help"}:
         print(f"usage: tools/run COMMAND [ARGUMENT …]\n\n{__doc__}")
         return 0 if command else 2
-    stack = option(command, "--stack", "-s") or os.environ.get("STACK") or DEV_STACK
     config = option(command, "--config-file", None)
     try:
         if command[0] in _OF_THE_SETUP:
             _refuse_without_packages()
+        verb, source = engine_verb(command), option(command, "--copy-config-from", None)
+        named = source or _named_stack(command, verb)
+        stack = named or DEV_STACK
+        _refuse_another_file(stack, config if verb in _CONFIGURED else None)
         environment = stack_environment(stack, Path(config) if config else None)
-        verb = engine_verb(command)
         if verb:
-            environment = for_the_engine(environment)
+            environment = for_the_engine(environment) | ({"PULUMI_STACK": named} if named else {})
         if verb in _CHANGING:
             recover(stack, environment)
         if takes_all_away(command):
@@ -59,8 +66,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         in_checkout = backend_url(stack, Path(config) if config else None) == checkout_backend()
         if verb in _CONFIGURED and config is None and in_checkout:
             command += ["--config-file", str(effective_config(stack))]
-        if verb == "stack" and "init" in command and in_checkout:
-            command[1:1] = ["--cwd", str(project_directory())]
+        if verb == "stack" and "init" in command and in_checkout and not source:
+            return _create_stack(command, environment)
     except (ToolError, PermissionError) as exc:
         why = of_another_user(exc) if isinstance(exc, PermissionError) else exc
         print(f"tools/run: {why}", file=sys.stderr)
@@ -73,6 +80,37 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return 127
 
 
+def _named_stack(command: Sequence[str], verb: str) -> str | None:
+    """The stack that Pulumi is made to act on. It is never left open where Pulumi gets a stack's file."""
+    named = option(command, "--stack", "-s") or os.environ.get("STACK") or os.environ.get("PULUMI_STACK")
+    if named or verb not in _CONFIGURED:
+        return named
+    return _selected(stack_environment(DEV_STACK)) or DEV_STACK
+
+
+def _selected(environment: Mapping[str, str], *options: str) -> str:
+    with suppress(ToolError):
+        return pulumi(environment, "stack", "--show-name", *options).strip()
+    return ""
+
+
+def _refuse_another_file(stack: str, config: str | None) -> None:
+    owner = re.fullmatch(r"Pulumi\.(.+)\.ya?ml", Path(config or "").name)
+    if owner and owner[1] != stack.rpartition("/")[2]:
+        message = f"{owner[0]} is the file of stack {owner[1]}, and is not applied to stack {stack}"
+        raise ToolError(message, f"pass --stack {owner[1]}")
+
+
+def _create_stack(command: Sequence[str], environment: dict[str, str]) -> int:
+    """`stack init` beside the state, which keeps its salt out of the shared file. Selects it here too."""
+    where = ["--cwd", str(project_directory())]
+    environment.pop("PULUMI_STACK", None)
+    status = subprocess.run([*command, *where], env=environment, check=False).returncode
+    if status == 0 and not {"--no-select", "--help", "-h"} & {*command}:
+        pulumi(environment, "stack", "select", _selected(environment, *where))
+    return status
+
+
 def _refuse_without_packages() -> None:
     """Raises ToolError where nothing was set up, unless the user's own environment has the packages."""
     if not (VENV / "bin" / "python").exists() and importlib.util.find_spec("pulumi") is None:
@@ -81,15 +119,16 @@ def _refuse_without_packages() -> None:
 
 
 def option(command: Sequence[str], long: str, short: str | None) -> str | None:
-    """The value of an option of a command line, in either of its forms."""
-    for index, word in enumerate(command):
-        if word == "--":
-            return None
-        if word in {long, short} and index + 1 < len(command):
-            return command[index + 1]
-        if word.startswith(f"{long}="):
-            return word.removeprefix(f"{long}=")
-    return None
+    """The value of an option of a command line. Pulumi also takes `-sprod` and `-ys prod`; the last wins."""
+    words = list(takewhile(lambda word: word != "--", command))
+    forms = [f"{long}(?:=|$)"]
+    if short:
+        forms.append(f"-[dfjryeQ]*{short[1]}=?" if engine_verb(command) else f"{short}$")
+    value = None
+    for word, following in zip(words, [*words[1:], None], strict=True):
+        if found := re.match("|".join(forms), word):
+            value = word[found.end() :] or following
+    return value
 
 
 def engine_verb(command: Sequence[str]) -> str:

@@ -61,7 +61,7 @@ class Stack:
         elif words[0] == "ls" or self.config_file.parent == ROOT:  # tools/run finds a file in the checkout
             config = []
         if words[0] == "init":
-            verb, where = [*verb, self.name], []
+            verb, where = [*verb, self.name], ["--no-select"]
         place = ["--cwd", str(self.program)] if self.program != ROOT else []
         engine = [str(ROOT / "tools" / "run"), "pulumi", *place]
         return [*engine, *verb, *where, *config, "--non-interactive"]

@@ -15,6 +15,10 @@ from tools.run_command import engine_verb, main, option, takes_all_away
         (["pulumi", "up", "--stack", "prod"], "prod"),
         (["pulumi", "up", "-s", "prod"], "prod"),
         (["pulumi", "--stack=prod", "up"], "prod"),
+        (["pulumi", "up", "-sprod"], "prod"),
+        (["pulumi", "up", "-s=prod"], "prod"),
+        (["pulumi", "up", "-s", "dev", "-ys", "prod"], "prod"),
+        (["python", "-m", "pytest", "-sv"], None),
         (["pulumi", "up"], None),
         (["pulumi", "up", "--stack"], None),
         (["echo", "--", "--stack", "prod"], None),
@@ -76,3 +80,26 @@ def test_a_command_that_cannot_start_is_reported_with_a_remedy(
     monkeypatch.setattr(importlib.util, "find_spec", lambda _: None)
     assert main([command, "-m", "status"]) != 0
     assert capsys.readouterr().err.endswith(expected)
+
+
+@pytest.mark.parametrize(
+    ("words", "variables", "selected", "stack"),
+    [
+        (["-sprod"], {"STACK": "stg"}, "dev", "prod"),
+        ([], {"STACK": "stg", "PULUMI_STACK": "prod"}, "dev", "stg"),
+        ([], {"PULUMI_STACK": "stg"}, "prod", "stg"),
+        ([], {}, "prod", "prod"),
+        ([], {}, "", "dev"),
+        (["--config-file=Pulumi.stg.yaml"], {}, "prod", None),
+    ],
+)
+def test_pulumi_gets_the_file_of_the_stack_that_it_acts_on(monkeypatch, words, variables, selected, stack):
+    started = []
+    for name, value in {"STACK": "", "PULUMI_STACK": "", "GALERA_SWARM_BACKEND": "file", **variables}.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr(run_command, "stack_environment", lambda *_: dict(variables))
+    monkeypatch.setattr(run_command, "pulumi", lambda *_: selected)
+    monkeypatch.setattr(run_command, "effective_config", lambda name: f"Pulumi.{name}.yaml")
+    monkeypatch.setattr("os.execvpe", lambda _, line, env: started.append((env["PULUMI_STACK"], line[-1])))
+    main(["pulumi", "preview", *words])
+    assert started == ([(stack, f"Pulumi.{stack}.yaml")] if stack else [])
