@@ -110,7 +110,7 @@ COMMANDS = (
         summary="Create or update the stack, and wait until every member is Synced",
         details="Installs what is missing first. An interrupted run continues where it stopped.\n"
         "On a terminal, outside the sandbox, it previews first, and asks for the stack's name before it\n"
-        "cancels or cleans up a server, or drops a database.",
+        "cancels or cleans up a server, or deletes a database, a user or Consul's data.",
         options=(YES, VERBOSE),
         in_project=False,
         run=_up,

@@ -43,6 +43,8 @@ KINDS: Mapping[str, Kind] = {
     "galera:SyncedMember": Kind("member", "-synced"),
     "galera:Database": Kind("database"),
     "galera:DatabaseUser": Kind("user"),
+    "secrets:RandomPassword": Kind("generated password"),
+    "consul:WorkingConsul": Kind("key-value store"),
     "etcd:EtcdMember": Kind("etcd member", "-member"),
     "consul:WorkingAgent": Kind("Consul agent", "-working"),
     "aerospike:JoinedNode": Kind("Aerospike node", "-joined"),
@@ -54,6 +56,8 @@ KINDS: Mapping[str, Kind] = {
 }
 #: Files of containers, which are shown only when their content changes.
 _PARTS = frozenset({"file", "secret file"})
+#: Shown only when they are deleted.
+_IRRECOVERABLE = frozenset({"generated password", "key-value store"})
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -85,7 +89,7 @@ def screen(preview: Mapping[str, Any]) -> list[str]:
 
 
 def losses(preview: Mapping[str, Any]) -> list[str]:
-    """The servers and databases that the previewed run would destroy, a sentence for each."""
+    """The servers, data and accounts that the previewed run would destroy, a sentence for each."""
     found = []
     for step in _by_resource(preview.get("steps") or ()):
         title, old = _kind(step).title, {**step, "newState": None}
@@ -97,6 +101,8 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
             found.append(f"the machine of server {_name(old)} leaves the cluster and is cleaned up")
         elif title == "database" and _inputs(old).get("allow_drop"):
             found.append(f"database {_name(old)} is dropped, with all its tables")
+        elif title in {"user", *_IRRECOVERABLE} and step["op"] == "delete":
+            found.append(f"{title} {_name(old)} is deleted")
     return found
 
 
@@ -120,6 +126,8 @@ def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> I
         if not kind.title or (kind.title == "service" and name in spoken_for):
             continue
         if kind.title in _PARTS and how not in ("update", "replace"):
+            continue
+        if kind.title in _IRRECOVERABLE and how != "delete":
             continue
         description = _WORDS.get(how, how)
         if kind.title == "server":
@@ -192,7 +200,7 @@ def _prices(diagnostics: Iterable[Mapping[str, Any]]) -> tuple[dict[str, str], l
         found = _PRICE.fullmatch(line)
         if found:
             prices[found["name"]] = found["price"]
-        elif line:
+        elif line and not line.endswith(" restarts"):  # the rows say that
             others.append(line)
     return prices, others
 

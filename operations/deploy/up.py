@@ -60,7 +60,7 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
 
 
 def review(stack: EngineStack, confirm: Confirm) -> None:
-    """Preview the next `up`, and call `confirm` if it would destroy a server or a database."""
+    """Preview the next `up`, and call `confirm` if it would destroy a server, data or an account."""
     if stack.resources() and (lost := losses(stack.plan())):
         confirm("\n  ".join([f"This run destroys parts of stack {stack.name}:", *lost]))
 
