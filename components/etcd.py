@@ -258,7 +258,7 @@ def declare_etcd(infra: Infrastructure) -> Etcd:
             network_id=infra.network.network_id,
             search_domains=infra.search_domains,
             authority=infra.authority,
-            cluster_token=f"galera-swarm-{settings.stack}",
+            cluster_token=f"galera-swarm-{settings.first_name}",
             client_port=section.client_port,
             peer_port=section.peer_port,
             quota_mb=section.quota_mb,

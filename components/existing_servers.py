@@ -109,14 +109,16 @@ class _Listed:
             }
 
         if login.tunnel:
-            port = local_port(login.tunnel_command(self._settings.root), f"{self._settings.stack} {login}")
+            port = local_port(
+                login.tunnel_command(self._settings.root), f"{self._settings.first_name} {login}"
+            )
             return remote.ConnectionArgs(**hop(replace(login, address="127.0.0.1", port=port)))
         proxy = remote.ProxyConnectionArgs(**hop(login.jump)) if login.jump else None
         return remote.ConnectionArgs(**hop(login), proxy=proxy)
 
     def _agent(self, login: Login) -> str:
         """The socket with the login's keys. It is relative to the project, where Pulumi starts plugins."""
-        digest = hashlib.sha256(f"{self._settings.stack} {login.key_file}".encode()).hexdigest()
+        digest = hashlib.sha256(f"{self._settings.first_name} {login.key_file}".encode()).hexdigest()
         socket = f".pulumi-home/agents/{digest[:12]}"
         if socket not in self._agents and not pulumi.runtime.is_dry_run():
             serve_keys(login.target(self._settings.root), self._settings.root / socket)
@@ -130,7 +132,7 @@ class _Listed:
             name,
             ExistingServerArgs(
                 name=name,
-                stack=settings.stack,
+                stack=settings.first_name,
                 ssh=ssh[name],
                 server_id=self.of(name, lambda one: one.server_id),
                 peers=pulumi.Output.all(*peers).apply(dict),

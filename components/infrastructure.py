@@ -89,7 +89,9 @@ class Infrastructure:
     @cached_property
     def authority(self) -> CertificateAuthority:
         """The stack's CA, created on first use."""
-        return CertificateAuthority("authority", CertificateAuthorityArgs(stack_name=self.settings.stack))
+        return CertificateAuthority(
+            "authority", CertificateAuthorityArgs(stack_name=self.settings.first_name)
+        )
 
     @cached_property
     def other_ends(self) -> dict[str, pulumi.Input[str]]:

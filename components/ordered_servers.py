@@ -23,7 +23,7 @@ _NO_USER_FILES = ("-F", "/dev/null", "-o", "GlobalKnownHostsFile=/dev/null")
 
 def ordered_fleet(settings: Settings, deployed: pulumi.StackReference) -> Fleet:
     """The stack's guests. Its SSH key is made here if there is none."""
-    pair = key_pair(settings.ssh_key_path, f"galera-swarm-{settings.stack}")
+    pair = key_pair(settings.ssh_key_path, f"galera-swarm-{settings.first_name}")
     return Fleet(
         identities=[server_identity(server) for server in settings.servers],
         orders=[keyless_order(settings, server).to_props() for server in settings.servers],
@@ -41,9 +41,9 @@ def _sources(
         "ssh-key",
         SshKeyArgs(
             endpoint=settings.cloud.endpoint,
-            label=f"galera-swarm-{settings.stack}-{settings.servers[0].fqdn}",
+            label=f"galera-swarm-{settings.first_name}-{settings.servers[0].fqdn}",
             public_key=pair.public,
-            notes=f"galera-swarm, stack {settings.stack}",
+            notes=f"galera-swarm, stack {settings.first_name}",
         ),
         after_guard,
     )

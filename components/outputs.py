@@ -27,10 +27,14 @@ def export(
     """
     pulumi.export("servers", [_server(server) for server in servers])
     pulumi.export("swarm", {"managers": swarm.managers, "workers": swarm.workers})
-    pulumi.export("database", _database(settings, galera, authority))
+    database = _database(settings, galera, authority)
+    # A diff would print all of it whenever a part is unknown, but omits what is unknown as a whole.
+    pulumi.export("database", pulumi.Output.from_input(database) if pulumi.runtime.is_dry_run() else database)
     if authority:
         pulumi.export("databaseAuthority", authority)  # plain PEM, to be saved to a file
     pulumi.export("databaseRootPassword", pulumi.Output.secret(galera.root_password))
+    if settings.config.servers.existing:
+        pulumi.export("databaseMonitorPassword", galera.monitor_password)
     pulumi.export("databaseUserPasswords", sql.passwords)
     hosts = [_access(settings, server, node) for server, node in zip(servers, swarm.nodes, strict=True)]
     pulumi.export("access", {"keyFile": key_file, "hosts": hosts})

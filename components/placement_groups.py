@@ -16,7 +16,7 @@ def placement_groups(settings: Settings, opts: pulumi.ResourceOptions) -> dict[s
             f"placement-group-{name}",
             PlacementGroupArgs(
                 endpoint=settings.cloud.endpoint,
-                group_name=f"galera-swarm-{settings.stack}-{server.domain}-{name}",
+                group_name=f"galera-swarm-{settings.first_name}-{server.domain}-{name}",
                 datacenter=server.datacenter,
                 vlan_id=server.private_vlan or server.public_vlan,
             ),

@@ -31,8 +31,8 @@ def security_group(settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.O
         "security-group",
         SecurityGroupArgs(
             endpoint=settings.cloud.endpoint,
-            group_name=f"galera-swarm-{settings.stack}-{settings.servers[0].domain}",
-            mark=mark_of(settings.stack),
+            group_name=f"galera-swarm-{settings.first_name}-{settings.servers[0].domain}",
+            mark=mark_of(settings.first_name),
             rules=doors(host_plan(settings, settings.servers[0]).firewall),
         ),
         opts,

@@ -65,7 +65,7 @@ def guest_args(
         fallback_datacenters=settings.config.servers.fallback_datacenters,
         post_install_uri=server.post_install_uri,
         provision_timeout_minutes=settings.cloud.provision_timeout_minutes,
-        mark=mark_of(settings.stack),
+        mark=mark_of(settings.first_name),
     )
 
 

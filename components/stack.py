@@ -24,6 +24,7 @@ from components.ordered_servers import ordered_fleet
 from components.outputs import export
 from components.overlay_network import OverlayNetwork, OverlayNetworkArgs
 from components.replication import declare_replication
+from components.safeguards import Safeguards
 from components.server import Server, ServerArgs
 from components.server_plan import host_plan, registry_accounts
 from components.swarm import Swarm, SwarmArgs
@@ -48,9 +49,11 @@ Onlooker = PlanCallback  # The former name.
 def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infrastructure:
     """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
     refuse_hindrances(os.environ)
+    safeguards = Safeguards(settings)
     # The stack's own outputs record what the last deployment achieved.
     here = f"{pulumi.get_organization()}/{pulumi.get_project()}/{settings.stack}"
-    deployed = pulumi.StackReference("deployed", here)
+    hidden = pulumi.ResourceOptions(additional_secret_outputs=["outputs"])  # or each diff would list them
+    deployed = pulumi.StackReference("deployed", here, hidden)
     fleet = (
         existing_fleet(settings) if settings.config.servers.existing else ordered_fleet(settings, deployed)
     )
@@ -97,6 +100,7 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infra
     export(settings, servers, swarm, galera, sql, trusted_by_clients(infra), fleet.key_file)
     if etcd:
         export_etcd(infra, etcd)
+    safeguards.finish(servers, fleet.key_file, galera.monitor_password)
     return infra
 
 
@@ -137,7 +141,21 @@ def _guard(
         lost=fleet.lost,
         max_monthly_cost=settings.cloud.max_monthly_cost if fleet.orders else None,
     )
-    return TopologyGuard("topology", args)
+    guard = TopologyGuard("topology", args)
+    guard.servers.apply(
+        lambda checked: _refuse_unchecked_removal(settings, {one["name"] for one in checked or ()})
+    )
+    return guard
+
+
+def _refuse_unchecked_removal(settings: Settings, checked: set[str]) -> None:
+    """A targeted run that skips the guard gets its old servers. Pulumi deletes only after the program."""
+    if removed := sorted(checked - {one.name for one in settings.servers}):
+        message = (
+            f"this run skips the quorum guard, which has not checked the removal of {', '.join(removed)};"
+            " run without `--target` and `--exclude`"
+        )
+        raise pulumi.RunError(message)
 
 
 def _settle(

@@ -178,10 +178,13 @@ class SwarmService(pulumi.ComponentResource):
         self.register_outputs({"service_id": self.service_id, "spec_digest": self.spec_digest})
 
     def _change_hook(self, name: str) -> pulumi.ResourceHook:
-        self._is_changed = False
+        self._is_changed, is_preview = False, pulumi.runtime.is_dry_run()
 
-        def note(_update: pulumi.ResourceHookArgs) -> None:
+        def note(update: pulumi.ResourceHookArgs) -> None:
             self._is_changed = True
+            old, new = ((one or {}).get("taskSpec") for one in (update.old_inputs, update.new_inputs))
+            if is_preview and old != new:
+                pulumi.log.info(f"{name} restarts")
 
         return pulumi.ResourceHook(f"{name}-changes", note, pulumi.ResourceHookOptions(on_dry_run=True))
 

@@ -9,9 +9,11 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
-from pulumi.dynamic import DiffResult, ReadResult, ResourceProvider, UpdateResult
+from pulumi.dynamic import CheckResult, DiffResult, ReadResult, ResourceProvider, UpdateResult
 from pulumi.output import Unknown
 from pulumi.runtime.rpc import UNKNOWN
+
+from providers.forced_replacement import watch
 
 
 class StatelessProvider(ResourceProvider):
@@ -32,9 +34,18 @@ class StatelessProvider(ResourceProvider):
     """Inputs that force an update in every run in which they are true, whatever their last value."""
     DELETE_FIRST: ClassVar[bool] = False
     """Whether the old resource must be deleted before its replacement is created."""
+    REPLACEABLE: ClassVar[bool] = False
+    """Whether `pulumi up --replace` gives a correct result. Otherwise it is refused."""
+
+    def __init_subclass__(cls) -> None:
+        watch(cls)
 
     def __getstate__(self) -> dict[str, Any]:
         return {}
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        """Accepts all inputs."""
+        return CheckResult(news, [])
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
         """Replacement for a changed identity, update for a changed compared input, unknown stays unknown."""
@@ -76,6 +87,9 @@ class StatelessProvider(ResourceProvider):
         """The result of `read` for an unreachable resource: warns, and keeps the recorded state."""
         print(f"warning: {id_} could not be read, so its recorded state is kept: {reason}", file=sys.stderr)
         return self.found(id_, props)
+
+
+watch(StatelessProvider)
 
 
 def gone() -> ReadResult:

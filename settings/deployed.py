@@ -1,5 +1,6 @@
 """Reads the deployed resources from the Pulumi engine, before the configuration is validated."""
 
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -8,13 +9,15 @@ from pulumi.runtime.proto import resource_pb2
 from pulumi.runtime.rpc import deserialize_properties_unwrap_secrets
 from pulumi.runtime.settings import get_monitor
 
-from settings import default_tls, existing, running
+from settings import changes, default_tls, existing, running
 
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
+_GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
+_TELLING = {"pulumi:pulumi:Stack", _GUEST, "pulumi-python:dynamic/ssh:HostKey", changes.RECORD}
 
 
 def deployed_resources() -> list[dict[str, Any]]:
-    """The resources that show the stack's images, TLS modes and existing servers; empty for a new stack.
+    """The resources of the state, with outputs only for the types that the program reads.
 
     `pulumi.runtime.invoke` would make the same call, but deserialize the whole state, which costs 0.1 s in
     each run. Raises `pulumi.RunError`.
@@ -35,10 +38,17 @@ def deployed_resources() -> list[dict[str, Any]]:
     resources: list[dict[str, Any]] = []
     for urn, resource in state.items():
         kind = resource.struct_value.fields["type"].string_value
+        outputs: Any = {}
         # Each TELLING is the set of resource types that its module reads.
-        if kind in running.TELLING | default_tls.TELLING | existing.TELLING:
+        if kind in running.TELLING | default_tls.TELLING | existing.TELLING | _TELLING:
             outputs, _ = deserialize_properties_unwrap_secrets(
                 resource.struct_value.fields["outputs"].struct_value
             )
-            resources.append({"urn": urn, "type": kind, "outputs": outputs})
+        resources.append({"urn": urn, "type": kind, "outputs": outputs})
     return resources
+
+
+def first_name(resources: Sequence[Mapping[str, Any]]) -> str:
+    """The name under which the stack ordered or claimed its servers; empty without servers."""
+    servers = [one["outputs"] for one in resources if one["type"] in {_GUEST, *existing.TELLING}]
+    return next((str(one.get("mark") or one.get("stack", "")).rpartition(":")[2] for one in servers), "")

@@ -11,7 +11,7 @@ from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
 from settings import binary_log, datacenters, default_tls, running, sizing
 from settings.checks import Check
-from settings.deployed import deployed_resources
+from settings.deployed import deployed_resources, first_name
 from settings.existing import records
 from settings.model import Settings
 from settings.parse import parse
@@ -66,7 +66,9 @@ def load(
     if outcome.note and pulumi.runtime.is_dry_run():
         pulumi.log.info(outcome.note)
     server_id = binary_log.server_id(deployed, is_replica=outcome.database.replicate_from is not None)
-    return replace(outcome, pending=pending, server_id=server_id)
+    return replace(
+        outcome, pending=pending, server_id=server_id, deployed=deployed, renamed_from=first_name(deployed)
+    )
 
 
 def _add_existing(raw: dict[str, Any], servers: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, Any]]:

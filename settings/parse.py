@@ -5,7 +5,7 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
-from settings import checks, datacenters, default_tls, existing, running, sizing
+from settings import changes, checks, datacenters, default_tls, existing, running, sizing
 from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
@@ -63,8 +63,15 @@ def parse(
     if any(problem.severity == "error" for problem in problems):
         return problems
     note = running.told(kept, without_tls)
+    record = changes.record(shape.config.model_dump(by_alias=True, exclude_unset=True), secret_keys or ())
     return Settings(
-        stack=stack, root=root, config=config, warnings=tuple(problems), note=note, records=records or {}
+        stack=stack,
+        root=root,
+        config=config,
+        warnings=tuple(problems),
+        note=note,
+        records=records or {},
+        given=record,
     )
 
 

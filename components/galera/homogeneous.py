@@ -102,6 +102,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
         files = member_files(
             name, args.cluster, parent=self, tried=validated, instead=["etcd"] if args.etcd else []
         )
+        self.monitor_password = files.monitor_password
         self.root_password, self.exchange_token = files.root_password, files.exchange_token
         self._files = [*files.files, *self._etcd_files(files)]
         self._absent = AbsentMembers(

@@ -31,6 +31,7 @@ class MemberFiles:
 
     files: list[SwarmFile]
     root_password: pulumi.Output[str]
+    monitor_password: pulumi.Output[str]
     exchange_token: pulumi.Output[str]
     salt: pulumi.Output[str]
     """The salt for additional secret files of these members."""
@@ -86,7 +87,13 @@ def member_files(
         "exchange_token": password("exchange"),
     }
     files += [secret_file(name, role, content, salt, child) for role, content in secrets.items()]
-    return MemberFiles(files=files, root_password=root, exchange_token=secrets["exchange_token"], salt=salt)
+    return MemberFiles(
+        files=files,
+        root_password=root,
+        monitor_password=secrets["monitor_password"],
+        exchange_token=secrets["exchange_token"],
+        salt=salt,
+    )
 
 
 def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:

@@ -75,6 +75,7 @@ class Galera(pulumi.ComponentResource):
         self._name, self._args, self.image = name, args, args.cluster.image
         validated = tried(name, args.cluster, self._volumes(), parent=self)
         files = member_files(name, args.cluster, parent=self, tried=validated)
+        self.monitor_password = files.monitor_password
         self.root_password, self.files = files.root_password, files.files
         self.exchange_token = files.exchange_token
         self.synced, self.services = [], {}

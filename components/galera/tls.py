@@ -169,7 +169,7 @@ def _with_replication_tls(infra: Infrastructure, clients_only: MemberTls) -> Mem
     has its own CA: the stack's other certificates must not admit anyone to the cluster."""
     settings = infra.settings
     name = settings.database.cluster_name
-    stack_name = f"{settings.stack} {name} members"
+    stack_name = f"{settings.first_name} {name} members"
     authority = CertificateAuthority(f"{name}-members", CertificateAuthorityArgs(stack_name=stack_name))
     # A joiner sends this name, and a donor refuses one with a space in it (MariaDB's wsrep_sst.cc).
     # It is long-lived: after it expires, disconnected members cannot rejoin until the next `up`.

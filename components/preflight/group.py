@@ -183,7 +183,7 @@ class Group:
             )
             yield from docker_rules.engine(server, settings, is_new=is_new)
         if is_new:
-            yield from rules.ownership(server, settings.stack)
+            yield from rules.ownership(server, settings.first_name)
             yield from rules.data_disk(server, disk_of(settings, name))
             yield from rules.unmounted(server, disk_of(settings, name))
             yield from rules.ports(server, [] if server.facts.claim else ports_of(settings.config, name))

@@ -9,7 +9,7 @@ from operations.deploy import kept_data, swarm_runs
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.exclusive import changing
 from operations.deploy.recovery import stacks_with_resources
-from operations.deploy.sandbox import sandbox
+from operations.deploy.sandbox import has_plain_servers, sandbox
 from operations.deploy.stack_config import DIRECTORY
 from tools.checkout import ROOT, VENV
 from tools.environment import checkout_backend, is_local
@@ -72,6 +72,8 @@ def take_down(
             left = ", and still holds the abandoned servers" if force else ""
             say(f"the sandbox stays up for {', '.join(others)}{left}")
             say(f"it is removed with the last stack: galera-swarm down --stack {others[0]}")
+        elif has_plain_servers():
+            say("the sandbox stays up for its plain servers; to delete them too: galera-swarm sandbox down")
         else:
             sandbox("down")
 
@@ -124,7 +126,9 @@ def _destroy(
     keeps_data: bool,
     verbose: bool,
 ) -> None:
-    if protected := sorted({one["urn"].split("::")[-1] for one in resources if one.get("protect")}):
+    urns = {one["urn"].split("::")[-1]: one["urn"] for one in resources if one.get("protect")}
+    guard = urns.pop("destroy-guard", None)
+    if protected := sorted(urns):
         message = f"servers.protect keeps {', '.join(protected)} from being deleted; nothing was changed"
         remedy = f"set servers.protect to false, run galera-swarm up --stack {stack.name}, then down again"
         raise ToolError(message, remedy)
@@ -136,6 +140,8 @@ def _destroy(
             )
         confirm()
         announce()
+        if guard:  # the `up` that lifted the servers' protection failed before its end
+            stack.ask("state", "unprotect", guard, "--yes", "--stack", stack.name)
         if keeps_data:
             kept_data.keep_passwords(stack)
         if stack.local:

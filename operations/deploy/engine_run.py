@@ -19,6 +19,7 @@ from operations.deploy.recovery import (
     take_back,
 )
 from operations.deploy.stack_config import effective_config, project_directory
+from providers.lock.plain_run import SUPERVISED
 from tools.checkout import ROOT, stack_config
 from tools.environment import (
     OVERRIDE,
@@ -179,7 +180,7 @@ class EngineStack:
         command += ["--yes", "--skip-preview", "--suppress-outputs"] * (verb != "preview")
         if verb in ("refresh", "destroy") or self.has_existing_servers:
             command += _PARALLEL
-        environment = {**self.environment, **(TAKING_ALL_AWAY if verb == "destroy" else {})}
+        environment = {**self.environment, SUPERVISED: "1", **(TAKING_ALL_AWAY if verb == "destroy" else {})}
         events = RunEvents(on_change=on_change)
         if verbose:
             on_change()  # the events of such a run are read only after its end

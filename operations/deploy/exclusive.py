@@ -7,7 +7,7 @@ import secrets
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 
 from client.pulumi import pulumi
@@ -16,8 +16,8 @@ from operations.deploy.engine_run import NEW_STATE, EngineStack
 from operations.deploy.lineage import LocalState, Version, after, newest, parse_version
 from operations.deploy.processes import python, supervise
 from operations.deploy.recovery import recover_shared
-from operations.deploy.server_lock import ServerLock, operator
-from operations.deploy.servers import EXISTING, Server, servers_of
+from providers.lock.server_lock import LockedError, ServerLock, operator
+from providers.lock.servers import EXISTING, Server, servers_of
 from tools.checkout import ROOT, stack_config
 from tools.environment import TAKING_ALL_AWAY
 from tools.errors import ToolError
@@ -61,7 +61,11 @@ def locked(stack: EngineStack, purpose: str) -> Iterator[Locked]:
     state = local_state(stack)
     known = servers_of(state.deployment)
     servers = known or (_listed(stack) if purpose == "up" and stack.has_existing_servers else [])
-    with ServerLock(stack.name, purpose, servers, other_keys(stack.name)) as lock:
+    with ExitStack() as scope:
+        try:
+            lock = scope.enter_context(ServerLock(stack.name, purpose, servers, other_keys(stack.name), ROOT))
+        except LockedError as exc:
+            raise ToolError(str(exc)) from exc
         # A server that the state does not know may belong to another stack, which the preflight reports.
         versions = [parse_version(one.text) for one in lock.held] if known else []
         if known and not lock.held:
@@ -85,7 +89,9 @@ def refuse_outdated(state: LocalState, latest: Version | None) -> None:
         return
     message = f"this state of stack {state.stack} is outdated: the stack was changed by {latest}"
     remedy = f"galera-swarm recover-state --stack {state.stack}"
-    if latest.at != latest.copied:
+    if latest.is_plain:
+        remedy = f"run `galera-swarm up` there, which renews the copy; then here: {remedy}"
+    elif latest.at != latest.copied:
         message += ", in a run that was interrupted"
         remedy = f"run it again there; if that workstation is lost: {remedy}"
     elif latest.backend:

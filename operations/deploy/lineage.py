@@ -16,7 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from client.state_file import state_directory
-from operations.deploy.servers import stack_outputs
+from providers.lock.plain_run import PLAINLY
+from providers.lock.servers import stack_outputs
 from tools.checkout import PROJECT, stack_config
 from tools.environment import backend_in_use
 from tools.errors import ToolError
@@ -54,6 +55,11 @@ class Version:
     @property
     def order(self) -> tuple[str, int]:
         return self.born, self.at
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether plain Pulumi has changed the stack since the copy. `written` is when that run began."""
+        return self.by.endswith(PLAINLY)
 
     def __str__(self) -> str:
         return f"{self.by} at {time.strftime('%Y-%m-%d %H:%M:%S UTC', time.gmtime(self.at / 1000))}"
@@ -137,15 +143,17 @@ class LocalState:
 
     def is_outdated_by(self, version: Version | None) -> bool:
         """Whether the copy has changes that this state lacks."""
-        if version is None or version.born < self.born or version.fingerprint == self.fingerprint:
+        if version is None or version.born < self.born:
             return False
+        if version.fingerprint == self.fingerprint:
+            return version.is_plain and self.written < version.written and not self._has_had(str(version.at))
         if version.born > self.born or (
             self.fingerprint in version.earlier and self.written < version.written
         ):
             return True
         if self.backend:
             return version.backend != self.backend
-        return version.fingerprint not in self._remembered()
+        return not self._has_had(version.fingerprint)
 
     def is_included_in(self, version: Version) -> bool:
         """Whether that copy descends from this state, or is of a stack that was created later."""
@@ -158,6 +166,11 @@ class LocalState:
             unfinished = self._history.with_name(f"{self._history.name}.new")
             unfinished.write_text("\n".join([*known[-REMEMBERED:], fingerprint]))
             unfinished.replace(self._history)
+
+    def _has_had(self, fingerprint: str) -> bool:
+        """Under any name, since the stack may have been renamed. No two stacks share a fingerprint."""
+        files = self._history.parent.glob("*") if self._history else ()
+        return any(fingerprint in one.read_text().split() for one in files if one.suffix != ".new")
 
     def _remembered(self) -> list[str]:
         return self._history.read_text().split() if self._history and self._history.exists() else []

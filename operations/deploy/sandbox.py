@@ -35,18 +35,21 @@ def record_ready(stack: str) -> None:
     (STAMPS / f"sandbox-{stack}").write_text(_situation(stack))
 
 
+def has_plain_servers() -> bool:
+    """Whether the sandbox has servers of `sandbox plain`, on which a stack of any project may run."""
+    return bool(_containers("--all", "--filter=label=galera-swarm.plain"))
+
+
+def _containers(*options: str) -> str:
+    command, environment = ["docker", "ps", "--quiet", *options], for_the_sandbox(os.environ)
+    return subprocess.run(command, env=environment, capture_output=True, text=True, check=False).stdout
+
+
 def _situation(stack: str) -> str:
     """A hash of the running containers, and of all that decides which images the stack needs."""
-    listed = subprocess.run(
-        ["docker", "ps", "--quiet", "--filter", f"label={LABEL}"],
-        env=for_the_sandbox(os.environ),
-        capture_output=True,
-        text=True,
-        check=False,
-    )
     files = (one for name in ("settings", "sandbox") for one in (SOURCE / name).rglob("*") if one.is_file())
     code = sorted(f"{file} {file.stat().st_mtime_ns}" for file in files if file.suffix != ".pyc")
-    return fingerprint(listed.stdout, stack_config(stack), *code)
+    return fingerprint(_containers(f"--filter=label={LABEL}"), stack_config(stack), *code)
 
 
 def _api_listens(stack: str) -> bool:

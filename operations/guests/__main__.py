@@ -19,7 +19,8 @@ _WHAT_TO_DO = (
     "\nIf a run was interrupted while ordering them, `galera-swarm up` adopts them, and `galera-swarm down`"
     " then cancels them; or use `slcli vs cancel ID`, for an order once its server is listed (`slcli account"
     " orders`). Another stack with the same name in this account has the same ownership tag, and one with"
-    " the same prefix and domain has the same host names: leave its servers alone."
+    " the same prefix and domain has the same host names: leave its servers alone. With an empty state, `up`"
+    " needs GALERA_SWARM_NEW_STATE set to the stack's name."
 )
 
 

@@ -10,8 +10,8 @@ import yaml  # type: ignore[import-untyped]
 from cryptography.fernet import Fernet, InvalidToken
 
 from operations.deploy.lineage import Version, parse_version
-from operations.deploy.server_lock import COPY_DIRECTORY
 from operations.errors import OperationError
+from providers.lock.server_lock import COPY_DIRECTORY
 from providers.ssh import Session
 from settings import engine_yaml
 

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
-from operations.deploy.server_lock import AT_ONCE
-from operations.deploy.servers import Server
+from providers.lock.server_lock import AT_ONCE
+from providers.lock.servers import Server
 from providers.ssh import AccessDeniedError, Login, Session, SshError, Target, connect
 from tools.checkout import ROOT
 

@@ -11,6 +11,7 @@ from operations.deploy.lineage import LocalState
 from operations.deploy.stack_config import DIRECTORY, encryption_of, save, text_of, with_encryption_of
 from operations.errors import OperationError
 from operations.state_copy.bundle import API_KEY, NO_API_KEY, Bundle
+from operations.state_copy.personal_key import with_key
 from operations.state_copy.store import generated_key
 from tools.checkout import ROOT, STATE, stack_config
 from tools.environment import passphrase_of, stack_passphrase_file
@@ -34,6 +35,9 @@ def restore_secrets(stack: EngineStack, bundle: Bundle) -> None:
 
 def rebuild(name: str, bundle: Bundle) -> None:
     """The stack file and the state. It can be repeated. Raises OperationError or ToolError."""
+    state = with_key(
+        json.dumps(bundle.state), generated_key(LocalState(name, bundle.state["deployment"], {}))
+    )
     restore_stack_file(EngineStack.open(name), bundle)
     stack = EngineStack.open(name)  # with the stack file, the backend may be another
     if stack.in_checkout:
@@ -43,7 +47,7 @@ def rebuild(name: str, bundle: Bundle) -> None:
         _keep(f"{name}.json", stack.ask("stack", "export", "--stack", name))
     else:
         stack.create()
-    pulumi(stack.environment, "stack", "import", "--stack", name, stdin=json.dumps(bundle.state))
+    pulumi(stack.environment, "stack", "import", "--stack", name, stdin=state)
     # Both fail if a secret cannot be decrypted.
     stack.ask("stack", "output", "--show-secrets", "--stack", name)
     stack.ask("config", "--show-secrets", "--stack", name, *stack.config_options())

@@ -11,16 +11,16 @@ from pathlib import Path
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.exclusive import local_state, other_keys
 from operations.deploy.lineage import LocalState, Version, newest
-from operations.deploy.server_lock import ServerLock
-from operations.deploy.servers import servers_of
 from operations.errors import OperationError
 from operations.state_copy.bundle import Bundle, parse_bundle, read_bundle, read_version
 from operations.state_copy.first_contact import candidates
 from operations.state_copy.reach import enter, enter_all
 from operations.state_copy.rebuild import has_deployed_file, rebuild, restore_secrets, restore_stack_file
 from operations.state_copy.store import generated_key
+from providers.lock.server_lock import ServerLock
+from providers.lock.servers import servers_of
 from providers.ssh import SshError, presented_host_key
-from tools.checkout import PROJECT
+from tools.checkout import PROJECT, ROOT
 from tools.errors import ToolError
 
 
@@ -42,7 +42,7 @@ def recover_state(name: str, *, server: str, file: Path | None, confirm: Callabl
     with ExitStack() as sessions:
         first = _from_any_server(name, server, sessions)
         servers = servers_of(first.bundle.state["deployment"])
-        with ServerLock(name, "recover-state", servers, other_keys(name)):
+        with ServerLock(name, "recover-state", servers, other_keys(name), ROOT):
             _apply(stack, _newest(first, sessions), confirm)
 
 
@@ -122,10 +122,12 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
         message = "your state is newer than this copy, and is not overwritten"
         raise ToolError(message, f"galera-swarm up --stack {stack.name}, which renews the copy")
     if found.latest.at > bundle.version.at and not is_current:
-        print(
-            f"warning: the copy lacks the changes of an unfinished run by {found.latest}",
-            file=sys.stderr,
+        run = (
+            "is outdated: it lacks the changes of a"
+            if found.latest.is_plain
+            else "lacks the changes of an unfinished"
         )
+        print(f"warning: the copy {run} run by {found.latest}", file=sys.stderr)
     if not confirm("use this copy"):
         message = "nothing was changed"
         raise OperationError(message)
@@ -139,11 +141,13 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
             file=sys.stderr,
         )
     if is_same or is_current:
-        print("your state is up to date, and its passphrase and keys are in place")
+        verdict = "that of the copy" if found.latest.is_plain and not is_current else "up to date"
+        print(f"your state is {verdict}, and its passphrase and keys are in place")
     else:
         rebuild(stack.name, bundle)
         print(f"the state is recovered; to check it: galera-swarm preview --stack {stack.name}")
     local.remember(found.latest.fingerprint)
+    local.remember(str(found.latest.at))  # a plain run leaves the fingerprint as it is
 
 
 def _restore_lost_secrets(stack: EngineStack, local: LocalState, bundle: Bundle) -> None:

@@ -11,8 +11,6 @@ from client.stack import DeployedStack
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.exclusive import other_keys, refuse_outdated
 from operations.deploy.lineage import REMEMBERED, LocalState, Version, after, newest
-from operations.deploy.server_lock import operator
-from operations.deploy.servers import servers_of, stack_outputs
 from operations.deploy.stack_config import effective_config, encryption_of, text_of
 from operations.errors import OperationError
 from operations.state_copy import account
@@ -24,8 +22,11 @@ from operations.state_copy.bundle import (
     write_bundle,
     write_version,
 )
+from operations.state_copy.personal_key import is_personal, without_keys
 from operations.state_copy.reach import enter_all
 from providers.backup_agent import NO_AGENT, ask_agent
+from providers.lock.server_lock import operator
+from providers.lock.servers import servers_of, stack_outputs
 from providers.softlayer.errors import CloudError
 from providers.ssh import Session, SshError
 from tools.checkout import PROJECT, ROOT, stack_config
@@ -94,6 +95,10 @@ def _bundle(stack: EngineStack, state: LocalState, exported: dict[str, object], 
     text = text_of(stack_config(stack.name))
     has_passphrase = (state.deployment.get("secrets_providers") or {}).get("type") == "passphrase"
     key_file = generated_key(state)
+    if key_file:  # the servers are ordered
+        opened = json.loads(stack.ask("stack", "export", "--show-secrets", "--stack", stack.name))
+        key_file = None if is_personal(key_file) else key_file
+        exported = without_keys(exported, opened, ssh=key_file is None)
     return Bundle(
         project=PROJECT,
         stack=stack.name.rpartition("/")[2],
@@ -102,7 +107,7 @@ def _bundle(stack: EngineStack, state: LocalState, exported: dict[str, object], 
         stack_file=without_api_key(text),
         encryption=encryption_of(text_of(effective_config(stack.name)) if stack.in_checkout else text),
         passphrase=passphrase_of(stack.environment) if has_passphrase else "",
-        ssh_key=key_file.read_text() if key_file and key_file.exists() else "",
+        ssh_key=key_file.read_text() if key_file else "",
     )
 
 

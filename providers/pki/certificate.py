@@ -42,6 +42,7 @@ class CertificateArgs:
 class CertificateProvider(StatelessProvider):
     """Every change issues a new key and certificate. A CA renewal with the same key is not a change."""
 
+    REPLACEABLE: ClassVar = True
     INPUTS: ClassVar = inputs_of(CertificateArgs)
     COMPARED: ClassVar = all_but(INPUTS, "authority_certificate", "authority_key", "renew_days")
 

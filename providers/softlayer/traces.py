@@ -6,15 +6,18 @@ matched by name.
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from providers.softlayer.client import Api
+from providers.softlayer.client import Api, connect
+from providers.softlayer.credentials import from_config
+from providers.softlayer.errors import CloudError
 from providers.softlayer.guest_wire import GUEST_MASK, is_cancelled
 from providers.softlayer.lookup import Order, orders_of
-from providers.softlayer.mark import carries, is_unsigned
+from providers.softlayer.mark import carries, is_unsigned, mark_of
 from providers.softlayer.ordering import read_guest
 
 
@@ -43,10 +46,7 @@ class Traces:
 
 def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Traces:
     """The stack's traces, except the guests with `known` ids. Raises CloudError."""
-    guests = api.listing(
-        "looking for servers of this stack", "Account", "getVirtualGuests", mask=GUEST_MASK, filters=None
-    )
-    live = [guest for guest in guests if not is_cancelled(guest)]
+    live = _live_guests(api)
     unknown = [guest for guest in live if str(guest["id"]) not in known]
     held = {fqdn_of(guest) for guest in live}
     return Traces(
@@ -63,6 +63,31 @@ def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Trac
             if order.fqdn not in held and str(order.guest_id) not in known and _may_be_ours(api, order, mark)
         ),
     )
+
+
+def second_state(cloud: Any, orders: Sequence[Mapping[str, Any]]) -> str:
+    """Why an empty state must not place these orders: it would adopt running servers. Empty if it may."""
+    mark, names = orders[0]["mark"], set(map(fqdn_of, orders))
+    stack, variable = mark.partition(":")[2], "GALERA_SWARM_NEW_STATE"
+    if mark_of(os.environ.get(variable, "")) == mark:
+        return ""
+    try:
+        live = _live_guests(connect(orders[0]["endpoint"], from_config(cloud), f"stack {stack}"))
+    except CloudError as exc:
+        return str(exc)
+    found = ", ".join(sorted(names & {fqdn_of(one) for one in live if carries(one, mark)}))
+    return found and (
+        f"this state of stack {stack} is empty, but its servers exist ({found}); log in to the backend with"
+        f" their state, or run `galera-swarm recover-state --stack {stack}`; to adopt them without it, set"
+        f" {variable}={stack}"
+    )
+
+
+def _live_guests(api: Api) -> list[Mapping[str, Any]]:
+    guests = api.listing(
+        "looking for servers of this stack", "Account", "getVirtualGuests", mask=GUEST_MASK, filters=None
+    )
+    return [guest for guest in guests if not is_cancelled(guest)]
 
 
 def fqdn_of(guest: Mapping[str, Any]) -> str:

@@ -47,6 +47,7 @@ class HostKeyArgs:
 class HostKeyProvider(StatelessProvider):
     """Trust on first use: records the first host key, and refuses any other."""
 
+    REPLACEABLE: ClassVar = True
     INPUTS: ClassVar = inputs_of(HostKeyArgs)
     IDENTITY: ClassVar = ("server_id", "host")
     COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds")

@@ -35,6 +35,7 @@ class PinnedImageArgs:
 class PinnedImageProvider(StatelessProvider):
     """Resolves each image once, so that replacing a server never changes the image of a running database."""
 
+    REPLACEABLE: ClassVar = True
     INPUTS: ClassVar = inputs_of(PinnedImageArgs)
     COMPARED: ClassVar = all_but(INPUTS, "servers")
 

@@ -13,6 +13,7 @@ from providers.arguments import all_but, inputs_of
 from providers.softlayer.credentials import CONFIG_KEY
 from providers.softlayer.errors import CloudError
 from providers.softlayer.replacement import ensure_orderable
+from providers.softlayer.traces import second_state
 from providers.stateless import StatelessProvider, changed, holds_unknown, without_provider
 from providers.topology.budget import moves, too_dear
 from providers.topology.fixed import fixed
@@ -169,6 +170,8 @@ class TopologyGuardProvider(StatelessProvider):
             # server, the guest's own provider decides, since it knows.
             replacements = replaced(_olds, new) & replaced(reached or _olds, new)
             failures += self._refused([order for order in orders if order.get("hostname") in replacements])
+        if not _olds and self._cloud and orders and (refusal := second_state(self._cloud, orders)):
+            failures.append(CheckFailure("", refusal))
         if not failures and budget and not holds_unknown(orders):
             over_budget = too_dear(self._cloud, budget, orders, moves([reached, _olds], new))
             failures += [CheckFailure("", over_budget)] if over_budget else []

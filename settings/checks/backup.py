@@ -163,10 +163,20 @@ def _bucket_twice(endpoint: str, name: str, section: str) -> Iterator[Problem]:
         yield Problem(key=key, value=show(endpoint), text=text, severity="warning")
 
 
+def unseen_password(context: Context) -> Iterator[Problem]:
+    """Refuse a confirmation that came with another stack's file, if the repository outlives this stack."""
+    backup = context.config.backup
+    is_claimed = backup.enabled and backup.password_stored and backup.password is None
+    if is_claimed and context.running == {} and (backup.to.kind == "s3" or context.listed):
+        text = "cannot be true yet: this new stack generates its own password; store that one, then set it"
+        yield Problem(key="backup.passwordStored", text=text)
+
+
 _ON = "backup.enabled"
 
 CHECKS = (
     Check(reads=("backup.schedule", "backup.verify"), find=schedules),
+    Check(reads=(_ON, "backup.password", "backup.to.kind"), find=unseen_password),
     Check(reads=(_ON, "database.mode", "database.flavor", "database.image"), find=members),
     Check(reads=(_ON, "database.myCnf"), find=log),
     Check(

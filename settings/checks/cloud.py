@@ -8,7 +8,9 @@ from urllib.parse import SplitResult, urlsplit
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
+from pydantic import SecretStr
 
+from settings.changes import leaves
 from settings.checks.check import Check, Context
 from settings.checks.existing import for_ordered_servers
 from settings.model.cloud import LOOPBACK_HOSTS
@@ -72,24 +74,16 @@ def api_key(context: Context) -> Iterator[Problem]:
 
 
 def open_secrets(context: Context) -> Iterator[Problem]:
-    """Require secrets to be encrypted in the stack file, except with the sandbox."""
+    """Require encrypted secrets, except with the sandbox. A deployed stack is warned."""
     config = context.config
     if context.secret_keys is None or is_loopback(config.cloud.endpoint):
         return
-    secrets = {"cloud.apiKey": config.cloud.api_key, "database.rootPassword": config.database.root_password}
-    secrets["database.monitorPassword"] = config.database.monitor_password
-    if source := config.database.replicate_from:
-        secrets["database.replicateFrom.password"] = source.password
-    for index, user in enumerate(config.database.users):
-        secrets[f"database.users[{index}].password"] = user.password
-        secrets[f"database.users[{index}].previousPassword"] = user.previous_password
-    for index, account in enumerate(config.host.registry_auth):
-        secrets[f"host.registryAuth[{index}].password"] = account.password
-    for key, secret in secrets.items():
+    for key, value in leaves(config.model_dump(by_alias=True)):
         hidden = any(covers(encrypted, key) for encrypted in context.secret_keys)
-        if secret is not None and secret.get_secret_value() and not hidden:
+        if isinstance(value, SecretStr) and value.get_secret_value() and not hidden:
             command = f"galera-swarm config set '{key}' --secret --stack {context.stack}"
-            yield Problem(key=key, text=f"is in plain text in the stack file; encrypt it: {command}")
+            text = f"is in plain text in the stack file; encrypt it: {command}"
+            yield Problem(key=key, text=text, severity="warning" if context.running else "error")
 
 
 def ssh_address(context: Context) -> Iterator[Problem]:

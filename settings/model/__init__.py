@@ -1,7 +1,7 @@
 """The checked configuration of one stack: its sections, and the values that follow from several of them."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -119,6 +119,16 @@ class Settings:
     """Keys of existing servers that are outputs of other resources: server name to key to output."""
     server_id: int | None = None
     """The members' server id and GTID domain, unless they are 1 (`settings/binary_log.py`)."""
+    deployed: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
+    """The resources of the state (`settings/deployed.py`)."""
+    given: str = field(default="{}", repr=False, compare=False)
+    """The record of the keys that are set (`settings/changes.py`)."""
+    renamed_from: str = ""
+
+    @property
+    def first_name(self) -> str:
+        """The stack's name in its CAs, key file and ownership tags, which `pulumi stack rename` leaves."""
+        return self.renamed_from or self.stack
 
     @property
     def cloud(self) -> Cloud:
@@ -240,7 +250,7 @@ class Settings:
     @property
     def ssh_key_path(self) -> Path:
         """The private key with which the servers are reached."""
-        return self.root / self.cloud.key_file_of(self.stack, self.root)
+        return self.root / self.cloud.key_file_of(self.first_name, self.root)
 
     @property
     def init_scripts(self) -> tuple[Path, ...]:

@@ -108,9 +108,7 @@ _FIRST_USE = (
     " components/host/shell/packages.sh components/host/shell/existing.sh"
     " components/host/shell/firewall_ports.sh tests/e2e/owner.sh"
 )
-_STATE_COPY = "operations/state_copy/ " + " ".join(
-    f"operations/deploy/{name}" for name in ("exclusive", "lineage", "lock.sh", "server")
-)
+_STATE_COPY = "operations/state_copy/ operations/deploy/exclusive operations/deploy/lineage providers/lock/"
 _SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
 _CONSISTENCY = _members("consistency", "flavor", "voted_out", "write-set")
 _RECOVERY = _members(

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 import yaml
 
-from operations.deploy.server_lock import COPY_DIRECTORY
+from providers.lock.server_lock import COPY_DIRECTORY
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers

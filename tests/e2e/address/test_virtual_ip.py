@@ -106,7 +106,7 @@ def test_keepalived_is_removed_with_it_and_an_address_in_use_is_refused(site: Si
         for one in json.loads(site.stack.run("export").stdout)["deployment"]["resources"]
         if one["type"].endswith(":VirtualIp")
     )
-    site.stack.run("destroy", "--yes", "--skip-preview", "--target", urn)
+    site.stack.run("destroy", "--yes", "--skip-preview", "--target", urn, "--target-dependents")
     assert site.holders() == []
     assert [site.cluster.on(one, "pidof keepalived || true") for one in site.cluster.members] == ["", "", ""]
     place = [f"--network={PRIVATE_NETWORK}", f"--ip={ADDRESS}", "--entrypoint=sleep"]

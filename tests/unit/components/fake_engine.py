@@ -153,6 +153,9 @@ class FakeEngine(mocks.MockMonitor):
         assert request.args["stackName"] == f"{ORGANIZATION}/{PROJECT}/{self.stack}"
         known = self.previous.registered if self.previous else {}
         state = {urn: {"type": one.type, "outputs": one.outputs} for urn, one in known.items()}
+        if self.previous:
+            root = "pulumi:pulumi:Stack"
+            state[self._urn("", root, self.stack)] = {"type": root, "outputs": self.previous.outputs}
         answer = resource_pb2.ResourceInvokeResponse()
         getattr(answer, "return").CopyFrom(encoded({"outputs": state}))
         return answer

@@ -69,6 +69,7 @@ def run_inside(program: Callable[[], None], monitor: Monitor, stack_name: str, *
     with (
         _pickler_as_it_was(),
         _no_collection(),
+        mock.patch.dict("os.environ", GALERA_SWARM_SUPERVISED="1"),  # no SSH to fake servers for their lock
         _shortened(outstanding, preview=preview),
         mock.patch.object(resource_hooks, "register_resource_hook", register),
     ):

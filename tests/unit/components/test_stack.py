@@ -43,6 +43,7 @@ class TestNames:
         assert top == {
             f"{GUARD} topology",
             f"{SETTLED} topology-settled",
+            "galera-swarm:stack:Settings destroy-guard",
             f"{IMAGE} database-image",
             f"{IMAGE} backup-agent-image",
             "galera-swarm:galera:ClusterChecks cluster-checks",

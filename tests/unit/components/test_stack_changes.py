@@ -88,6 +88,7 @@ class TestGrowth:
             f"{CERTIFICATE} galera-certificate",
             "pulumi-python:dynamic/swarm:SwarmHeartbeat swarm-heartbeat",
             "pulumi-python:dynamic/swarm:RunningService cluster-checks-running",
+            "pulumi-python:dynamic/stack:DestroyGuard destroy-guard",
         }
         assert {what for what, how in grown.operations.items() if how == "update"} == updated
         ssh_inputs = {"managers", "manager_ssh", "members", "ssh_of_members", "servers"}

@@ -1,6 +1,7 @@
 """Which state counts as outdated, what `recover-state` may overwrite, and the copy on a server."""
 
 import json
+import subprocess
 import textwrap
 from collections.abc import Iterator
 from dataclasses import replace
@@ -14,12 +15,12 @@ import yaml
 from operations.deploy.deployment import renew_logins
 from operations.deploy.exclusive import _holds_a_personal_key, refuse_outdated
 from operations.deploy.lineage import LocalState, Version, parse_version
-from operations.deploy.servers import EXISTING
 from operations.errors import OperationError
 from operations.state_copy import bundle as bundles
-from operations.state_copy import first_contact, rebuild, recover
+from operations.state_copy import first_contact, personal_key, rebuild, recover
 from operations.state_copy.bundle import Bundle, without_api_key
 from operations.state_copy.store import _next_version, _with_deployed_file
+from providers.lock.servers import EXISTING
 from providers.ssh import Login, Session, Target, connect
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
 from tools.checkout import ROOT
@@ -104,6 +105,33 @@ def test_an_interrupted_run_outdates_other_states(alice: str, monkeypatch: pytes
         refuse_outdated(state(alice, 1), begun)
     monkeypatch.setenv("GALERA_SWARM_NEW_STATE", "prod")
     refuse_outdated(state(alice, 1), begun)
+
+
+def test_a_plain_run_outdates_a_colleagues_state_until_it_is_recovered(alice: str, bob: str) -> None:
+    stored(state(bob, 1))
+    copied = stored(state(alice, 1))
+    marked = replace(copied, at=copied.at + 1, written=state(alice, 2).written, by="alice with plain Pulumi")
+    assert not state(alice, 3).is_outdated_by(marked)
+    assert not state(alice, 1, written=3).is_outdated_by(marked)
+    with pytest.raises(ToolError, match="changed by alice with plain Pulumi"):
+        refuse_outdated(state(bob, 1), marked)
+    state(bob, 1).remember(str(marked.at))
+    refuse_outdated(state(bob, 1), marked)
+
+
+def test_a_renamed_state_is_not_outdated(alice: str) -> None:
+    assert not replace(state(alice, 2), stack="live").is_outdated_by(stored(state(alice, 1)))
+
+
+@pytest.mark.parametrize(
+    ("place", "comment", "is_personal"),
+    [("db", "", False), ("db", "galera-swarm-prod", False), ("db", "alice@laptop", True), (".ssh", "", True)],
+)
+def test_whose_key_it_is(monkeypatch, tmp_path, place, comment, is_personal):
+    monkeypatch.setattr(personal_key, "ROOT", tmp_path / "db")
+    (key := tmp_path / place / "key").parent.mkdir()
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", key], check=True)
+    assert personal_key.is_personal(key) is is_personal
 
 
 def test_a_version_of_a_later_release_is_refused_and_a_damaged_one_ignored(alice: str) -> None:

@@ -105,6 +105,7 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.delenv("STACK", raising=False)
     monkeypatch.setattr(up, "chosen", lambda *_: [])
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
+    monkeypatch.setattr(down, "has_plain_servers", lambda: facts.get("plain", False))
     monkeypatch.setattr(down, "ROOT", tmp_path)
     monkeypatch.setattr(down, "VENV", tmp_path / ".venv")
     monkeypatch.setattr(down, "DIRECTORY", tmp_path)

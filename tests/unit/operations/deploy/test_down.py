@@ -224,3 +224,17 @@ def test_a_container_that_is_slow_to_stop_is_no_failure(monkeypatch, tmp_path, f
     with playing(monkeypatch, tmp_path, errors=[slow] * failures) as log:
         assert main(["down"]) == status
     assert [entry for entry in log if entry in ("refresh", "destroy")] == ["refresh", "destroy"] * attempts
+
+
+def test_the_sandbox_stays_for_its_plain_servers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    with playing(monkeypatch, tmp_path, plain=True) as log:
+        assert main(["down"]) == 0
+    assert log[-2:] == ["destroy", "stack rm dev"]
+
+
+def test_a_protection_that_a_failed_up_has_lifted_stops_nothing(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    with playing(monkeypatch, tmp_path, protected=["destroy-guard"]) as log:
+        assert main(["down"]) == 0
+    assert log.index("state unprotect urn::destroy-guard dev") < log.index("destroy")

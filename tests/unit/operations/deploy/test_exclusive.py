@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from operations.deploy import exclusive, server_lock
+from operations.deploy import exclusive
+from providers.lock import server_lock
 from tests.unit.operations.deploy.test_server_lock import FakeServers
 from tests.unit.operations.test_state_copy import state, stored
 from tools.errors import ToolError

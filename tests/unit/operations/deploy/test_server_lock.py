@@ -11,10 +11,9 @@ from typing import Any
 
 import pytest
 
-from operations.deploy import server_lock
-from operations.deploy.server_lock import ServerLock
+from providers.lock import server_lock
+from providers.lock.server_lock import LockedError, ServerLock
 from tests.e2e.stack import await_condition
-from tools.errors import ToolError
 
 
 class FakeServers:
@@ -23,7 +22,7 @@ class FakeServers:
     def __init__(self, root: Path) -> None:
         self.root, self.failing = root, dict[str, str]()
 
-    def __call__(self, server: Any, command: Sequence[str], _keys: object = None) -> list[str]:
+    def __call__(self, server: Any, command: Sequence[str], *_: object) -> list[str]:
         if error := self.failing.get(server["address"]):
             return ["sh", "-c", 'echo "$0" >&2; exit 255', error]
         place = self.root / server["address"]
@@ -32,7 +31,7 @@ class FakeServers:
 
     def lock(self, purpose: str = "up", addresses: str = "abc") -> ServerLock:
         servers = [{"hostname": f"db-{at}", "address": one} for at, one in enumerate(addresses, 1)]
-        return ServerLock("prod", purpose, servers, [])
+        return ServerLock("prod", purpose, servers, [], self.root)
 
 
 @pytest.fixture
@@ -51,7 +50,7 @@ def break_sessions(lock: ServerLock) -> None:
 
 def test_a_refusal_names_holder_purpose_and_time(servers: FakeServers) -> None:
     expected = rf"locked by alice@\S+ \(process {os.getpid()}\) for `galera-swarm patch` since 20\d\d-.* UTC"
-    with servers.lock("patch"), pytest.raises(ToolError, match=expected), servers.lock():
+    with servers.lock("patch"), pytest.raises(LockedError, match=expected), servers.lock():
         pytest.fail("two holders")
     with servers.lock() as lock:
         assert len(lock.held) == 3
@@ -62,7 +61,7 @@ def test_lost_servers_block_nothing_and_one_common_server_excludes(servers: Fake
     with servers.lock() as first:
         assert [one.name for one in first.held] == ["db-3"]
         servers.failing = {}
-        with pytest.raises(ToolError, match="is locked"), servers.lock():
+        with pytest.raises(LockedError, match="is locked"), servers.lock():
             pytest.fail("two holders")
 
 

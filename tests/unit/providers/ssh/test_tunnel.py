@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.deploy import servers
+from providers.lock import servers
 from providers.ssh import HostKeyChangedError, Login, Target, UnreachableError, connect, tunnel
 from tests.e2e.stack import await_condition
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, ed25519_text, key_of, running, written
@@ -62,9 +62,8 @@ def test_every_client_uses_the_same_connection(limited: Limited, monkeypatch: py
     root, login = limited.root, Login.from_output(limited.login.as_output())
     with ThreadPoolExecutor(12) as pool:
         assert set(pool.map(lambda _: limited.echo(), range(12))) == {"ours\n"}
-    monkeypatch.setattr(servers, "ROOT", root)
     shell = ["ssh", *login.openssh_options(root), *login.destination, "echo it"]
-    for command in (shell, servers.ssh_command(login.as_output(), ["echo", "it"])):
+    for command in (shell, servers.ssh_command(login.as_output(), ["echo", "it"], None, root)):
         assert subprocess.check_output(command, input=b"") == b"it\n"
 
     monkeypatch.chdir(root)
@@ -107,7 +106,9 @@ def test_servers_behind_different_jump_hosts_share_nothing() -> None:
     logins = [Login(address="10.0.0.2", jump=Login(address=name)) for name in ("east", "west")]
     assert logins[0].shared_socket != logins[1].shared_socket
     for login in logins:
-        command = servers.ssh_command(replace(login, tunnel="[10.0.0.2]:22").as_output(), ["true"])
+        command = servers.ssh_command(
+            replace(login, tunnel="[10.0.0.2]:22").as_output(), ["true"], None, Path.cwd()
+        )
         assert login.shared_socket in " ".join(command)
 
 

@@ -10,8 +10,6 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from tools.checkout import ROOT
-
 #: An entry in the form of the output `access.hosts`.
 Server: TypeAlias = Mapping[str, Any]
 
@@ -49,21 +47,23 @@ def servers_of(deployment: Mapping[str, Any]) -> list[Server]:
         elif one["type"] == _HOST_KEY:
             name = one["urn"].rpartition("::")[2].removesuffix("-host-key")
             login = {"address": outputs["host"], "hostKey": outputs["host_key"], "keyFile": key_file}
-            found.append({"hostname": name, "guestId": one["id"], **login})
+            found.append({"hostname": name, "guestId": one.get("id"), **login})
     return found
 
 
-def ssh_command(server: Server, command: Sequence[str], other_keys: Sequence[str] | None = None) -> list[str]:
+def ssh_command(
+    server: Server, command: Sequence[str], other_keys: Sequence[str] | None, root: Path
+) -> list[str]:
     """Runs `command` as root. With `other_keys`, these, the agent's and the default keys replace its own."""
     remote = shlex.join([*(["sudo", "-n"] if server.get("user", "root") != "root" else []), *command])
-    return [*_ssh(server, other_keys), "-T", "--", server["address"], remote]
+    return [*_ssh(server, other_keys, root), "-T", "--", server["address"], remote]
 
 
-def _ssh(server: Server, other_keys: Sequence[str] | None) -> list[str]:
+def _ssh(server: Server, other_keys: Sequence[str] | None, root: Path) -> list[str]:
     options, files = list(_OPTIONS), [*(other_keys or ()), *_DEFAULT_KEYS]
     if other_keys is None and server.get("keyFile"):
         options, files = [*options, "IdentitiesOnly=yes"], [server["keyFile"]]
-    options += [f'IdentityFile="{ROOT / Path(file).expanduser()}"'.replace("%", "%%") for file in files]
+    options += [f'IdentityFile="{root / Path(file).expanduser()}"'.replace("%", "%%") for file in files]
     if server.get("hostKey"):
         options += ["StrictHostKeyChecking=yes", f"KnownHostsCommand=/bin/echo * {server['hostKey']}"]
     else:  # before the first contact
@@ -74,16 +74,22 @@ def _ssh(server: Server, other_keys: Sequence[str] | None) -> list[str]:
         identity = " ".join(f"{one['user']}@{one['address']}:{int(one['port'])}" for one in hops)
         socket = f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
         shared = [
-            *_ssh({**server, "tunnel": None}, None)[1:],
+            *_ssh({**server, "tunnel": None}, None, root)[1:],
             "-W",
             server["tunnel"],
             "--",
             server["address"],
         ]
-        through = ["sh", "-c", _STARTER, str(ROOT), socket, *shared]
+        through = ["sh", "-c", _STARTER, str(root), socket, *shared]
         options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
     elif jump := server.get("jumpHost"):
-        through = [*_ssh(jump, other_keys), "-W", f"[{server['address']}]:{port}", "--", jump["address"]]
+        through = [
+            *_ssh(jump, other_keys, root),
+            "-W",
+            f"[{server['address']}]:{port}",
+            "--",
+            jump["address"],
+        ]
         options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
     words = [word for option in options for word in ("-o", option)]
     return ["ssh", "-F", "/dev/null", *words, "-p", port, "-l", server.get("user") or "root"]

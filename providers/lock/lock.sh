@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Holds a stack's lock on one server for as long as the workstation keeps talking (operations/deploy/server_lock.py).
+# Holds a stack's lock on one server for as long as the workstation keeps talking (providers/lock/server_lock.py).
 # Arguments: the lock file, the directory of the state copy, and the seconds of silence after which the lock expires.
 umask 077
 lock=$1 version=$2/version seconds=$3

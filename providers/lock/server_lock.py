@@ -21,9 +21,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from operations.deploy.servers import Server, ssh_command
-from tools.checkout import ROOT
-from tools.errors import ToolError
+from providers.lock.servers import Server, ssh_command
 
 #: On each server. The uninstall script of existing servers removes it with its parent.
 COPY_DIRECTORY = "/var/lib/galera-swarm/state-copy"
@@ -33,6 +31,17 @@ _ANSWER_SECONDS = 30.0
 #: Fewer than sshd's MaxStartups, since all may go through one jump host.
 AT_ONCE = 8
 _DENIED = ("Permission denied (", "Too many authentication failures")
+
+
+class LockedError(Exception):
+    """Somebody else holds the lock. holder: what they have written into it."""
+
+    def __init__(self, stack: str, holder: dict[str, Any]) -> None:
+        super().__init__(
+            f"stack {stack} is locked by {_described(holder)}; nothing was changed\n  to fix it:  wait"
+            f" until it ends; the lock of a lost workstation expires after {EXPIRY_SECONDS} s"
+        )
+        self.holder = holder
 
 
 def operator() -> str:
@@ -51,8 +60,9 @@ class Session:
     intruder: who else has held the lock here since this command did.
     """
 
-    def __init__(self, server: Server, stack: str, other_keys: Sequence[str]) -> None:
+    def __init__(self, server: Server, stack: str, other_keys: Sequence[str], root: Path) -> None:
         self.name, self._server, self._stack, self._other_keys = server["hostname"], server, stack, other_keys
+        self._root = root
         self.answer, self.text, self.intruder = "", "", ""
         self._process: subprocess.Popen[bytes] | None = None
         self._is_closed = self._was_held = False
@@ -77,8 +87,8 @@ class Session:
                 return
             # In a session of its own: after Ctrl-C, Pulumi finishes its steps under the lock.
             self._process = subprocess.Popen(
-                ssh_command(self._server, command, keys),
-                cwd=ROOT,
+                ssh_command(self._server, command, keys, self._root),
+                cwd=self._root,
                 bufsize=0,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
@@ -134,18 +144,18 @@ class Session:
 
 
 class ServerLock:
-    """A context manager. Entering raises ToolError if somebody else holds the lock on any server.
+    """A context manager. Entering raises LockedError if somebody else holds the lock on any server.
 
     late_check: for a command that began without the lock. It gets the servers' versions once the lock is
-    taken, and raises ToolError to stop the command.
+    taken, and raises an error to stop the command.
     """
 
     def __init__(
-        self, stack: str, purpose: str, servers: Sequence[Server], other_keys: Sequence[str]
+        self, stack: str, purpose: str, servers: Sequence[Server], other_keys: Sequence[str], root: Path
     ) -> None:
         self._stack = stack
         ordered = sorted(servers, key=lambda one: one["hostname"])
-        self.sessions = [Session(one, stack, other_keys) for one in ordered]
+        self.sessions = [Session(one, stack, other_keys, root) for one in ordered]
         since = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
         holder = {"by": operator(), "pid": os.getpid(), "purpose": purpose, "since": since}
         self._holder = json.dumps({**holder, "token": secrets.token_hex(8)})
@@ -158,9 +168,7 @@ class ServerLock:
     def __enter__(self) -> "ServerLock":
         try:
             if holder := self._take(self.sessions):
-                message = f"stack {self._stack} is locked by {holder}; nothing was changed"
-                wait = f"wait until it ends; the lock of a lost workstation expires after {EXPIRY_SECONDS} s"
-                raise ToolError(message, wait)
+                raise LockedError(self._stack, _parsed(holder))
         except BaseException:
             self.__exit__()
             raise
@@ -207,7 +215,7 @@ class ServerLock:
                 list(pool.map(lambda one: one.take(self._holder), group))
                 # Our own text: a machine that is listed twice, or a broken session that has not expired.
                 if others := [one.text for one in group if one.answer == "held" and one.text != self._holder]:
-                    return _described(others[0])
+                    return others[0] or "{}"
         return ""
 
     @property
@@ -223,7 +231,8 @@ class ServerLock:
 
     def _watch(self) -> None:
         while not self._ended.wait(_HEARTBEAT_SECONDS) and not self.is_lost:
-            self._retake()
+            with suppress(RuntimeError):  # no new threads: a plain run holds the lock until Python exits
+                self._retake()
 
     def _retake(self) -> None:
         """Take the lock again after a reboot or an outage. Stops this command if somebody else was faster."""
@@ -234,16 +243,14 @@ class ServerLock:
                 self._last_beat = time.time()
             free = [one for one in self.sessions if not one.is_held and not one.is_denied]
             missing, had_none = [one for one in free if one.name != self._spared], not self.held
-            holder = self._take(missing) or next(
-                (_described(one.intruder) for one in missing if one.intruder), ""
-            )
+            holder = self._take(missing) or next((one.intruder for one in missing if one.intruder), "")
         if holder and had_none:
-            self._stop(f"the lock had expired, and was taken by {holder}")
+            self._stop(f"the lock had expired, and was taken by {_described(_parsed(holder))}")
         elif self.held and (check := self.late_check):
             self.late_check = None
             try:
                 check([one.text for one in self.held])
-            except ToolError as exc:
+            except Exception as exc:  # noqa: BLE001 - the caller's own
                 self._stop(str(exc))
 
     def _stop(self, reason: str) -> None:
@@ -253,9 +260,14 @@ class ServerLock:
             os.kill(os.getpid(), signal.SIGTERM)
 
 
-def _described(text: str) -> str:
-    try:
-        holder: dict[str, Any] = json.loads(text)
-        return "{by} (process {pid}) for `galera-swarm {purpose}` since {since}".format(**holder)
-    except (ValueError, KeyError, TypeError):
-        return "another command"
+def _parsed(text: str) -> dict[str, Any]:
+    with suppress(ValueError, TypeError):
+        return dict(json.loads(text))
+    return {}
+
+
+def _described(holder: dict[str, Any]) -> str:
+    with suppress(KeyError):
+        program = "" if holder["purpose"].startswith("pulumi ") else "galera-swarm "
+        return "{by} (process {pid}) for `{0}{purpose}` since {since}".format(program, **holder)
+    return "another command"

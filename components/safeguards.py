@@ -1,0 +1,113 @@
+"""What makes plain Pulumi as safe as our commands: the lock, and refusals of replacements and destroys."""
+
+import os
+from collections.abc import Sequence
+
+import pulumi
+from pydantic import SecretStr
+
+from components.server import Server
+from providers.destroy_guard import DestroyGuard, DestroyGuardArgs
+from providers.forced_replacement import DEPLOYED_AS
+from providers.lock.plain_run import SUPERVISED, PlainRun
+from providers.lock.server_lock import LockedError
+from providers.lock.servers import servers_of, stack_outputs
+from settings import Settings
+from settings.changes import RECORD, differences, recorded
+
+
+class Safeguards:
+    """Create it before the stack's resources, and call `finish` after them. Raises RunError."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._deployed = {one["urn"].split("::", 2)[2] for one in settings.deployed}
+        #: The declared resources, each with the types in its URN.
+        self._types: dict[pulumi.Resource, str] = {}
+        self._run = run = _lock(settings)
+        self._hooks, self._is_finished = None, False
+        if run and run.copies:
+            hook = pulumi.ResourceHook("outdate-state-copy", lambda _: run.outdate_copies())
+            self._hooks = pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook])
+        if pulumi.runtime.is_dry_run() and (
+            lines := differences(recorded(settings.deployed), settings.given)
+        ):
+            pulumi.log.info("\n  ".join(["settings that change:", *lines]))
+        pulumi.runtime.register_stack_transformation(self._declared)
+
+    def _declared(self, args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
+        above = args.opts.parent and self._types.get(args.opts.parent)
+        types = self._types[args.resource] = f"{above}${args.type_}" if above else args.type_
+        props, opts, name = args.props, args.opts, f"{types}::{args.name}"
+        if name in self._deployed and type(args.resource).__module__.startswith("providers."):
+            props = {**props, DEPLOYED_AS: name}
+        if self._hooks and isinstance(args.resource, pulumi.CustomResource):
+            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=self._hooks))
+        if pulumi.runtime.is_dry_run() and not self._is_finished and (hidden := _hidden_in_diffs(args)):
+            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hide_diffs=hidden))
+        return pulumi.ResourceTransformationResult(props, opts)
+
+    def finish(self, servers: Sequence[Server], key_file: str | None, monitor: pulumi.Output[str]) -> None:
+        """Declare the destroy guard, and record the settings once everything has them."""
+        settings, self._is_finished = self._settings, True
+        logins = [
+            pulumi.Output.all(one.hostname, one.machine.access).apply(
+                lambda known: {"hostname": known[0], "keyFile": key_file, **known[1]}
+            )
+            for one in servers
+        ]
+        needed = pulumi.Output.unsecret(monitor.apply(lambda password: _needed_passwords(settings, password)))
+        record = pulumi.ComponentResource(RECORD, "destroy-guard")
+        guard = DestroyGuard(
+            "destroy-guard",
+            DestroyGuardArgs(stack=settings.stack, servers=logins, needed=needed),
+            pulumi.ResourceOptions(
+                parent=record,  # a refused destroy may still delete what the guard does not depend on
+                depends_on=[one for one in self._types if isinstance(one, pulumi.CustomResource)],
+                protect=any(one.protect for one in settings.servers) or None,
+            ),
+        )
+        record.register_outputs({"given": pulumi.Output.secret(guard.urn.apply(lambda _: self._reached()))})
+
+    def _reached(self) -> str:
+        before = recorded(self._settings.deployed)
+        if self._run and before != self._settings.given:
+            self._run.outdate_copies()  # deletions come next, and call no hook
+        return before if pulumi.runtime.is_dry_run() else self._settings.given
+
+
+def _hidden_in_diffs(args: pulumi.ResourceTransformationArgs) -> list[str]:
+    """Digests, logins and scripts that only follow from a change which the diff shows elsewhere."""
+    if args.type_ == "docker:index/service:Service":
+        return [f"taskSpec.containerSpec.{name}" for name in ("configs", "secrets")]
+    is_derived = args.type_.endswith((":Revisions", ":TriedConfiguration", ":TopologySettled"))
+    return ["*"] if is_derived or "triggers" in args.props else []
+
+
+def _lock(settings: Settings) -> PlainRun | None:
+    servers = servers_of({"resources": settings.deployed})
+    if not servers or pulumi.runtime.is_dry_run() or os.environ.get(SUPERVISED):
+        return None
+    keys = [one.existing.key_file if one.existing else str(settings.ssh_key_path) for one in settings.servers]
+    try:
+        run = PlainRun(settings.stack, "up", servers, sorted({one for one in keys if one}), settings.root)
+    except LockedError as exc:
+        raise pulumi.RunError(str(exc)) from exc
+    if not run.lock.held:
+        pulumi.log.warn(f"going on without the lock: no server answers ({run.lock.sessions[0].text})")
+    return run
+
+
+def _needed_passwords(settings: Settings, monitor: str) -> list[str]:
+    """The outputs with generated passwords of what outlives the stack: existing servers, and a bucket."""
+    stays, section, database = bool(settings.config.servers.existing), settings.backup, settings.database
+    backup = stack_outputs({"resources": settings.deployed}).get("backup") or {"ownPassword": False}
+    if section.enabled:
+        backup = {"kind": section.to.kind, "ownPassword": section.password is None}
+    is_only_here = backup.get("ownPassword", True) and not section.password_stored
+    needed = {
+        "databaseRootPassword": stays and database.root_password is None,
+        "databaseMonitorPassword": stays and database.monitor_password != SecretStr(monitor),
+        "backupPassword": is_only_here and (stays or backup["kind"] == "s3"),
+    }
+    return [name for name, is_needed in needed.items() if is_needed]

@@ -1,0 +1,55 @@
+"""Refuses `--replace`, `--target-replace` and `state taint` for our dynamic resources.
+
+Such a replacement creates first, which adopts the same object, and then deletes that object. Or it generates
+another password or CA, or cancels a server, and no guard is asked.
+
+Pulumi does not tell a provider about it, but shows it by checking a deployed resource without its old inputs.
+It does that in only three other cases, each after a call that is noted here: a check with the old inputs, a
+diff that replaces a dependent of something deleted, and a read that finds a resource gone (`up --refresh`).
+"""
+
+import functools
+from collections.abc import Callable
+from typing import Any
+
+from pulumi.dynamic import CheckFailure, CheckResult, DiffResult, ReadResult
+
+#: An input that the program gives to each resource in the state: its types and name. It is not stored.
+DEPLOYED_AS = "__deployed_as"
+#: The resources that may be created again in this run. `diff` and `read` get no name, and add their class.
+_expected: set[str | type] = set()
+
+
+def watch(provider: type) -> None:
+    """Wrap the methods that a provider's class defines itself."""
+    for name, wrapper in (("check", _check), ("diff", _diff), ("read", _read)):
+        if name in vars(provider):
+            setattr(provider, name, functools.partialmethod(wrapper, vars(provider)[name]))
+
+
+def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: dict[str, Any]) -> CheckResult:
+    inputs = dict(news)
+    name = inputs.pop(DEPLOYED_AS, None)
+    if name and olds:
+        _expected.add(name)
+    elif name and not provider.REPLACEABLE and _expected.isdisjoint({name, type(provider)}):
+        reason = (
+            "a forced replacement could lose data or access, and is refused; change the stack's settings"
+            " instead, or to repair the resource, run `galera-swarm refresh` and then `up` without --replace"
+        )
+        return CheckResult(inputs, [CheckFailure("", reason)])
+    return check(provider, olds, inputs)
+
+
+def _diff(provider: Any, diff: Callable[..., DiffResult], *arguments: Any) -> DiffResult:
+    result = diff(provider, *arguments)
+    if result.replaces:
+        _expected.add(type(provider))
+    return result
+
+
+def _read(provider: Any, read: Callable[..., ReadResult], *arguments: Any) -> ReadResult:
+    result = read(provider, *arguments)
+    if not result.id:
+        _expected.add(type(provider))
+    return result

@@ -1,0 +1,45 @@
+"""The lock for a run of plain Pulumi, which no command of ours surrounds."""
+
+import json
+import os
+import threading
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from providers.lock.server_lock import ServerLock, operator
+from providers.lock.servers import Server
+
+#: Set by our commands for Pulumi: they hold the lock, renew the state's copy, and have checked a destroy.
+SUPERVISED = "GALERA_SWARM_SUPERVISED"
+#: Ends `by` in the version of a copy that a plain run has outdated (operations/deploy/lineage.py).
+PLAINLY = " with plain Pulumi"
+
+
+class PlainRun:
+    """Holds the lock until this process or its parent ends. Raises LockedError."""
+
+    def __init__(
+        self, stack: str, verb: str, servers: Sequence[Server], keys: Sequence[str], root: Path
+    ) -> None:
+        self._begun = time.time()
+        self.lock = ServerLock(stack, f"pulumi {verb}", servers, keys, root).__enter__()
+        self.copies = [one for one in self.lock.held if one.text]
+        threading.Thread(target=self._end_with, args=[os.getppid()], daemon=True).start()
+
+    def outdate_copies(self) -> None:
+        """Mark the servers' copies of the state as outdated, once. Only our commands can renew them."""
+        copies, self.copies = self.copies, []
+        for session in copies:
+            with suppress(ValueError, KeyError, TypeError):  # a damaged version counts as none
+                version = json.loads(session.text)
+                at = max(int(self._begun * 1000), version["at"] + 1)
+                version |= {"at": at, "written": self._begun, "stack_file": "", "by": operator() + PLAINLY}
+                session.send(f"version {json.dumps(version)}")
+
+    def _end_with(self, parent: int) -> None:
+        """Plugins outlive a Pulumi that is killed."""
+        while os.getppid() == parent:
+            time.sleep(0.5)
+        self.lock.__exit__()

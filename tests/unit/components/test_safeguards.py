@@ -1,0 +1,100 @@
+"""What the program gives plain Pulumi, so that it refuses what would lose data."""
+
+import importlib
+from dataclasses import replace
+from typing import Any
+
+import pulumi
+import pytest
+
+from components.stack import deploy
+from providers import forced_replacement
+from providers.destroy_guard import PASSWORDS_STORED, DestroyGuardProvider, DestroyRefusedError
+from providers.forced_replacement import DEPLOYED_AS
+from settings.deployed import deployed_resources, first_name
+from tests.unit.components.fake_engine import FakeEngine, run
+from tests.unit.components.stacks import GUEST, ROOT, Stacks, touched
+from tests.unit.docs.test_outputs import EVERYTHING
+
+GUARD = "pulumi-python:dynamic/stack:DestroyGuard", "destroy-guard"
+REPLACEABLE = ("HostKeyProvider", "PinnedImageProvider", "CertificateProvider")
+PROVIDERS = (ROOT / "tests/unit/providers/stored_providers.txt").read_text().split()
+S3 = {
+    "kind": "s3",
+    "endpoint": "https://s3.example.com",
+    "bucket": "kept",
+    "accessKey": "a",
+    "secretKey": "b",
+}
+BUCKET = {"backup.enabled": True, "backup.to": S3}
+
+
+@pytest.fixture(autouse=True)
+def _new_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(forced_replacement, "_expected", set())
+
+
+def again(stacks: Stacks, before: FakeEngine, changes: dict[str, Any], name: str = "dev") -> FakeEngine:
+    def program() -> None:
+        found = deployed_resources()
+        deploy(replace(stacks.settings(changes), stack=name, deployed=found, renamed_from=first_name(found)))
+
+    return run(program, previous=before, stack=name)
+
+
+@pytest.mark.parametrize("path", [one for one in PROVIDERS if not one.endswith(REPLACEABLE)])
+def test_a_forced_replacement_is_refused(path: str) -> None:
+    module, _, name = path.rpartition(".")
+    (failure,) = getattr(importlib.import_module(module), name)().check({}, {DEPLOYED_AS: "it"}).failures
+    assert "forced replacement" in failure.reason
+
+
+def test_each_provider_learns_that_its_resource_is_deployed_and_stores_nothing_of_it(stacks: Stacks) -> None:
+    engine = again(stacks, stacks.deployed(EVERYTHING), EVERYTHING)
+    for one in engine.registered.values():
+        assert (DEPLOYED_AS in one.inputs) == (one.provider_instance is not None), one.urn
+        assert DEPLOYED_AS not in one.checked
+    assert touched(engine) == {}
+
+
+def test_a_destroy_of_anything_passes_the_guard_first(stacks: Stacks) -> None:
+    engine = stacks.deployed({**EVERYTHING, "servers.protect": True})
+    custom = {urn for urn, one in engine.registered.items() if one.custom}
+    assert custom - engine.before(engine[GUARD]) == {engine[GUARD].urn}
+    assert (engine[GUARD].protect, stacks.first()[GUARD].protect) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("changes", "needed"),
+    [
+        (BUCKET, ["backupPassword"]),
+        ({}, ["backupPassword"]),
+        (BUCKET | {"backup.passwordStored": True}, []),
+        (BUCKET | {"backup.password": "a-password-of-ours"}, []),
+    ],
+    ids=["generated", "switched off", "stored", "given"],
+)
+def test_a_bucket_needs_its_password(stacks: Stacks, changes: dict[str, Any], needed: list[str]) -> None:
+    assert again(stacks, stacks.deployed(BUCKET), changes)[GUARD].plain["needed"] == needed
+
+
+def test_only_a_confirmation_for_this_stack_discards_passwords(monkeypatch: pytest.MonkeyPatch) -> None:
+    recorded = {"stack": "prod", "servers": [], "needed": ["backupPassword"]}
+    monkeypatch.setenv(PASSWORDS_STORED, "staging")
+    with pytest.raises(DestroyRefusedError, match="store backupPassword"):
+        DestroyGuardProvider().delete("", recorded)
+    monkeypatch.setenv(PASSWORDS_STORED, "prod")
+    monkeypatch.setattr("providers.lock.plain_run.PlainRun._end_with", lambda run, _: run.lock.__exit__())
+    DestroyGuardProvider().delete("", recorded)
+
+
+def test_a_targeted_run_removes_no_server_past_the_quorum_guard(stacks: Stacks) -> None:
+    with pytest.raises(pulumi.RunError, match="removal of db-2, db-3"):
+        stacks.deployed({"servers.count": 1}, previous=stacks.first(3), targets=frozenset({GUEST}))
+
+
+def test_a_renamed_stack_keeps_everything(stacks: Stacks) -> None:
+    changes = EVERYTHING | {"monitoring.enabled": False}  # alerts name the stack
+    before = run(lambda: deploy(stacks.settings(changes)))
+    before.registered = {urn.replace(":dev::", ":live::"): one for urn, one in before.registered.items()}
+    assert touched(again(stacks, before, changes, "live")) == {" ".join(GUARD): "update"}
