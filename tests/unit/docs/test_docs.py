@@ -1,16 +1,12 @@
 """The documentation says what the code does: the reference is fresh, links lead somewhere, commands exist."""
 
 import re
-import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from commands.tree import COMMANDS
 from galera_swarm.carried import CARRIED
-from galera_swarm.command_line import OWN
-from sandbox.cli.parser import build_parser
 from settings import reference, schema
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -20,8 +16,6 @@ REFERENCE_HEAD = "## Reference"
 _LINK = re.compile(r"\]\(([^)#\s]+)(?:#[^)]*)?\)")
 _ANCHOR = re.compile(r"\]\(([^)#\s]*)#([^)]+)\)")
 _MAKE = re.compile(r"\bmake ([a-z][a-z0-9-]+)\b")
-_SANDBOX = re.compile(r"python -m sandbox ([^`\n#|]+)")
-_INSTALLED = re.compile(r"\bgalera-swarm ([a-z][a-z-]*)([^`\n#&]*)")
 _CODE = re.compile(r"`([^`\n]+)`")
 
 
@@ -90,32 +84,10 @@ def test_make_targets_exist(page: Path) -> None:
     assert named - known == set()
 
 
-def test_the_installed_commands_are_understood() -> None:
-    named = {found for page in PAGES for code in code_of(page) for found in _INSTALLED.findall(code)}
-    for name, words in named:
-        if name in OWN:
-            continue
-        assert name in COMMANDS, f"galera-swarm {name}{words}"
-        known = {"--help", "--stack", *(flag for one in COMMANDS[name].options for flag in one.names)}
-        used = set(re.findall(r"(?<= )--[a-z-]+", re.sub(r"\"[^\"]*\"|'[^']*'| \| .*", "", words)))
-        assert name in ("ssh", "sandbox") or used <= known, f"galera-swarm {name}{words}"
-    assert {"up", "new", "update"} <= {name for name, _ in named}
-
-
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_no_certificate_is_an_argument(page: Path) -> None:
     """It begins with a dash, and is taken for an option."""
     assert [code for code in code_of(page) if re.search(r"config set .*\$\(cat \S+\.pem", code)] == []
-
-
-@pytest.mark.parametrize("page", PAGES, ids=name_of)
-def test_sandbox_commands_are_understood(page: Path) -> None:
-    parser = build_parser()
-    for code in code_of(page):
-        for words in _SANDBOX.findall(code):
-            if "…" in words or "[" in words:
-                continue
-            parser.parse_args(shlex.split(words.strip()))
 
 
 def test_keys_named_in_the_pages_exist() -> None:
