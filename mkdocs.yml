@@ -79,6 +79,7 @@ nav:
       - reference/ports.md
       - reference/alerts.md
       - reference/member.md
+      - reference/member-files.md
       - reference/formats.md
       - reference/sizing.md
       - reference/versions.md
