@@ -211,7 +211,7 @@ MODULES = (
         "components/preflight/lost.py settings/existing.py components/host/shell/disk_grow.sh",
     ),
     Module("production_example", 7, 25, "Pulumi.prod.yaml.example tests/production_example.py"),
-    Module("ended_program", 2, 6, "providers/ssh/key_server.py"),
+    Module("ended_program", 2, 25, "providers/ssh/key_server.py"),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.
