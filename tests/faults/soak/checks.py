@@ -8,12 +8,22 @@ from datetime import UTC, datetime
 from typing import Any
 
 from tests.e2e.ledger import ask
+from tests.faults.soak.activities import INTERRUPTED_COPY
 from tests.faults.soak.clients import contents
 from tests.faults.soak.record import Record
 from tests.faults.soak.site import PATIENCE_SECONDS, Site, say
 
 _PATIENCE_SECONDS = PATIENCE_SECONDS // 2
 _COPY = "soak_restored"
+#: An interrupted partial restore may still be creating its tables.
+_DEFINITIONS = f"""
+SELECT CONCAT_WS(' ', name, definition) FROM (
+  SELECT schema_name name, CONCAT_WS(' ', default_collation_name, schema_comment) definition
+  FROM information_schema.schemata UNION ALL
+  SELECT table_schema, CONCAT_WS(' ', table_name, ordinal_position, column_name, column_type)
+  FROM information_schema.columns WHERE table_schema LIKE 'soak%'
+) everything WHERE name != '{INTERRUPTED_COPY}'
+"""
 
 
 def members(site: Site, record: Record) -> Iterator[str]:
@@ -30,6 +40,10 @@ def members(site: Site, record: Record) -> Iterator[str]:
         None,
     }:
         yield "the cluster has a new UUID"
+    schemas = {member.name: set(cluster.ask(member, _DEFINITIONS)) for member in cluster.members}
+    for name, schema in schemas.items():
+        if own := schema - set.intersection(*schemas.values()):
+            yield f"{name} has definitions that another member lacks: {sorted(own)[:5]}"
     record.settle(held[cluster.members[0].name])
 
 

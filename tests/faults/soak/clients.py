@@ -1,4 +1,4 @@
-"""The applications: they write through the load balancers, and record what they were told."""
+"""The applications: they write through the load balancers, and record the answers."""
 
 import itertools
 import threading

@@ -1,4 +1,4 @@
-"""What the clients were told, and whether a member or a restored copy agrees with it."""
+"""The answers that the clients got, and whether a member or a restored copy agrees with them."""
 
 import json
 import threading

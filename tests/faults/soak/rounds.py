@@ -17,6 +17,9 @@ from tests.faults.soak.journal import EXTENTS, Journal, Plan, Result
 from tests.faults.soak.record import Record
 from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes, say
 
+#: An activity may begin after the command that causes it.
+_AFTER_COMMAND_SECONDS = 90
+
 
 def prepare(site: Site, journal: Journal) -> list[str]:
     """Deploy or resume the stack. Returns the damage to its data that no round has checked for."""
@@ -83,9 +86,17 @@ class Round:
         return since
 
     def _disturb(self, scene: Scene, sign: Sign) -> None:
-        plan, servers, busy = self.plan, self.site.servers(), []
+        plan, servers, work, busy = self.plan, self.site.servers(), scene.work, []
+
+        def is_seen() -> bool:
+            busy.extend(sign())
+            return bool(busy)
+
         with suppress(AssertionError):  # the round then counts as missed
-            await_condition("the activity", lambda: bool(busy.extend(sign()) or busy), PATIENCE_SECONDS, 0.2)
+            await_condition(
+                "the activity", lambda: is_seen() or not work or work.done(), PATIENCE_SECONDS, 0.2
+            )
+            await_condition("the activity", is_seen, _AFTER_COMMAND_SECONDS, 0.2)
         if scene.needs_up:
             servers = self.site.servers()
         plan.chance("victims").shuffle(servers)
