@@ -237,6 +237,8 @@ MODULES = (
     Module("address/connect", 2, 18, "operations/connect/", "address"),
     Module("address/patch", 5, 17, _PATCH, "address"),
     Module("address/virtual_ip", 4, 17, _VIRTUAL_IP, "address"),
+    Module("plain_pulumi", 10, 9, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"),
+    Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
     Module(
