@@ -36,6 +36,7 @@ def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: di
         reason = (
             "a forced replacement could lose data or access, and is refused; change the stack's settings"
             " instead, or to repair the resource, run `galera-swarm refresh` and then `up` without --replace"
+            " or --refresh"
         )
         return CheckResult(inputs, [CheckFailure("", reason)])
     return check(provider, olds, inputs)

@@ -58,6 +58,8 @@ def differences(before: str, after: str) -> list[str]:
 
 def _change(was: str, now: str) -> str:
     """Of long values, such as `database.myCnf`, the part in which they begin to differ."""
+    if now == "[secret]" and was != "(not set)":
+        was = now
     start = max(0, len(os.path.commonprefix([was, now])) - 40)  # noqa: RUF071 - texts, not paths
     end = start + 120
     return " → ".join("…" * (start > 0) + one[start:end] + "…" * (len(one) > end) for one in (was, now))

@@ -11,6 +11,7 @@ from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
 from settings import binary_log, datacenters, default_tls, running, sizing
 from settings.checks import Check
+from settings.checks.backup import UNSEEN_PASSWORD
 from settings.deployed import deployed_resources, first_name
 from settings.existing import records
 from settings.model import Settings
@@ -51,7 +52,7 @@ def load(
         root,
         environ=os.environ,
         secret_keys=secret_keys,
-        extra_checks=extra_checks,
+        extra_checks=(UNSEEN_PASSWORD, *extra_checks),
         images=running.images(deployed),
         tls=default_tls.of_members(deployed),
         prometheus=running.prometheus_server(deployed),

@@ -145,6 +145,8 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
         print(f"your state is {verdict}, and its passphrase and keys are in place")
     else:
         rebuild(stack.name, bundle)
+        if generated_key(copied):
+            print("until the next `up`, `refresh` and `down` need the API key as SL_API_KEY")
         print(f"the state is recovered; to check it: galera-swarm preview --stack {stack.name}")
     local.remember(found.latest.fingerprint)
     local.remember(str(found.latest.at))  # a plain run leaves the fingerprint as it is

@@ -97,7 +97,9 @@ def _bundle(stack: EngineStack, state: LocalState, exported: dict[str, object], 
     key_file = generated_key(state)
     if key_file:  # the servers are ordered
         opened = json.loads(stack.ask("stack", "export", "--show-secrets", "--stack", stack.name))
-        key_file = None if is_personal(key_file) else key_file
+        if is_personal(key_file):
+            _warn(f"{key_file} counts as a personal key and is not copied; keep it for `recover-state`")
+            key_file = None
         exported = without_keys(exported, opened, ssh=key_file is None)
     return Bundle(
         project=PROJECT,

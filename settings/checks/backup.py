@@ -168,15 +168,16 @@ def unseen_password(context: Context) -> Iterator[Problem]:
     backup = context.config.backup
     is_claimed = backup.enabled and backup.password_stored and backup.password is None
     if is_claimed and context.running == {} and (backup.to.kind == "s3" or context.listed):
-        text = "cannot be true yet: this new stack generates its own password; store that one, then set it"
+        text = "cannot be true for a new stack, which generates its own; unset it, or run recover-state"
         yield Problem(key="backup.passwordStored", text=text)
 
 
 _ON = "backup.enabled"
+#: Only for the program: to `check` in a fresh clone, every stack is new.
+UNSEEN_PASSWORD = Check(reads=(_ON, "backup.password", "backup.to.kind"), find=unseen_password)
 
 CHECKS = (
     Check(reads=("backup.schedule", "backup.verify"), find=schedules),
-    Check(reads=(_ON, "backup.password", "backup.to.kind"), find=unseen_password),
     Check(reads=(_ON, "database.mode", "database.flavor", "database.image"), find=members),
     Check(reads=(_ON, "database.myCnf"), find=log),
     Check(

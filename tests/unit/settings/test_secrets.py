@@ -7,6 +7,7 @@ import pytest
 
 from settings import Settings, changes, parse, schema
 from settings.checks import Context
+from settings.checks.backup import UNSEEN_PASSWORD
 from settings.checks.cloud import open_secrets
 from settings.problems import join
 from settings.shape import read_shape
@@ -41,8 +42,8 @@ def test_a_preview_names_a_changed_secret_without_its_value(path: list[Any]) -> 
 
 def test_a_preview_hides_whatever_else_is_encrypted() -> None:
     new = changes.record({"a": {"list": ["x", "y"], "open": 2}}, ["a.list[1]"])
-    lines = changes.differences(changes.record({"a": {"open": 1}}, ()), new)
-    assert lines == ["a.list: (not set) → [secret]", "a.open: 1 → 2"]
+    lines = changes.differences(changes.record({"a": {"open": 1, "list": ["plain"]}}, ()), new)
+    assert lines == ["a.list: [secret] → [secret]", "a.open: 1 → 2"]
 
 
 def test_a_new_stack_cannot_have_stored_its_backup_password(tmp_path: Path) -> None:
@@ -54,8 +55,11 @@ def test_a_new_stack_cannot_have_stored_its_backup_password(tmp_path: Path) -> N
         "secretKey": "b",
     }
     raw = spoil({"backup": {"enabled": True, "passwordStored": True, "to": to}})
-    assert "backup.passwordStored" in [one.key for one in parse(raw, "staging", tmp_path, images={})]
-    assert isinstance(parse(raw, "prod", tmp_path, images=DEPLOYED), Settings)
+    assert "backup.passwordStored" in [
+        one.key for one in parse(raw, "staging", tmp_path, images={}, extra_checks=[UNSEEN_PASSWORD])
+    ]
+    assert isinstance(parse(raw, "prod", tmp_path, images=DEPLOYED, extra_checks=[UNSEEN_PASSWORD]), Settings)
+    assert isinstance(parse(raw, "prod", tmp_path, images={}), Settings), "`check` without the state"
 
 
 def test_a_preview_shows_where_a_long_text_changes() -> None:
