@@ -143,7 +143,7 @@ MODULES = (
         "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
-    Module("galera_service/schema_sync", 1, 23, _members("schema_sync")),
+    Module("galera_service/schema_sync", 1, 0, _members("schema_sync")),
     Module("galera_service/disk_states", 15, 9, f"{_RECOVERY} operations/galera/"),
     Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst")),
     Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),
@@ -237,7 +237,9 @@ MODULES = (
     Module("address/connect", 2, 18, "operations/connect/", "address"),
     Module("address/patch", 5, 17, _PATCH, "address"),
     Module("address/virtual_ip", 4, 17, _VIRTUAL_IP, "address"),
-    Module("plain_pulumi", 10, 9, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"),
+    Module(
+        "plain_pulumi", 10, 23, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"
+    ),
     Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
