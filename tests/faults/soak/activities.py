@@ -11,12 +11,13 @@ from tests.e2e.cluster import Member
 from tests.e2e.doors import writers
 from tests.e2e.stack import await_condition
 from tests.faults.soak.clients import Clients
-from tests.faults.soak.faults import DATABASE_SERVER
 from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes
 
 #: The servers on which the activity is running now. It has to answer while they are frozen.
 Sign = Callable[[], list[Server]]
 INTERRUPTED_COPY = "soak_interrupted"
+#: Not the server on which `up` validates a configuration.
+_MEMBER = r"^\S*mariadbd \S+ --wsrep-cluster-address="
 _SCRATCH_SERVER = r"^(mbstream -x -C|mariadb-backup --prepare|mariadbd --defaults-file=\S+/restored/)"
 
 
@@ -109,11 +110,11 @@ def ist(scene: Scene) -> Sign:
 
 def rolling_up(scene: Scene) -> Sign:
     options = "[mariadb]\nlong_query_time = {}\n".format
-    return scene.change("database.myCnf", (options(8), options(9)), DATABASE_SERVER)
+    return scene.change("database.myCnf", (options(8), options(9)), _MEMBER)
 
 
 def scaling(scene: Scene) -> Sign:
-    return scene.change("servers.count", (3, 4), DATABASE_SERVER)
+    return scene.change("servers.count", (3, 4), _MEMBER)
 
 
 def feature(scene: Scene) -> Sign:

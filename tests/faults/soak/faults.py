@@ -64,8 +64,8 @@ def partition(victims: list[Server], strikes: Strikes) -> None:
 
 
 def full_disk(victims: list[Server], strikes: Strikes) -> None:
+    strikes()  # the first allocations take nearly all the space, and may already end the activity
     _together(victims, lambda one: one.run(_FILL))
-    strikes()
 
 
 def undo(servers: list[Server]) -> None:
