@@ -102,6 +102,7 @@ time_zone_statements() { # prints nothing if the image lacks the tool
 
 # Recreates our accounts, during the initial bootstrap and after the init scripts. The account mysql runs a donor's
 # mariadb-backup and closes sessions. It has no password: only the server's system user can log in, on the socket.
+# Only temporary servers run this. They get hashes, since a policy plugin may refuse a random or an unchanged password.
 account_statements() {
     local root monitor table ours="User IN ('', 'root', 'mysql') OR User LIKE 'galera\\_swarm%'"
     ours="($ours) AND User <> 'galera_swarm_writer'" # this role marks accounts demoted by read_only.sh
@@ -114,14 +115,16 @@ account_statements() {
 		DELETE FROM mysql.roles_mapping WHERE User <> 'root' AND ($ours);
 		DELETE FROM mysql.db WHERE User = 'PUBLIC' AND Db LIKE 'test%';
 		FLUSH PRIVILEGES;
-		CREATE USER root@localhost IDENTIFIED BY $root;
-		CREATE USER root@'%' IDENTIFIED BY $root;
+		SET GLOBAL strict_password_validation = OFF;
+		SET @login = ' IDENTIFIED BY PASSWORD ''?'' PASSWORD EXPIRE NEVER';
+		EXECUTE IMMEDIATE CONCAT('CREATE USER root@localhost', REPLACE(@login, '?', PASSWORD($root)));
+		EXECUTE IMMEDIATE CONCAT('CREATE USER root@''%''', REPLACE(@login, '?', PASSWORD($root)));
 		GRANT ALL PRIVILEGES ON *.* TO root@localhost WITH GRANT OPTION;
 		GRANT ALL PRIVILEGES ON *.* TO root@'%' WITH GRANT OPTION;
 		INSERT INTO mysql.proxies_priv (Host, User, With_grant) VALUES ('localhost', 'root', 1);
-		CREATE USER galera_swarm_monitor@localhost IDENTIFIED BY $monitor;
-		CREATE USER galera_swarm_monitor@'127.0.0.1' IDENTIFIED BY $monitor;
-		CREATE USER mysql@localhost IDENTIFIED VIA unix_socket;
+		EXECUTE IMMEDIATE CONCAT('CREATE USER galera_swarm_monitor@localhost', REPLACE(@login, '?', PASSWORD($monitor)));
+		EXECUTE IMMEDIATE CONCAT('CREATE USER galera_swarm_monitor@''127.0.0.1''', REPLACE(@login, '?', PASSWORD($monitor)));
+		CREATE USER mysql@localhost IDENTIFIED VIA unix_socket PASSWORD EXPIRE NEVER;
 		GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, REPLICATION SLAVE ADMIN ON *.* TO mysql@localhost;
 		GRANT CONNECTION ADMIN ON *.* TO mysql@localhost;
 		GRANT CREATE TEMPORARY TABLES ON mysql.* TO mysql@localhost;

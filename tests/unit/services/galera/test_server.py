@@ -147,7 +147,7 @@ def test_passwords_are_quoted_for_sql_and_for_clients(shell: Shell) -> None:
     (secrets / "galera_root_password").write_text("a'b\\c\"d\n")
     (secrets / "galera_monitor_password").write_text("m\n")
     sql = shell.run("account_statements")
-    assert "CREATE USER root@localhost IDENTIFIED BY 'a''b\\\\c\"d';" in sql
+    assert "PASSWORD('a''b\\\\c\"d')" in sql
     assert all(line.endswith(";") for line in sql.splitlines()), "--bootstrap reads one statement a line"
     shell.run('client_config "$run_dir/c.cnf" root "$secrets_dir/galera_root_password"')
     assert 'password="a\'b\\\\c\\"d"' in (shell.run_dir / "c.cnf").read_text()
