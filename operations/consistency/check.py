@@ -5,7 +5,7 @@ import sys
 from collections.abc import Mapping
 from contextlib import ExitStack
 
-from client.members import SSH_SECONDS, Answer, members_of, query_all
+from client.members import SSH_SECONDS, Answer, members_of, query_all, writer_of
 from client.outputs import Outputs
 from operations.consistency.comparison import Comparison, Connect
 from operations.consistency.report import report
@@ -33,7 +33,7 @@ def check_consistency(outputs: Outputs, password: str, stack: str) -> int:
             sessions[name] = functools.partial(sql, server, ports[name], password, for_scripts=True)
         comparison = Comparison(sessions, lambda text: print(text, file=sys.stderr))
         verdict = comparison.run()
-    print("\n".join(report(verdict, sorted(names), comparison.position, stack)))
+    print("\n".join(report(verdict, sorted(names), comparison.position, stack, writer_of(answers))))
     left_out = [name for name in answers if name not in names]
     for name in left_out:
         why = answers[name].failure or answers[name].state

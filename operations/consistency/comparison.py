@@ -7,8 +7,10 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from operations.consistency.sample_keys import sample_keys
 from operations.errors import OperationError
 from providers.galera.sql import SqlBusyError, rows
+from services.agent_common.masking import printable
 from services.checks.checks_agent import checksums
 from services.checks.checks_agent.barrier import BarrierError, Sessions, open_snapshots
 from services.checks.checks_agent.checksums import ABSENT, Item, Reading, Table
@@ -136,4 +138,9 @@ class Comparison:
                 may_change=table.has_snapshot or not table.is_replicated,
                 is_replicated=table.is_replicated,
             )
-            self.verdict.add(Item("rows", table.name), seen)
+            self.verdict.add(item := Item("rows", table.name), seen)
+            if item in self.verdict.different and table.has_snapshot:
+                self.progress(f"looking for the rows that differ in {printable(table.name)}")
+                self.verdict.keys[item] = sample_keys(
+                    {name: one.reader for name, one in sessions.items()}, table
+                )

@@ -10,7 +10,9 @@ from services.checks.checks_agent.verdict import Observation, Verdict
 RUNBOOK = "docs/runbooks/cluster.md#members-differ"
 
 
-def report(verdict: Verdict, members: Sequence[str], position: int | None, stack: str) -> Iterator[str]:
+def report(
+    verdict: Verdict, members: Sequence[str], position: int | None, stack: str, writer: str | None = None
+) -> Iterator[str]:
     """Lines: what was compared, each difference, and the repair."""
     counts = Counter(item.kind for item in (*verdict.equal, *verdict.different, *verdict.undecided))
     objects = sum(counts.values()) - counts["rows"] - counts["table"] - counts["account"]
@@ -26,7 +28,10 @@ def report(verdict: Verdict, members: Sequence[str], position: int | None, stack
     yield "\nThe members differ:"
     for item, seen in sorted(verdict.different.items()):
         yield f"  {_named(item)}: {_sides(seen)}"
-    yield from _repair(list(verdict.different.values()), stack)
+        yield from (f"    for example WHERE {printable(key)}" for key in verdict.keys.get(item, ()))
+    if writer:
+        yield f"{writer} is the writer: clients saw its data, unless the writer has changed since."
+    yield from _repair(list(verdict.different.values()), stack, writer)
 
 
 def _named(item: Item) -> str:
@@ -49,7 +54,7 @@ def _sides(seen: Observation) -> str:
     return f"{'; '.join(parts)}, compared with {', '.join(majority)}{count}{engine}"
 
 
-def _repair(differences: Sequence[Observation], stack: str) -> Iterator[str]:
+def _repair(differences: Sequence[Observation], stack: str, writer: str | None) -> Iterator[str]:
     yield f"\nTo repair ({RUNBOOK}):"
     if not all(seen.is_replicated for seen in differences):
         yield (
@@ -61,9 +66,19 @@ def _repair(differences: Sequence[Observation], stack: str) -> Iterator[str]:
         return
     members = sorted(replicated[0].readings)
     donor = min(members, key=lambda name: sum(name not in seen.groups[0] for seen in replicated))
-    wrong = [one for one in members if any(seen.readings[one] != seen.readings[donor] for seen in replicated)]
-    yield f"  1. Dump what you need from {', '.join(wrong)}: it may hold acknowledged changes."
-    yield f"  2. If {donor} has the right data, copy it (if not, choose another donor and resync the rest):"
-    for name in wrong:
-        yield f"       galera-swarm resync --member {name} --donor {donor} --stack {stack}"
+    donors = [donor]
+    if writer in members and _unlike(replicated, writer) != _unlike(replicated, donor):
+        yield f"  The writer may alone be right. Compare the data on {writer} and {donor} before you choose."
+        donors = [writer, donor]
+    yield "  1. Dump what you need from the members that you will resync: they may hold acknowledged changes."
+    yield "  2. Choose one donor, and copy its data to the members that differ from it."
+    for one in donors:
+        yield f"     Only if {one} has the right data:"
+        for name in _unlike(replicated, one):
+            yield f"       galera-swarm resync --member {name} --donor {one} --stack {stack}"
     yield "  3. Load what you dumped, and run this check again."
+
+
+def _unlike(differences: Sequence[Observation], donor: str) -> list[str]:
+    members = sorted(differences[0].readings)
+    return [one for one in members if any(seen.readings[one] != seen.readings[donor] for seen in differences)]

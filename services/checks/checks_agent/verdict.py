@@ -53,6 +53,8 @@ class Verdict:
     equal: set[Item] = field(default_factory=set)
     different: dict[Item, Observation] = field(default_factory=dict)
     undecided: dict[Item, str] = field(default_factory=dict)
+    keys: dict[Item, list[str]] = field(default_factory=dict)
+    """Some of the rows that differ."""
     _streaks: dict[Item, list[Observation]] = field(default_factory=dict)
 
     def add(self, item: Item, seen: Observation) -> None:

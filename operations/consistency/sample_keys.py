@@ -1,0 +1,38 @@
+"""Finds a few primary keys of rows that differ, without fetching the table."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from pymysql import MySQLError
+
+from services.agent_common.quoting import identifier
+from services.checks.checks_agent.checksums import Table
+from services.checks.checks_agent.sql import Connection, rows
+
+_SHOWN, _BUCKETS = 5, 16384
+
+
+def sample_keys(readers: Mapping[str, Connection], table: Table) -> list[str]:
+    """SQL conditions, from the readers' snapshots. Empty without a primary key, or if DDL interferes."""
+
+    def differing(expression: str, condition: str) -> list[Any]:
+        query = f"SELECT {expression}, {table.query.removeprefix('SELECT ')} WHERE {condition} GROUP BY 1"
+        found = [set(rows(reader, query)) for reader in readers.values()]
+        return sorted({row[0] for row in set.union(*found) - found[0].intersection(*found)})[:_SHOWN]
+
+    try:
+        index = rows(next(iter(readers.values())), f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY'")
+        names = [identifier(row[4]) for row in index]
+        binary = {
+            identifier(one.name) for one in table.columns if one.type.endswith(("binary", "blob", "bit"))
+        }
+        values = (f"CONCAT('0x', HEX({one}))" if one in binary else f"QUOTE({one})" for one in names)
+        key = f"BINARY CONCAT_WS(', ', {', '.join(f'CONVERT({one} USING utf8mb4)' for one in values)})"
+        bucket = f"CRC32({key}) MOD {_BUCKETS}"
+        buckets = differing(bucket, "TRUE") if names else []
+        keys = differing(key, f"{bucket} IN ({', '.join(map(str, buckets))})") if buckets else []
+        for reader in readers.values():
+            rows(reader, "ROLLBACK TO SAVEPOINT unlocked")  # fails if the snapshot was lost
+    except MySQLError:
+        return []
+    return [f"({', '.join(names)}) = ({one.decode(errors='replace')})" for one in keys]
