@@ -78,6 +78,7 @@ nav:
       - reference/environment.md
       - reference/ports.md
       - reference/alerts.md
+      - reference/applications.md
       - reference/member.md
       - reference/member-files.md
       - reference/formats.md
