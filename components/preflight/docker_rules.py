@@ -27,6 +27,7 @@ def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Fin
     elif not info and (facts.has_foreign_engine or not is_new):
         yield Finding(name, "Docker", "its daemon does not answer", "start it: `sudo systemctl start docker`")
     yield from _release(server)
+    yield from _forwarding(server)
     if not info:
         yield from _installation(server)
         return
@@ -41,6 +42,19 @@ def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Fin
         yield Finding(name, "Docker", "live-restore is on, which Docker refuses in a swarm", fix)
     if facts.has_foreign_engine and settings.config.servers.existing:
         yield from _daemon_settings(server, settings)
+
+
+def _forwarding(server: Contact) -> Iterator[Finding]:
+    """Docker enables forwarding only when it starts."""
+    files = ", ".join(server.facts.all("stops-forwarding"))
+    fix = f"run `sudo sysctl -w net.ipv4.ip_forward=1`, and set it to 1 in {files or 'your hardening rules'}"
+    if server.facts.info and server.facts.one("ip-forward") == "0":
+        yield Finding(
+            server.name, "kernel", "net.ipv4.ip_forward is 0, so no client reaches a container", fix
+        )
+    elif files:
+        problem = "reloading its sysctl files can switch net.ipv4.ip_forward off, and cut off all clients"
+        yield Finding(server.name, "kernel", problem, fix, is_warning=True)
 
 
 def _release(server: Contact) -> Iterator[Finding]:

@@ -30,6 +30,8 @@ tell_network() {
     echo "${address%/*} $interface $(cat "/sys/class/net/$interface/mtu")"
   done | tell address
   ip -4 route show | tell route
+  tell ip-forward </proc/sys/net/ipv4/ip_forward
+  grep -lE '^\s*-?net.ipv4.(ip_forward|conf.all.forwarding)\s*=\s*0' /etc/sysctl.conf /etc/sysctl.d/*.conf | tell stops-forwarding
   awk '$1 == "nameserver" { print $1, $2 }' /etc/resolv.conf
   ss -H -lntup | tell listener
   ! ufw status | grep -q '^Status: active' || echo ufw | tell firewall
