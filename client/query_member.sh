@@ -19,7 +19,7 @@ printf 'incident=%s\n' "$(noted "$run_dir/incident")"
 while :; do
     sql=$(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe "SHOW GLOBAL STATUS WHERE
         Variable_name IN ('wsrep_cluster_status', 'wsrep_last_committed', 'wsrep_local_state_comment', 'wsrep_cluster_size',
-        'wsrep_cluster_state_uuid'); SELECT 'version', VERSION()" 2>&1) ||
+        'wsrep_cluster_state_uuid'); SELECT 'version', VERSION(); SHOW GLOBAL VARIABLES LIKE 'wsrep_desync'" 2>&1) ||
         { printf 'mute=%s\n' "${sql//$'\n'/ }" && exit 0; }
     # The end of a backup desyncs its member for a moment, which is no fault.
     { [[ $sql != *Synced* && -e $keep_dir/backup/aside ]] && ((SECONDS < 7)); } || break

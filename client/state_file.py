@@ -29,17 +29,22 @@ def latest(checkpoint: Mapping[str, Any]) -> dict[str, Any]:
     return (checkpoint.get("checkpoint") or {}).get("latest") or {}
 
 
-def stored_outputs(backend: str | None, stack: str) -> dict[str, Any] | None:
-    """What `pulumi stack output --json` prints; None where only Pulumi can tell."""
+def stored_resources(backend: str | None, stack: str) -> list[dict[str, Any]] | None:
+    """The resources, with their secrets masked; None where only Pulumi can tell."""
     # Another parameter, such as `prefix`, may move the state.
     is_plain = (backend or "").partition("?")[2] in ("", "metadata=skip")
     directory = state_directory(backend) if is_plain else None
     if directory is None or not directory.is_absolute() or not (file := checkpoint_file(directory, stack)):
         return None
     try:
-        resources = latest(json.loads(file.read_bytes(), object_hook=_masked)).get("resources") or ()
+        return latest(json.loads(file.read_bytes(), object_hook=_masked)).get("resources") or []
     except (OSError, ValueError):
         return None
+
+
+def stored_outputs(backend: str | None, stack: str) -> dict[str, Any] | None:
+    """What `pulumi stack output --json` prints; None where only Pulumi can tell."""
+    resources = stored_resources(backend, stack) or ()
     roots = (one for one in resources if one["type"] == "pulumi:pulumi:Stack" and not one.get("parent"))
     return next((one.get("outputs") or {} for one in roots), None)
 

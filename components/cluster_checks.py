@@ -25,7 +25,7 @@ _MEMORY_MB = 512
 class ClusterChecksArgs:
     """members: the name that resolves to every member. image: any with Python 3.11 and bash.
 
-    authority: verifies the members.
+    authority: verifies the members. addresses: those of clients, as checks_agent/addresses.py takes them.
     """
 
     members: str
@@ -35,6 +35,7 @@ class ClusterChecksArgs:
     managers: Sequence[SshInputs]
     network_id: pulumi.Input[str]
     search_domains: Sequence[str]
+    addresses: pulumi.Input[str] = ""
 
 
 class ClusterChecks(pulumi.ComponentResource):
@@ -59,6 +60,7 @@ class ClusterChecks(pulumi.ComponentResource):
                 service_name=name,
                 image=args.image,
                 command=[PROGRAM],
+                env={"CHECKS_ADDRESSES": args.addresses, "CHECKS_NODE": "{{.Node.ID}}"},
                 network_id=args.network_id,
                 search_domains=args.search_domains,
                 files=[SwarmFile(f"{name}-{role}", one, child) for role, one in files.items()],
@@ -81,6 +83,20 @@ def agent_config(members: str, root_password: str, authority: str | None) -> str
     return json.dumps({"name": members, "password": root_password, "authority": authority or ""})
 
 
+def _client_addresses(infra: Infrastructure) -> pulumi.Output[str]:
+    balancer, hosts = infra.settings.load_balancer, infra.hosts
+    ports = [port for role, port in balancer.ports.items() if role != "stats" and balancer.enabled]
+    found = [(host, port) for host in hosts.values() for port in ports]
+    found = found or [(hosts[one.server.name], one.port) for one in infra.settings.members]
+    return pulumi.Output.concat(
+        *(
+            pulumi.Output.concat(at.private_ip, f":{port},{at.hostname},", at.node_id, " ")
+            for at, port in found
+        ),
+        *(f"{balancer.address}:{port},, " for port in ports if balancer.address),
+    ).apply(str.strip)
+
+
 def declare_cluster_checks(infra: Infrastructure, galera: Cluster) -> ClusterChecks | None:
     """Declare the checks agent. MariaDB only, since its SQL is specific to that."""
     settings = infra.settings
@@ -94,6 +110,7 @@ def declare_cluster_checks(infra: Infrastructure, galera: Cluster) -> ClusterChe
         managers=infra.managers,
         network_id=infra.network.network_id,
         search_domains=infra.search_domains,
+        addresses=_client_addresses(infra) if settings.monitoring.enabled else "",
     )
     pulumi.export("checks", {"service": NAME})
     after = pulumi.ResourceOptions(depends_on=[galera])

@@ -67,7 +67,7 @@ def _database(settings: Settings, galera: Cluster, authority: pulumi.Input[str] 
 def _access(settings: Settings, server: Server, node: SwarmNode) -> pulumi.Output[dict[str, Any]]:
     """How a server is reached, and the members on it. `member` is the first of them.
 
-    A server that keeps its own host name is known in the swarm by `nodeId`, and its services by `number`.
+    The swarm knows it by `nodeId`, whatever its host name. An existing server's services have its `number`.
     """
     members = [one for one in settings.members if one.server.name == server.hostname]
     number = next(one.number for one in settings.servers if one.name == server.hostname)
@@ -75,6 +75,7 @@ def _access(settings: Settings, server: Server, node: SwarmNode) -> pulumi.Outpu
         "hostname": server.hostname,
         "member": members[0].name if members else None,
         "members": [{"member": one.name, "service": one.service} for one in members],
-        **({"nodeId": node.id, "number": number} if server.engine.plan.existing else {}),
+        "nodeId": node.id,
+        **({"number": number} if server.engine.plan.existing else {}),
     }
     return server.machine.access.apply(lambda access: {**access, **entry})

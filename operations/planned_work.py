@@ -30,7 +30,7 @@ _RETRIES_UNTIL_WARNING, _RETRIES_IF_REQUIRED = 8, 3
 #: What restarting one member, service or server at a time can cause.
 ROLLING = (
     *("MemberDown", "MembersUnseen", "ClusterTooSmall", "DonorForLong"),
-    *("LoadBalancerDown", "ServerSilent", "ServerUnseen"),
+    *("LoadBalancerDown", "AddressDown", "ServerSilent", "ServerUnseen"),
 )
 #: What a database without a quorum causes in addition.
 OUTAGE = ("NoPrimary", "NoWriter", "SiteDown", "BackupOverdue", "ReplicationStopped")

@@ -8,6 +8,7 @@ from status.certificates import certificates
 from status.checks import checks_json
 from status.cluster import faults
 from status.consistency import consistency_json
+from status.faults import stack_faults
 from status.live import MemberNow
 from status.report import Report
 from status.services import VIEWS
@@ -26,6 +27,7 @@ def as_json(report: Report) -> dict[str, Any]:
         "stack": report.stack,
         "healthy": not report.problems,
         "problems": report.problems,
+        "errors": stack_faults(now),
         "cluster": {
             "name": database.get("clusterName"),
             "uuid": database.get("clusterUuid"),

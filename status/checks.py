@@ -55,6 +55,12 @@ def problem(report: Report | None) -> str:
     return "writes cannot be checked" if report and report.blind else ""
 
 
+def lapse(report: Report | None) -> str:
+    """For the first line too: a comparison that cannot run says nothing about the members."""
+    has_lapsed = report and report.size > 1 and (report.is_failing or "schemas" in report.overdue)
+    return "the members are not being compared" if has_lapsed else ""
+
+
 def paragraphs(report: Report) -> Iterator[Text]:
     """The last comparison of rows, then what needs the operator."""
     rows = report.rows

@@ -1,14 +1,17 @@
 """Queries all servers of a stack over SSH, in parallel."""
 
 import json
+import re
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from client.accounts import Inventory, has_inventory, take_inventory
 from client.consistency import Findings
+from client.declared import Declared
 from client.hosts import Host, hosts
-from client.members import members_of, query
+from client.members import Answer, members_of, query
 from client.outputs import BackupAgent, Outputs
 from providers.existing.mounts import AWAITED_MOUNTS, HOW_TO_MOUNT
 from providers.galera.evidence import last_words
@@ -17,6 +20,7 @@ from providers.replication import agent_name
 from providers.ssh import Session, SshError, connect
 from services.checks.checks_agent.report import Report as ChecksReport
 from status import checks
+from status.addresses import Probe, planned_probes, run_probes
 from status.certificates import ShownNow, ask_certificates, tls_endpoints
 from status.costs import CostsNow
 from status.schema_change import SchemaChange, read_schema_change
@@ -53,6 +57,7 @@ class MemberNow:
     findings: Findings = field(default_factory=Findings)
     schema_change: SchemaChange | None = None
     is_read_only: bool = False
+    inventory: Inventory | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,6 +79,8 @@ class StackNow:
     upkeep: tuple[str, ...] = ()
     lacks_leader: bool = False
     checked: ChecksReport | None = None
+    probes: tuple[Probe, ...] = ()
+    declared: Declared = field(default_factory=Declared)
 
     @property
     def findings(self) -> dict[str, Findings]:
@@ -105,11 +112,15 @@ class _Answer:
     certificates: tuple[ShownNow, ...] = ()
     is_swarm_silent: bool = False
     checked: ChecksReport | None = None
+    probes: tuple[Probe, ...] = ()
 
 
-def ask_stack(outputs: Outputs) -> StackNow:
-    """Query every server of the stack. An unreachable server is a line in `problems`, not an error."""
-    now = _ask_servers(outputs)
+def ask_stack(outputs: Outputs, declared: Declared | None = None) -> StackNow:
+    """Query every server of the stack. An unreachable server is a line in `problems`, not an error.
+
+    Addresses and accounts are checked only with `declared`.
+    """
+    now = _ask_servers(outputs, declared)
     names = {agent_name(one["member"]) for one in outputs.get("database", {}).get("endpoints", ())}
     if "replication" not in outputs and any(one.get("Name") in names for one in now.services):
         # An `up` that refused the source has left its agents running, and has exported no output of them.
@@ -117,17 +128,19 @@ def ask_stack(outputs: Outputs) -> StackNow:
             BackupAgent(member=one.name, server=one.server, service=agent_name(one.name))
             for one in members_of(outputs)
         ]
-        return _ask_servers({**outputs, "replication": {"agents": agents}})
+        return _ask_servers({**outputs, "replication": {"agents": agents}}, declared)
     return now
 
 
-def _ask_servers(outputs: Outputs) -> StackNow:
+def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
     servers = hosts(outputs).values()
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
-        answers = list(pool.map(lambda host: _ask(host, outputs), servers))
+        answers = list(pool.map(lambda host: _ask(host, outputs, declared), servers))
     lacks_leader = any(a.is_swarm_silent for a in answers) and not any(a.nodes for a in answers)
     return StackNow(
         lacks_leader=lacks_leader,
+        declared=declared or Declared(),
+        probes=tuple(one for a in answers for one in a.probes),
         checked=checks.newest([a.checked for a in answers]) if "checks" in outputs else None,
         answering=frozenset(a.hostname for a in answers if a.is_reachable),
         nodes=next((a.nodes for a in answers if a.nodes), ()),
@@ -139,7 +152,7 @@ def _ask_servers(outputs: Outputs) -> StackNow:
     )
 
 
-def _ask(host: Host, outputs: Outputs) -> _Answer:
+def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
     hostname, members = host.name, host.members
     found = ((view, view.places(outputs)) for view in VIEWS)
     places = {view: there[hostname] for view, there in found if hostname in there}
@@ -149,6 +162,7 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
         members=tuple(MemberNow(member=member, server=hostname) for member in members),
         rows={view: view.silent(hostname, place) for view, place in places.items()},
         certificates=tuple(ShownNow(service=service, server=hostname) for service, _, _ in endpoints),
+        probes=tuple(one for one in planned_probes(outputs) if one.source == hostname) if declared else (),
     )
     try:
         with connect(host.target(), deadline_seconds=PATIENCE_SECONDS) as session:
@@ -157,11 +171,13 @@ def _ask(host: Host, outputs: Outputs) -> _Answer:
                 return replace(unknown, problem=f"Docker on {hostname} waits for {awaited}: {HOW_TO_MOUNT}")
             return _Answer(
                 hostname=hostname,
+                probes=unknown.probes and run_probes(session, unknown.probes),
                 is_swarm_silent=nodes is None,
                 nodes=nodes or (),
                 services=(_listed(session, "service") or ()) if nodes else (),
                 members=tuple(
-                    _ask_member(session, hostname, member, service) for member, service in members.items()
+                    _ask_member(session, hostname, member, service, declared)
+                    for member, service in members.items()
                 ),
                 rows={view: view.ask(session, hostname, place, outputs) for view, place in places.items()},
                 certificates=ask_certificates(session, hostname, endpoints),
@@ -189,12 +205,14 @@ def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:
     return tuple(json.loads(line) for line in done.stdout.splitlines() if line.strip())
 
 
-def _ask_member(session: Session, hostname: str, member: str, service: str) -> MemberNow:
+def _ask_member(
+    session: Session, hostname: str, member: str, service: str, declared: Declared | None = None
+) -> MemberNow:
     """The member's state and, unless it is Synced, the end of its log."""
     answer = query(session, service, with_tables=True)
     facts = answer.facts
     explains = answer.is_running and answer.state != "Synced"
-    reason = _full_disk(session) if answer.failure else answer.report("reason")
+    reason = _full_disk(session) if answer.failure else _reason(answer)
     return MemberNow(
         member=member,
         server=hostname,
@@ -211,7 +229,19 @@ def _ask_member(session: Session, hostname: str, member: str, service: str) -> M
         findings=answer.findings,
         schema_change=read_schema_change(member, facts.get("ddl", "")),
         is_read_only="read_only" in facts,
+        inventory=take_inventory(session, service, declared.users)
+        if declared and has_inventory(answer)
+        else None,
     )
+
+
+def _reason(answer: Answer) -> Report | None:
+    if answer.serves and answer.facts.get("wsrep_desync") == "ON":
+        return Report(
+            code="desynced", text="wsrep_desync was set; on this member: SET GLOBAL wsrep_desync = OFF"
+        )
+    error = re.search("ERROR .*", answer.facts.get("mute", ""))
+    return answer.report("reason") or (Report(code="sql-error", text=error[0]) if error else None)
 
 
 def _full_disk(session: Session) -> Report | None:

@@ -6,11 +6,13 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Any
 
+from client.declared import read_declared
 from client.outputs import Outputs
 from client.stack import DeployedStack
 from status import checks, consistency
 from status.cluster import is_whole
 from status.costs import ask_costs
+from status.faults import stack_faults
 from status.live import StackNow, ask_stack
 from status.services import VIEWS
 from tools.errors import ToolError
@@ -25,6 +27,8 @@ SWARM = "swarm"
 SCHEMA_CHANGE = "schemaChange"
 #: Writes do not commit, or that cannot be checked.
 WRITES = "writes"
+#: The members cannot be compared, or have not been for too long.
+CHECKS = "checks"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -40,6 +44,7 @@ class Report:
         """What makes the stack unhealthy: the constants above, and the names of the views that fail."""
         shown = zip(VIEWS, self.now.shown, strict=False)
         failing = [view.name for view, rows in shown if rows and view.fails(rows)]
+        failing += [*stack_faults(self.now), *[CHECKS] * bool(checks.lapse(self.now.checked))]
         if checks.problem(self.now.checked):
             failing.insert(0, WRITES)
         if self.now.schema_change:
@@ -58,7 +63,7 @@ def collect(stack: DeployedStack) -> Report:
         config = pool.submit(_config, stack)
         outputs = stack.outputs()
         costs = pool.submit(lambda: ask_costs(_cloud(config.result()), outputs))
-        now = dataclasses.replace(ask_stack(outputs), costs=costs.result())
+        now = dataclasses.replace(ask_stack(outputs, read_declared(stack)), costs=costs.result())
     if not isinstance(sections := config.result(), str):
         from status.upkeep import upkeep
 

@@ -11,6 +11,7 @@ from status import checks, consistency
 from status.certificates import certificate_table, certificate_trouble, certificates, succession
 from status.cluster import by_cluster, faults
 from status.costs import cost_line
+from status.faults import HEADLINES, stack_faults
 from status.live import MemberNow, StackNow
 from status.services import VIEWS
 from status.tables import table_warnings
@@ -58,8 +59,11 @@ def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableTy
 def _verdict(database: Database, now: StackNow) -> str:
     synced = sum(member.state == "Synced" for member in now.members)
     blocked = "a schema change blocks writes" if now.schema_change else checks.problem(now.checked)
+    further = [blocked]
+    if synced == len(now.members):  # otherwise these are mostly consequences
+        further += [checks.lapse(now.checked), *(HEADLINES[name] for name in stack_faults(now))]
     wrong = ", ".join(
-        filter(None, [*faults(database, now.members), *consistency.problems(now.findings), blocked])
+        filter(None, [*faults(database, now.members), *consistency.problems(now.findings), *further])
     )
     members = f"{synced} of {len(now.members)} members Synced{f', but {wrong};' if wrong else ','}"
     return f"{members} {len(now.answering)} servers reachable"
@@ -77,10 +81,10 @@ def _servers(outputs: Outputs, now: StackNow) -> Table:
     columns = ("SERVER", "ID", "PUBLIC", "PRIVATE", "DATACENTER", "SSH", "SWARM NODE", "MANAGER")
     table = _table(*columns, *(["PER MONTH"] if costs else []))
     nodes = {node.get(key): node for key in ("Hostname", "ID") for node in now.nodes}
-    # An existing server keeps its own host name.
+    # A server may have another host name than the stack gave it.
     ids = {host["hostname"]: host.get("nodeId") for host in outputs["access"]["hosts"]}
     for server in outputs.get("servers", ()):
-        node = nodes.get(ids.get(server["hostname"]) or server["hostname"], {})
+        node = nodes.get(ids.get(server["hostname"]) or "") or nodes.get(server["hostname"], {})
         table.add_row(
             server["hostname"],
             str(int(server["id"])),
@@ -133,7 +137,7 @@ def _other_services(database: Database, now: StackNow) -> Table | None:
 
 
 def _trouble(now: StackNow) -> Iterator[RenderableType]:
-    for problem in now.problems:
+    for problem in (*map("\n".join, stack_faults(now).values()), *now.problems):
         yield Text(f"\n{problem}", style="red")
     clusters = by_cluster(now.members)
     if len(clusters) > 1:

@@ -168,7 +168,7 @@ class EngineStack:
         raise ToolError(message, remedy)
 
     def change(
-        self, verb: str, *, verbose: bool = False, on_change: Callable[[], None] = lambda: None
+        self, verb: str, *options: str, verbose: bool = False, on_change: Callable[[], None] = lambda: None
     ) -> Mapping[str, int]:
         """Run `pulumi VERB` with progress; returns the changes by operation.
 
@@ -176,7 +176,7 @@ class EngineStack:
         saves the state; a second Ctrl-C ends it at once. With the published language host, steps that need
         the program's SSH agent or tunnel fail instead. `on_change` is called when Pulumi begins a change.
         """
-        command = ["pulumi", verb, "--stack", self.name, *self.config_options()]
+        command = ["pulumi", verb, "--stack", self.name, *self.config_options(), *options]
         command += ["--yes", "--skip-preview", "--suppress-outputs"] * (verb != "preview")
         if verb in ("refresh", "destroy") or self.has_existing_servers:
             command += _PARALLEL

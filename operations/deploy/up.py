@@ -1,5 +1,6 @@
 """`up`, `preview` and `refresh`: setup and the sandbox where they are needed, then Pulumi."""
 
+import signal
 import time
 from collections.abc import Callable, Mapping
 
@@ -7,6 +8,7 @@ from operations.deploy import copied_state, sandbox, swarm_runs
 from operations.deploy.changes import losses, screen
 from operations.deploy.engine_run import EngineStack
 from operations.deploy.exclusive import changing
+from operations.deploy.processes import python, supervise
 from operations.deploy.silence import Silence
 from operations.deploy.status_check import StatusCheck
 from tools.errors import ToolError
@@ -47,16 +49,30 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
                 announce()
                 silence.begin()
 
+            is_repaired = _repair(stack, begin, verbose=verbose)
             changes = stack.change("up", verbose=verbose, on_change=begin)
         if stack.local:
             sandbox.record_ready(name)
         say("")
-        if not status.show(is_outdated=bool(changes)):
+        if not status.show(is_outdated=bool(changes) or is_repaired):
             raise NotSyncedError(name, changes)
     summary = ", ".join(f"{number} {kind}" for kind, number in sorted(changes.items()))
     say(f"\ndone in {duration(time.monotonic() - begun)}")
-    say(f"changes: {summary}" if changes else "no changes")
+    say(f"changes: {summary}" if changes else "no other changes" if is_repaired else "no changes")
     return changes
+
+
+def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> bool:
+    """Repair our accounts, and let Pulumi see what was removed by hand. Returns whether there was any."""
+    lines: list[str] = []
+    if supervise(python("operations.repair", stack.name), stack.environment, lines.append) == -signal.SIGINT:
+        raise KeyboardInterrupt
+    for line in map(str.strip, lines):
+        say(f"{line.rpartition('::')[2]} was removed or changed by hand" if line.startswith("urn:") else line)
+    if urns := [line.strip() for line in lines if line.startswith("urn:")]:
+        begin()
+        swarm_runs.refresh(stack, verbose=verbose, targets=urns)
+    return bool(lines)
 
 
 def review(stack: EngineStack, confirm: Confirm) -> None:

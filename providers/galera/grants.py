@@ -56,7 +56,7 @@ def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
         if match is None:
             continue
         privileges = {_privilege(one) for one in match["privileges"].split(",")} - {"USAGE"}
-        if match["rest"].endswith("WITH GRANT OPTION"):
+        if " WITH GRANT OPTION" in match["rest"]:
             privileges.add("GRANT OPTION")
         if privileges:
             found[match["on"]] = found.get(match["on"], frozenset()) | privileges

@@ -34,6 +34,7 @@ SYSTEM_USERS = frozenset(
     }
 )
 SYSTEM_USER_PREFIX = "galera_swarm"
+MONITORING_USER = "swarm_monitoring"
 
 
 class Grant(TypedDict):
@@ -115,6 +116,8 @@ class DatabaseUserProvider(StatelessProvider):
             set_password(connection, user, host, str(props["password"]), _previous(props))
             if clauses := _restricting(olds, props):
                 rows(connection, f"ALTER USER %s@%s {clauses}", user, host)
+            if user == MONITORING_USER:
+                rows(connection, "ALTER USER %s@%s PASSWORD EXPIRE NEVER", user, host)
             wanted = declared(props.get("grants") or ())
             for statement in statements(_grants(connection, user, host), wanted):
                 rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)

@@ -125,6 +125,17 @@ groups:
         annotations:
           summary: No load balancer has a writer
           help: docs/runbooks/cluster.md#quorum-is-lost
+      # From the service cluster-checks. A member or a load balancer that is down has an alert of its own.
+      - alert: AddressDown
+        expr: >-
+          max by (address, host) (galera_swarm_address_down)
+          unless on (host) label_replace(min_over_time(up{job=~"member|load-balancer"}[2m]) == 0
+          or min_over_time(mysql_up[2m]) == 0, "host", "$1", "server", "(.*)")
+          unless on () max(min_over_time(haproxy_backend_active_servers{proxy="writer"}[2m])) == 0
+        for: 3m
+        annotations:
+          summary: "Clients reach no member at {{ $labels.address }} ({{ or $labels.host `virtual IP` }})"
+          help: docs/runbooks/services.md#an-address-does-not-serve
   - name: backups
     rules:
       # One agent archives the log, and the others report it as late. Agents with stale metrics are ignored.

@@ -184,6 +184,9 @@ MODULES = (
     Module("galera_service/wordpress_installation", 3, 14, "services/wordpress/"),
     Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
     Module("galera_service/fail_open", 3, 24, _members("writer", "claim", "lb-")),
+    Module(
+        "galera_service/own_accounts", 3, 24, "client/accounts operations/repair/ operations/consistency/"
+    ),
     # Stacks with the database alone.
     Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
     Module("galera_stack/alone", 2, 1, _HOMOGENEOUS),
@@ -210,8 +213,8 @@ MODULES = (
         25,
         "components/preflight/lost.py settings/existing.py components/host/shell/disk_grow.sh",
     ),
-    Module("production_example", 7, 25, "Pulumi.prod.yaml.example tests/production_example.py"),
-    Module("ended_program", 2, 25, "providers/ssh/key_server.py"),
+    Module("production_example", 7, 26, "Pulumi.prod.yaml.example tests/production_example.py"),
+    Module("ended_program", 2, 24, "providers/ssh/key_server.py"),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.
@@ -241,6 +244,7 @@ MODULES = (
         "plain_pulumi", 10, 23, "components/safeguards.py providers/destroy_guard.py providers/lock/plain"
     ),
     Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
+    Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
     Module(

@@ -23,6 +23,7 @@ FIRED = {
         _MEMBERS,
         "test_monitoring_monitors_itself",
     ),
+    "AddressDown": ("IP forwarding switched off", "test_hardening.py", "test_servers_that_forward_nothing"),
     "NoPrimary": ("two of three members killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "ClusterTooSmall": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
     "TwoClusters": ("a member bootstrapped by itself", _MEMBERS, "test_two_histories"),

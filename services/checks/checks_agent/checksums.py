@@ -14,6 +14,7 @@ from .sql import Connection, rows
 
 #: A checksum for each schema object and account. It leaves out what differs between healthy members:
 #: AUTO_INCREMENT counters, statistics, creation times, the status of events, grantors and salted hashes.
+#: Of our own accounts only privileges and passwords count, since `up` repairs them member by member.
 _CATALOG = Path(__file__).with_name("catalog.sql")
 #: Settings under which equal rows give equal text and no limit ends a read, whatever the user's options.
 SESSION = """SET SESSION autocommit = 1, wsrep_sync_wait = 0, sql_mode = '', time_zone = '+00:00',

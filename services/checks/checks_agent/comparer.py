@@ -22,6 +22,7 @@ REST_FACTOR = int(os.environ.get("CHECKS_REST_FACTOR", "40"))
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
 _QUIET_FAILURES = 3
+_MIXED = "the members run different releases"
 _LEAST_REST_SECONDS = 5.0
 #: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
 _MOST_SCHEMA_WORK_SECONDS = 30.0
@@ -67,8 +68,9 @@ class Comparer:
         """False during an SST or a backup, and with mixed releases, which describe objects differently."""
         members = samples.values()
         if len({one.version for one in members}) > 1:
-            self.failure = "the members run different releases"
+            self.failure = _MIXED
             return False
+        self.failure = self.failure.removeprefix(_MIXED)
         return len(members) > 1 and all(one.is_synced and one.cluster_size == len(members) for one in members)
 
     def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> int:

@@ -11,6 +11,7 @@ from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+from .addresses import failing_addresses
 from .comparer import Comparer
 from .report import FILE, METRICS_PORT, Report, metrics
 from .samples import Sample, Sampler
@@ -20,6 +21,10 @@ from .writes import BLOCKED_SECONDS, WriteCheck
 CONFIG = "/run/secrets/checks"
 _SAMPLE_SECONDS = 2.0
 _PROBE_SECONDS = 600
+#: A member logs a warning for each connection that ends without a login.
+_ADDRESS_SECONDS = 120
+#: For how long comparisons may fail, or a member of the cluster go without a sample.
+_FAILING_SECONDS = 180
 
 
 class Agent:
@@ -28,23 +33,31 @@ class Agent:
     def __init__(self, login: Login) -> None:
         self._login, self._comparer = login, Comparer(login)
         self.samples: Mapping[str, Sample] = {}
+        self._addresses_down: list[Mapping[str, str]] = []
         self.report = Report(started=time.time())
 
     def keep_sampling(self) -> None:
         """Samples the members forever, and writes the report after each sample."""
         sampler, writes, reached = Sampler(self._login), WriteCheck(self._probe), time.monotonic()
+        worked = reached
         while True:
             self.samples = sampler.sample()
             reached = time.monotonic() if self.samples else reached
+            size = max((one.cluster_size for one in self.samples.values()), default=0)
+            unseen = f"only {', '.join(self.samples)} can be read" if len(self.samples) < size else ""
+            worked = worked if unseen or self._comparer.failure else time.monotonic()
+            is_failing = time.monotonic() - worked > _FAILING_SECONDS
             report = Report(
                 time=time.time(),
-                started=self.report.started,
-                size=max((one.cluster_size for one in self.samples.values()), default=0),
+                started=time.time() if size == 1 else self.report.started,
+                size=size,
                 blind=sampler.failure if time.monotonic() - reached > BLOCKED_SECONDS else "",
                 blockage=writes.judge(self.samples),
                 schemas=self._comparer.schemas,
                 rows=self._comparer.rows,
-                failure=self._comparer.failure,
+                failure=self._comparer.failure or unseen * is_failing,
+                is_failing=is_failing,
+                addresses_down=self._addresses_down,
             )
             for line in sorted(_news(report) - _news(self.report)):
                 print(line, flush=True)
@@ -62,6 +75,13 @@ class Agent:
                 traceback.print_exc()
                 self._comparer.failure, rest = f"internal error: {type(exc).__name__}", 120
             time.sleep(rest)
+
+    def keep_connecting(self) -> None:
+        """Tries the clients' addresses forever, and more often while one fails."""
+        answered: set[str] = set()
+        while listed := os.environ.get("CHECKS_ADDRESSES"):
+            self._addresses_down = failing_addresses(listed, os.environ["CHECKS_NODE"], answered)
+            time.sleep(_ADDRESS_SECONDS / (6 if self._addresses_down else 1))
 
     def _probe(self, member: Sample) -> None:
         with closing(self._login.connect(member.address, _PROBE_SECONDS)) as session:
@@ -93,7 +113,8 @@ def main() -> None:
         def log_message(self, *_: object) -> None:
             """Scrapes are not logged."""
 
-    for work in (ThreadingHTTPServer(("", METRICS_PORT), Metrics).serve_forever, agent.keep_comparing):
+    server = ThreadingHTTPServer(("", METRICS_PORT), Metrics)
+    for work in (server.serve_forever, agent.keep_comparing, agent.keep_connecting):
         threading.Thread(target=work, daemon=True).start()
     agent.keep_sampling()
 

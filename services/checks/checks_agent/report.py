@@ -46,7 +46,8 @@ class Compared:
 class Report:
     """time: of the last sample. blind: why it reached no member. failure: why the last comparison failed.
 
-    started: the agent's start. size: the members in the cluster.
+    started: since when the agent has had members to compare. size: the members in the cluster.
+    is_failing: `failure` has lasted too long to be a busy moment.
     """
 
     time: float = 0
@@ -57,6 +58,8 @@ class Report:
     schemas: Compared = field(default_factory=Compared)
     rows: Compared = field(default_factory=Compared)
     failure: str = ""
+    is_failing: bool = False
+    addresses_down: list[Mapping[str, str]] = field(default_factory=list)
 
     @property
     def overdue(self) -> list[str]:
@@ -94,6 +97,8 @@ def metrics(report: Report) -> Iterator[str]:
             yield _metric(f"{prefix}_compared_seconds", int(one.time))
         for name, members in list(one.differences.items())[:_NAMED]:
             yield _metric("schema_differs", 1, object=name, members=",".join(members))
+    for address in report.addresses_down:
+        yield _metric("address_down", 1, **address)
     for what in _LIMITS:
         yield _metric("check_overdue", int(what in report.overdue), what=what)
     yield _metric("check_overdue", int(bool(report.blind)), what="writes")

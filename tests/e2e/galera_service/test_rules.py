@@ -20,6 +20,7 @@ _DISK = "{server='db-1',mountpoint='/disks/data',job='server'}"
 _UUID = "{{instance='galera-{}',wsrep_cluster_state_uuid='{}',job='member'}}"
 _STATUS = "mysql_global_status_wsrep_"
 _WRITER = "haproxy_backend_active_servers{proxy='writer',server='db-1',job='load-balancer'}"
+_ADDRESS = "galera_swarm_address_down{address='10.0.0.1:6446',host='db-1',job='checks'}"
 _SITE = "haproxy_backend_active_servers{proxy='site',server='db-1',job='load-balancer'}"
 _CONSUL = {f"{{instance='consul-{n}',job='consul'}}": n for n in (1, 2, 3)}
 _MANAGER = "up{instance='alertmanager',server='db-1',job='alertmanager'}"
@@ -285,6 +286,12 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
             **{f"etcd_server_has_leader{one}": "_x600" for one in list(_ETCD)[1:]},
         },
         {"EtcdWithoutQuorum"},
+    ),
+    "an address that clients cannot reach": ({_ADDRESS: "_x590 1x10"}, {"AddressDown"}),
+    "an address during a restart": ({_ADDRESS: "_x599 1x1"}, set()),
+    "the address of a load balancer that is down": (
+        {_ADDRESS: "1x600", "up{server='db-1',job='load-balancer'}": "0x600"},
+        {"LoadBalancerDown"},
     ),
     "etcd almost full": ({"etcd_mvcc_db_total_size_in_bytes{instance='etcd-1'}": "81x600"}, {"EtcdFillsUp"}),
     "a certificate near its end": (

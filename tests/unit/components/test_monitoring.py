@@ -308,7 +308,9 @@ def test_switched_on_it_restarts_who_tells_figures_and_no_member(stacks: Stacks,
     updated = {
         what.split()[-1] for what, how in changed.items() if what.startswith(SERVICE) and how == "update"
     }
-    assert updated == {f"{name}-{n}" for name in ("consul", "load-balancer") for n in (1, 2, 3, 4)}
+    assert updated == {"cluster-checks"} | {
+        f"{name}-{n}" for name in ("consul", "load-balancer") for n in (1, 2, 3, 4)
+    }
     assert touched(stacks.deployed(WITH_OTHERS, previous=on)) == {}
 
 

@@ -9,6 +9,7 @@ from typing import Any, NoReturn
 import pytest
 from rich.console import Console
 
+from client.declared import Declared
 from client.stack import DeployedStack
 from commands.main import main
 from providers.existing.mounts import AWAITED_MOUNTS
@@ -57,6 +58,8 @@ class FakeServer(Session):
                 if self.name == "10.0.0.1"
                 else Completed(exit_status=1, stdout="", stderr="not a manager")
             )
+        if "probe()" in command:
+            return ok("".join(f"10.0.0.{n}:3306 connected 5a 00 00 00 0a\n" for n in (1, 2, 3)))
         if "docker service ls" in command:
             return ok(json.dumps({"Name": "mine", "Replicas": "2/2", "Image": "nginx"}))
         return ok(LOG) if "docker logs" in command else self._member
@@ -66,6 +69,7 @@ class FakeServer(Session):
 def config(monkeypatch: pytest.MonkeyPatch) -> None:
     """Pulumi is not asked for the stack's config, which names no cloud."""
     monkeypatch.setattr(DeployedStack, "config", lambda *_: {})
+    monkeypatch.setattr("status.report.read_declared", lambda _: Declared())
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ def test_any_server_is_removed_in_one_run_and_the_others_keep_their_services(
     assert places(after) == {f"galera-{number}": f"db-{number}" for number in staying}
     own = ("galera", "load-balancer", "backup", "backup-proof", "monitoring-server", "monitoring-engine")
     services = {what: how for what, how in touched(after).items() if what.startswith(SERVICE)}
-    assert services.pop(f"{SERVICE} monitoring") == "update"
+    assert services.pop(f"{SERVICE} monitoring") == services.pop(f"{SERVICE} cluster-checks") == "update"
     assert services == {f"{SERVICE} {name}-{removed}": "delete" for name in own}
     assert [
         what for what, how in touched(after).items() if how == "replace" and "monitoring" not in what

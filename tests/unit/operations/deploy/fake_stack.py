@@ -103,6 +103,7 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
     monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
     monkeypatch.delenv("STACK", raising=False)
+    monkeypatch.setattr(up, "supervise", lambda *_: 0)
     monkeypatch.setattr(up, "chosen", lambda *_: [])
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
     monkeypatch.setattr(down, "has_plain_servers", lambda: facts.get("plain", False))

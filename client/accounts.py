@@ -1,0 +1,162 @@
+"""The accounts that a stack needs on each MariaDB member: reads them, and says what is wrong with them."""
+
+import re
+import shlex
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple
+
+from client.members import QUERY_SECONDS, Answer, failure_of, in_member
+from providers.galera.grants import Grants, shown
+from providers.galera.user_provider import MONITORING_USER
+from providers.ssh import Completed, Session
+
+#: As login_refused in services/galera/writer.sh.
+REFUSED = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
+_READ = """
+SELECT 'account', CONCAT(User, '@', Host), CASE
+    WHEN JSON_EXTRACT(Priv, '$.account_locked') LIKE 'true' THEN 'is locked'
+    WHEN JSON_VALUE(Priv, '$.password_last_changed') = 0 THEN 'has an expired password'
+    WHEN JSON_VALUE(Priv, '$.password_lifetime') = 0 THEN 'permanent'
+    WHEN UNIX_TIMESTAMP() - JSON_VALUE(Priv, '$.password_last_changed') >= 86400 * COALESCE(
+        NULLIF(JSON_VALUE(Priv, '$.password_lifetime'), -1), NULLIF(@@default_password_lifetime, 0))
+        THEN 'has an expired password'
+    WHEN JSON_VALUE(Priv, '$.password_lifetime') > 0 OR @@default_password_lifetime
+        THEN 'has a password that expires' ELSE '' END FROM mysql.global_priv;
+SELECT 'database', IF(@@lower_case_table_names, LOWER(schema_name), schema_name), @@lower_case_table_names
+    FROM information_schema.schemata;
+SELECT 'policy', plugin_name, '' FROM information_schema.plugins
+    WHERE plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE' AND @@strict_password_validation;
+DELIMITER //
+"""
+_GRANTS = """IF EXISTS (SELECT 1 FROM information_schema.user_privileges
+    WHERE REPLACE(grantee, "'", '') = BINARY x'{}')
+    THEN SELECT 'grants', {}, ''; SHOW GRANTS FOR {}; END IF //
+"""
+
+
+class Account(NamedTuple):
+    """name: USER@HOST. secret: the member's secret that it logs in with, if any."""
+
+    name: str
+    needed_by: str
+    secret: str
+    grants: Grants
+
+
+_ALL = {"*.*": frozenset({"ALL PRIVILEGES", "GRANT OPTION"})}
+_SST = ("RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR", "REPLICATION SLAVE ADMIN", "CONNECTION ADMIN")
+#: As account_statements in services/galera/flavor.sh creates them.
+OWN = (
+    Account("root@localhost", "upgrades, events and `galera-swarm sql`", "root", _ALL),
+    Account("root@%", "backups, replication, the checks and `up`", "root", _ALL),
+    Account("galera_swarm_monitor@localhost", "health checks", "monitor", {}),
+    Account("galera_swarm_monitor@127.0.0.1", "health checks", "monitor", {}),
+    Account(
+        "mysql@localhost",
+        "SST and graceful restarts",
+        "monitor",
+        {"*.*": frozenset(_SST), "`mysql`.*": frozenset({"CREATE TEMPORARY TABLES"})},
+    ),
+)
+_MONITORING = Account(f"{MONITORING_USER}@%", "metrics", "", {})
+
+
+@dataclass(frozen=True, kw_only=True)
+class Inventory:
+    """What one member has. failure: why it could not be read; only `refusals` is known then.
+
+    accounts: the state of each, as _READ names it. refusals: the SQL error for each login that was refused.
+    policies: password plugins that refuse the hashes with which `up` sets passwords.
+    """
+
+    accounts: Mapping[str, str] = field(default_factory=dict)
+    refusals: Mapping[str, str] = field(default_factory=dict)
+    grants: Mapping[str, list[str]] = field(default_factory=dict)
+    databases: Mapping[str, str] = field(default_factory=dict)
+    policies: tuple[str, ...] = ()
+    failure: str = ""
+
+    @property
+    def own(self) -> tuple[Account, ...]:
+        """Pulumi creates the account of monitoring, as it does declared users."""
+        return (*OWN, _MONITORING) if _MONITORING.name in self.accounts else OWN
+
+    def has_database(self, name: str) -> bool:
+        """With lower_case_table_names, the case does not matter."""
+        return name in self.databases or self.databases.get(name.lower(), "0") != "0"
+
+    def lacks(self, name: str, wanted: Grants) -> str:
+        """Empty if the account exists with at least these privileges."""
+        if name not in self.accounts:
+            return "is missing"
+        lines = self.grants.get(name, [])
+        has, parts = shown(lines), []
+        # A read-only cluster has moved one privilege to a role, and so spells the others out.
+        if any(line.startswith("GRANT `galera_swarm_writer` ") for line in lines):
+            has["*.*"] = has.get("*.*", frozenset()) | {"ALL PRIVILEGES"}
+        for on, privileges in wanted.items():
+            held = has.get(on) or has.get(on.lower(), frozenset())  # lower_case_table_names
+            needed = privileges & {"GRANT OPTION"} if "ALL PRIVILEGES" in held else privileges
+            if lacking := {one.replace("REPLICATION CLIENT", "BINLOG MONITOR") for one in needed} - held:
+                parts.append(f"{', '.join(sorted(lacking))} on {on}")
+        return f"lacks {' and '.join(parts)}" if parts else ""
+
+    def faults(self) -> Iterator[tuple[Account, str]]:
+        """Our own accounts that do not work, or will stop working."""
+        for one in self.own:
+            state = self.accounts.get(one.name, "").removeprefix("permanent")
+            wrong = "" if self.failure else state or self.lacks(one.name, one.grants)
+            if error := self.refusals.get(one.name):
+                yield one, f"{wrong or 'cannot log in'} ({error})"
+            elif wrong:
+                yield one, wrong
+
+
+def has_inventory(answer: Answer) -> bool:
+    """Whether the member is a MariaDB server in the cluster, or has refused the login that would tell."""
+    is_refused = REFUSED.search(answer.facts.get("mute", ""))
+    return bool(is_refused) or (answer.serves and "MariaDB" in answer.facts.get("version", ""))
+
+
+def literal(name: str) -> str:
+    """USER@HOST for SQL."""
+    return "@".join("`" + part.replace("`", "``") + "`" for part in name.rsplit("@", 1))
+
+
+def administer(session: Session, service: str, statements: str, *, before: str = "") -> Completed:
+    """Run SQL as either of root's accounts, on this member only. Raises SshError."""
+    local = """SET NAMES utf8mb4; SET wsrep_sync_wait = 0; SET wsrep_on = OFF, sql_log_bin = OFF,
+        slow_query_log = OFF, sql_mode = '', sql_quote_show_create = ON, sql_select_limit = 1000000000;"""
+    functions = Path(__file__).with_suffix(".sh").read_text()
+    script = f"{functions}{before}\nadminister {shlex.quote(local + statements)}\n"
+    return in_member(session, service, script, seconds=QUERY_SECONDS)
+
+
+def take_inventory(session: Session, service: str, users: Iterable[str] = ()) -> Inventory:
+    """users: further accounts whose grants to read. Raises SshError."""
+    names = [*(one.name for one in OWN), *users]
+    grants = "".join(_GRANTS.format(one.encode().hex(), n, literal(one)) for n, one in enumerate(names))
+    logins = "; ".join(f"try_login {one.name.replace('@', ' ')} {one.secret}" for one in OWN)
+    done = administer(session, service, _READ + grants, before=logins)
+    found: dict[str, dict[str, str]] = defaultdict(dict)
+    granted: dict[str, list[str]] = defaultdict(list)
+    account = ""
+    for line in done.stdout.split("\n"):
+        match line.split("\t"):
+            case ["grants", number, _] if number.isdigit():
+                account = names[int(number)]
+            case [kind, name, value]:
+                found[kind][name] = value
+            case _:
+                granted[account].append(line)
+    return Inventory(
+        accounts=found["account"],
+        refusals={name: error for name, error in found["login"].items() if REFUSED.match(error)},
+        grants=granted,
+        databases=found["database"],
+        policies=tuple(found["policy"]),
+        failure=failure_of(done).partition("\n")[0],
+    )

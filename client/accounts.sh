@@ -1,0 +1,35 @@
+# shellcheck shell=bash
+# shellcheck source=/dev/null
+# shellcheck disable=SC2154 # names of the files sourced here
+# Functions for accounts.py. They run in a member's container, of any release.
+. "${program_dir:=/opt/galera-swarm}/member.sh"
+. "$program_dir/server.sh"
+client=$(program mariadb mysql) && login=$(mktemp "$run_dir/login.XXXXXXXX") || exit 1
+trap 'rm -f "$login"' EXIT
+
+use_login() { # USER HOST SECRET
+    client_config "$login" "$1" "$secrets_dir/galera_$3_password"
+    sed -i '/^!include /d' "$login"
+    if [[ $2 == localhost ]]; then
+        echo skip-ssl
+    else
+        printf '%s\n' host=127.0.0.1 protocol=tcp ${crowded_file:+port=3316} ${GALERA_TLS_CLIENTS:+ssl}
+    fi >>"$login"
+}
+
+try_login() { # USER HOST SECRET
+    use_login "$@"
+    printf 'login\t%s@%s\t%s\n' "$1" "$2" \
+        "$(as_mysql timeout 3 "$client" --defaults-file="$login" -e 'DO 0' 2>&1 </dev/null | grep -m 1 ^ERROR)"
+}
+
+# As the container's root, who also gets in after a switch to socket authentication.
+administer() { # STATEMENTS
+    local host errors
+    for host in localhost %; do
+        use_login root "$host" root
+        { errors=$(printf '%s\n' "$1" | timeout 8 "$client" --defaults-file="$login" -NBr 2>&1 >&3); } 3>&1 && return
+        grep -m 1 ^ERROR <<<"$errors" >&2 || echo 'no answer over SQL' >&2
+    done
+    return 1
+}

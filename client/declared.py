@@ -1,0 +1,62 @@
+"""The services, users and databases that Pulumi has deployed."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from client.stack import DeployedStack
+from client.state_file import stored_resources
+from providers.galera import grants
+from tools.errors import ToolError
+
+
+@dataclass(frozen=True, kw_only=True)
+class Declared:
+    """services: the number of containers of each; 0 if the swarm decides. users: by USER@HOST.
+
+    urns: of the services and users. failure: why the state could not be read.
+    """
+
+    services: dict[str, int] = field(default_factory=dict)
+    users: dict[str, grants.Grants] = field(default_factory=dict)
+    databases: list[str] = field(default_factory=list)
+    urns: dict[str, str] = field(default_factory=dict)
+    failure: str = ""
+
+
+def read_declared(stack: DeployedStack) -> Declared:
+    """From the stack's state."""
+    stored = stored_resources(stack.environment.get("PULUMI_BACKEND_URL"), stack.name)
+    try:
+        return declared_in(stored or stack.resources())
+    except ToolError as exc:
+        return Declared(failure=exc.problem)
+
+
+def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
+    """A refresh drops what is missing from the state, but leaves a service's component and the outputs."""
+    found, parents = Declared(), {one.get("parent") for one in resources if one["type"].startswith("docker:")}
+    for one in (one for one in resources if not one.get("delete")):
+        inputs: Any = one.get("inputs")
+        match one["type"], inputs:
+            case "docker:index/service:Service", {"name": str(name)}:
+                replicas = ((inputs.get("mode") or {}).get("replicated") or {}).get("replicas")
+                found.services[name] = int(replicas) if isinstance(replicas, int | float) else 0
+                found.urns[name] = one["urn"]
+            case "galera-swarm:swarm:Service", _ if one["urn"] not in parents:
+                found.services[one["urn"].rpartition("::")[2]] = 0
+            case "pulumi-python:dynamic/galera:DatabaseUser", {"user": str(user), "host": host}:
+                found.users[f"{user}@{host}"] = grants.declared(inputs.get("grants") or ())
+                found.urns[f"{user}@{host}"] = one["urn"]
+            case "pulumi-python:dynamic/galera:Database", {"database": str(name)}:
+                found.databases.append(name)
+            case "pulumi:pulumi:Stack", _:
+                for name in (one.get("outputs") or {}).get("databaseUserPasswords") or ():
+                    if "@" in name:
+                        found.users.setdefault(name, {})
+    # The number in such a service's spec is stale, and recreating it would start too few members.
+    seats = [one["inputs"]["service"] for one in resources if one["type"].endswith("/galera:MemberSeat")]
+    for name in seats:
+        found.services[name] = seats.count(name)
+        found.urns.pop(name, None)
+    return found

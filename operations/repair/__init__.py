@@ -1,0 +1,1 @@
+"""Undoes changes by hand that Pulumi would not notice."""

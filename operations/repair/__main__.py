@@ -1,0 +1,61 @@
+"""`python -m operations.repair STACK`, with which `up` begins.
+
+Repairs our own accounts, and prints a line for each. Also prints the URNs of the declared services and users
+that were removed or have lost a grant, for `up` to refresh. What cannot be reached is left to Pulumi.
+"""
+
+import functools
+import json
+import sys
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+from client.accounts import has_inventory, take_inventory
+from client.declared import Declared, read_declared
+from client.hosts import Host, hosts
+from client.members import query
+from client.stack import DeployedStack
+from operations.repair.accounts import repair_accounts
+from providers.ssh import SshError, connect
+from tools.errors import ToolError
+
+_SECONDS = 5
+
+
+def main(name: str) -> None:
+    """Raises ToolError."""
+    stack = DeployedStack(name)
+    servers, declared = hosts(stack.outputs()).values(), read_declared(stack)
+    root = functools.cache(lambda: _root_password(stack))
+    with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
+        found = pool.map(lambda host: _on_server(host, declared, root), servers)
+        for line in dict.fromkeys(line for lines in found for line in lines):
+            print(line)
+
+
+def _root_password(stack: DeployedStack) -> str:
+    for one in stack.resources(show_secrets=True):
+        if one["type"] == "pulumi-python:dynamic/galera:RootAccount":
+            return str(json.loads(one["outputs"]["root_password"]["plaintext"]))
+    return stack.outputs(show_secrets=True)["databaseRootPassword"]
+
+
+def _on_server(host: Host, declared: Declared, root: Callable[[], str]) -> list[str]:
+    lines, drifted = [], []
+    with suppress(SshError), connect(host.target(), deadline_seconds=_SECONDS) as session:
+        command = f"timeout {_SECONDS} docker service ls --format '{{{{.Name}}}}'"
+        listed = session.run(command, timeout_seconds=3 * _SECONDS)
+        drifted += [name for name in declared.services if listed.ok and name not in listed.stdout.split()]
+        for member, service in host.members.items():
+            if has_inventory(query(session, service)):
+                has = take_inventory(session, service, declared.users)
+                lines += [f"{member}: {text}" for text in repair_accounts(session, service, has, root)]
+                users = () if has.failure else declared.users.items()
+                drifted += [name for name, grants in users if has.lacks(name, grants)]
+    return [*lines, *(declared.urns[name] for name in drifted if name in declared.urns)]
+
+
+if __name__ == "__main__":
+    with suppress(ToolError):
+        main(sys.argv[1])

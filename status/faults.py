@@ -1,0 +1,85 @@
+"""What can be wrong although all members are Synced, with the fix. No I/O."""
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from client.accounts import Inventory
+from client.declared import Declared
+from services.agent_common.masking import printable
+from status.live import StackNow
+
+#: For each name in `problems`, its words in the first line of the screen.
+HEADLINES = {
+    "addresses": "an address does not serve clients",
+    "services": "a service is not running",
+    "accounts": "an account or a database needs repair",
+}
+_UP = "Run `galera-swarm up`."
+
+
+def stack_faults(now: StackNow) -> dict[str, list[str]]:
+    """Sentences by their name in `problems`."""
+    found = zip(HEADLINES, (_addresses(now), _services(now), _accounts(now)), strict=True)
+    return {name: texts for name, lines in found if (texts := [*map(printable, lines)])}
+
+
+def _addresses(now: StackNow) -> Iterator[str]:
+    failed = [one for one in now.probes if one.problem]
+    for one in failed:
+        yield f"{one.address} ({one.role}, {one.server or 'virtual IP'}) from {one.source}: {one.problem}."
+    if failed:
+        yield "Run `galera-swarm doctor`, and see docs/runbooks/services.md#an-address-does-not-serve"
+
+
+def _services(now: StackNow) -> Iterator[str]:
+    if now.declared.failure:
+        yield f"The declared services and users are unknown: {now.declared.failure}"
+    if now.declared.services and not now.services:
+        yield "No swarm manager lists any service."
+        return
+    listed = {one.get("Name"): one.get("Replicas", "") for one in now.services}
+    for name, declared in now.declared.services.items():
+        if name not in listed:
+            yield f"The service {name} is missing. {_UP}"
+            continue
+        running, wanted = map(int, listed[name].split()[0].split("/"))
+        if wanted < declared:
+            yield (
+                f"The service {name} was stopped or reduced. If a restore or a repair did that, finish it."
+                f" Otherwise, on a manager: docker service scale {name}={declared}"
+            )
+        elif running < wanted:
+            yield f"The service {name} runs {running} of {wanted} containers. See `galera-swarm logs {name}`."
+
+
+def _accounts(now: StackNow) -> Iterator[str]:
+    members = defaultdict(list)
+    for member in now.members:
+        for text in _of_member(member.inventory, now.declared) if member.inventory else ():
+            members[text].append(member.member)
+    return (f"On {', '.join(names)}, {text}" for text, names in members.items())
+
+
+def _of_member(has: Inventory, declared: Declared) -> Iterator[str]:
+    fix = "See docs/explanation/security.md#hardening" if has.failure else _UP
+    for account, wrong in has.faults():
+        yield f"the account {account.name} {wrong}; {account.needed_by} need it. {fix}"
+    if has.failure:
+        yield f"the accounts cannot be checked: {has.failure}"
+        return
+    for name, grants in declared.users.items():
+        if wrong := has.lacks(name, grants):
+            yield f"the declared user {name} {wrong}. {_UP}"
+        elif (state := has.accounts[name]) in ("is locked", "has an expired password"):
+            yield f"the declared user {name} {state}. Unlock it or set its password again with ALTER USER."
+    for name in declared.databases:
+        if not has.has_database(name):
+            yield (
+                f"the declared database {name} is missing. Restore it (docs/how-to/restore-table.md), or"
+                " create it empty with `galera-swarm refresh` and `galera-swarm up`."
+            )
+    if has.policies:
+        yield (
+            f"{', '.join(has.policies)} refuses the hashes with which `up` sets passwords. Run SET GLOBAL"
+            " strict_password_validation=OFF there, and add that option to database.myCnf."
+        )
