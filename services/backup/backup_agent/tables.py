@@ -33,6 +33,7 @@ class Table:
 
     has_rows: its rows are replicated and can be read in a snapshot, as InnoDB's are. For others, including
     views and sequences, only existence is compared. found: its count and checksum; empty if unknown.
+    floats: the columns that are checksummed as DOUBLE, since a FLOAT's text has only six digits.
     """
 
     schema: str
@@ -40,6 +41,7 @@ class Table:
     has_rows: bool = True
     has_history: bool = False
     columns: Sequence[str] = ()
+    floats: Sequence[str] = ()
     found: str = ""
 
     def __str__(self) -> str:
@@ -74,10 +76,13 @@ def _listed(server: Client) -> Rows:
 def _described(listed: Rows, columns: Rows) -> list[Table]:
     """Joins tables and columns in Python, since information_schema ignores the case of names."""
     stored: dict[tuple[str, str], list[str]] = {}
+    floats: dict[tuple[str, str], list[str]] = {}
     by_transaction = set()
     for schema, table, column, generated, kind, expression in columns:
         if generated == "NEVER":
             stored.setdefault((schema, table), []).append(column)
+            if kind == "float":
+                floats.setdefault((schema, table), []).append(column)
         elif expression == "ROW START" and kind == "bigint":  # each server has transaction IDs of its own
             by_transaction.add((schema, table))
     return [
@@ -87,13 +92,15 @@ def _described(listed: Rows, columns: Rows) -> list[Table]:
             has_rows=engine == "InnoDB" and kind in ("BASE TABLE", "SYSTEM VERSIONED"),
             has_history=kind == "SYSTEM VERSIONED" and (schema, name) not in by_transaction,
             columns=stored.get((schema, name), []) if int(size) <= _CHECKSUMMED_BYTES else [],
+            floats=floats.get((schema, name), []),
         )
         for schema, name, kind, engine, _, size in listed
     ]
 
 
 def _summing(index: int, table: Table) -> str:
-    values = ", ".join(f"IFNULL(CRC32({identifier(column)}), '')" for column in table.columns)
+    exact = {column: f"CAST({identifier(column)} AS DOUBLE)" for column in table.floats}
+    values = ", ".join(f"IFNULL(CRC32({exact.get(one, identifier(one))}), '')" for one in table.columns)
     checksum = f"IFNULL(SUM(CRC32(CONCAT_WS(',', {values}))), 0)" if values else "0"
     history = " FOR SYSTEM_TIME ALL" if table.has_history else ""
     # A replicated DDL statement aborts a transaction that blocks it. The rollback releases the table's lock.
