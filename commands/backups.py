@@ -119,7 +119,8 @@ def _copy(options: Namespace) -> None:
     outputs = stack.outputs(show_secrets=True)
     with agents_of(outputs) as agents:
         section = Backup.model_validate(stack.config().get("backup", {}))
-        copy_backups(outputs, agents, section, str(outputs.get("backupPassword")), options.to)
+        password = str(outputs.get("backupPassword"))
+        copy_backups(outputs, agents, section, password, options.to, may_create=options.create)
 
 
 def _restore(options: Namespace) -> None:
@@ -207,6 +208,7 @@ COMMANDS = (
         "which is required: for example RESTIC_PASSWORD_FILE.",
         options=(
             option("--to", metavar="REPOSITORY", variable="TO", help="a directory, or a URL of restic"),
+            switch("--create", "create the repository although the stack has been copied before", "CREATE"),
         ),
         run=_copy,
     ),

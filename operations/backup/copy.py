@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from client.hosts import targets
@@ -111,23 +111,30 @@ class Copier:
     def _snapshots(self, repository: str) -> list[Snapshot]:
         return list(json.loads(self._run(repository, "snapshots", "--json", "--no-lock")))
 
-    def _target(self) -> list[Snapshot]:
+    def _target(self, *, may_create: bool = True) -> list[Snapshot]:
         try:
             self._run("target", "unlock")  # only the locks of a run that was killed
         except ResticError as exc:
             if exc.status != MISSING:
                 raise
+            if not may_create:
+                message = (
+                    "there is no repository at the target, and this may not be the stack's first copy: is its"
+                    " disk mounted? Nothing was copied; add --create to start another copy there"
+                )
+                raise OperationError(message) from exc
             say("there is no repository at the target: creating one")
             self._run("target", "init", "--copy-chunker-params", joint=True)
         return self._snapshots("target")
 
-    def copy(self, cluster: str, keep: Keep) -> int:
+    def copy(self, cluster: str, keep: Keep, *, may_create: bool = True) -> int:
         """Returns the time up to which the copy can be restored. Raises OperationError."""
         begun, source = int(time.time()), self._snapshots("source")
         if not catalogue_of(source, cluster).backups:
             message = "the stack's repository has no backup; the copy was not changed"
             raise OperationError(message)
-        origin, copy = json.loads(self._run("source", "cat", "config", "--no-lock"))["id"], self._target()
+        origin = json.loads(self._run("source", "cat", "config", "--no-lock"))["id"]
+        copy = self._target(may_create=may_create)
         if is_foreign(source, copy, cluster, origin):
             message = (
                 f"the target holds backups of a cluster named {cluster} from another repository: another"
@@ -208,7 +215,15 @@ def _source(
         yield source
 
 
-def copy_backups(outputs: Outputs, agents: list[Agent], section: Backup, password: str, target: str) -> None:
+def copy_backups(
+    outputs: Outputs,
+    agents: list[Agent],
+    section: Backup,
+    password: str,
+    target: str,
+    *,
+    may_create: bool = False,
+) -> None:
     """section: of the stack's configuration. password: of its repository. Raises OperationError."""
     if not any(map(os.environ.get, _PASSWORDS)):
         message = (
@@ -216,6 +231,8 @@ def copy_backups(outputs: Outputs, agents: list[Agent], section: Backup, passwor
             " RESTIC_PASSWORD_FILE, and store it elsewhere too"
         )
         raise OperationError(message)
+    with suppress(OperationError):  # while the cluster is down, an earlier copy cannot be ruled out
+        may_create = may_create or "\ncopied\t" not in f"\n{ask_any(agents, 'notebook')}"
     with tempfile.TemporaryDirectory() as directory:
         private = Path(directory)
         restic = find_restic(section.image, private)
@@ -224,7 +241,9 @@ def copy_backups(outputs: Outputs, agents: list[Agent], section: Backup, passwor
             with _source(outputs, agents, section, target, private) as source:
                 copier = Copier(restic, source, password, target, private)
                 until = copier.copy(
-                    str(outputs["database"]["clusterName"]), Keep(**section.keep.model_dump())
+                    str(outputs["database"]["clusterName"]),
+                    Keep(**section.keep.model_dump()),
+                    may_create=may_create,
                 )
         except (BackupError, SshError) as exc:
             raise OperationError(printable(str(exc))) from exc
