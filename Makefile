@@ -125,7 +125,7 @@ etcd-defrag: python ## defragment the etcd members, one at a time
 	@$(CLI)
 
 backup: python ## take a backup now
-	@$(CLI)
+	@$(CLI) $(call typed,TAKE_OVER)
 
 backups: python ## list the backups and the moments that can be restored (FIND="DROP TABLE" searches for DDL)
 	@$(CLI) $(call typed,FIND SINCE OWN)
@@ -137,7 +137,7 @@ verify-backup: python ## run a restore test on a scratch server (BACKUP=id)
 	@$(CLI) $(call given,BACKUP)
 
 backup-copy: python ## copy new backups into a second repository (TO=/srv/backups/shop)
-	@$(CLI) $(call given,TO)
+	@$(CLI) $(call given,TO) $(call typed,CREATE)
 
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
 ifneq ($(wildcard galera_swarm),)

@@ -36,6 +36,8 @@ def _backup(options: Namespace) -> None:
     from operations.backup.agents import agents_of, whose_turn
 
     with agents_of(DeployedStack(options.stack).outputs()) as agents:
+        if options.take_over:
+            whose_turn(agents).ask("take-over")
         whose_turn(agents).run("take")
 
 
@@ -173,7 +175,18 @@ _BACKUP = option(
 _OWN = switch("--own", "read this stack's repository although backup.restoreFrom is set", "OWN")
 
 COMMANDS = (
-    Command(name="backup", summary="Take a backup now", run=_backup),
+    Command(
+        name="backup",
+        summary="Take a backup now",
+        options=(
+            switch(
+                "--take-over",
+                "continue a lost stack's repository; its cluster can no longer write there",
+                "TAKE_OVER",
+            ),
+        ),
+        run=_backup,
+    ),
     Command(
         name="backups",
         summary="List the backups and the moments that can be restored",

@@ -103,14 +103,25 @@ class Backup(pulumi.ComponentResource):
         ]
         if self._has_directory and args.store_host.hostname not in {host.hostname for host in args.hosts}:
             self._disk_watch(files, tools[args.store_host.hostname])
-        self._password_step("retire", self.services)
+        # A password is published only once it opens the repository, even by a run with --target.
+        valid = self._password_step("retire", self.services, args.former).password
+        self.password = pulumi.Output.secret(
+            pulumi.Output.all(valid, args.former, self.password).apply(
+                lambda its: next(filter(None, its), "")
+            )
+        )
         self.register_outputs({})
 
     def _password_step(
-        self, step: Literal["add", "retire"], after: Sequence[SwarmService]
-    ) -> pulumi.Resource:
+        self,
+        step: Literal["add", "retire"],
+        after: Sequence[SwarmService],
+        former: pulumi.Input[str | None] = None,
+    ) -> RepositoryPassword:
         ssh = [host.ssh for host in self._args.hosts]
-        args = RepositoryPasswordArgs(ssh=ssh, step=step, password=self.password, place=self._place())
+        args = RepositoryPasswordArgs(
+            ssh=ssh, step=step, password=self.password, place=self._place(), former=former
+        )
         options = pulumi.ResourceOptions(parent=self, depends_on=list(after))
         return RepositoryPassword(f"{self._name}-{step}-password", args, options)
 

@@ -21,7 +21,7 @@ class Stored:
     size: of the data in bytes, 0 if unknown. proven: when its restore test passed.
     archived, replayed: up to when its binary log is in the repository, and has passed restore tests.
     failure: why the log between it and the next backup has failed a test.
-    is_partial: the test of that log could not compare all tables.
+    is_partial: the test of that log could not compare all tables. gap: where that log is incomplete.
     """
 
     id: str
@@ -36,6 +36,7 @@ class Stored:
     replayed: datetime | None = None
     failure: str = ""
     is_partial: bool = False
+    gap: str = ""
 
 
 class Unreplicated(NamedTuple):
@@ -90,7 +91,7 @@ def stored(text: str, notes: str = "") -> list[Stored]:
 
 def _parse_backup(fields: Sequence[str], tested: dict[str, datetime]) -> Stored:
     identity, at, member, size, gtid, version, until, *more = fields
-    archived, replayed, failure, *partial = more or (until or at, "0", "-")
+    archived, replayed, failure, *rest = more or (until or at, "0", "-")
     return Stored(
         id=identity,
         at=moment(at),
@@ -103,7 +104,8 @@ def _parse_backup(fields: Sequence[str], tested: dict[str, datetime]) -> Stored:
         proven=tested.get(identity),
         replayed=moment(replayed) if int(replayed) else None,
         failure="" if failure == "-" else failure,
-        is_partial=partial == ["1"],
+        is_partial=rest[:1] == ["1"],
+        gap="".join(rest[1:2]),
     )
 
 
@@ -124,6 +126,7 @@ def troubles(notes: str, backups: Sequence[Stored] = ()) -> list[str]:
     failed += [
         f"the window of the backup {one.id} failed its test: {one.failure}" for one in backups if one.failure
     ]
+    failed += [one.gap for one in backups if one.gap]
     return [printable(text) for text in (*failed, *since("gap", "full"), *since("apart", ""))]
 
 

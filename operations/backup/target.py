@@ -69,5 +69,7 @@ def read_plan(answer: str, wanted: str) -> Plan:
     for line in lines:
         if line[0] == "failed":
             text += f" (WARNING: a restore test of this part of the log has failed: {' '.join(line[1:])})"
+        elif line[0] == "lacks":
+            text += f" (WARNING: {' '.join(line[1:])})"
     size, space = next((map(int, line[1:]) for line in lines if line[0] == "space"), (0, 0))
     return Plan(backup=lines[0][1], text=printable(text), size=size, space=space)

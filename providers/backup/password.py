@@ -21,22 +21,28 @@ _CONNECT_SECONDS = 20.0
 
 @dataclass(frozen=True, kw_only=True)
 class RepositoryPasswordArgs:
-    """ssh: to the agents' servers. place: of the repository; a former one keeps its password."""
+    """ssh: to the agents' servers. place: of the repository; a former one keeps its password.
+
+    former: the password that the stack had before this resource existed, as while backups were off.
+    """
 
     ssh: Sequence[SshInputs]
     step: Literal["add", "retire"]
     password: pulumi.Input[str]
     place: pulumi.Input[str]
+    former: pulumi.Input[str | None] = None
 
 
 class RepositoryPasswordProvider(StatelessProvider):
     """The agents create a repository with the password that they have, so only a change needs work."""
 
     INPUTS: ClassVar = inputs_of(RepositoryPasswordArgs)
-    COMPARED: ClassVar = all_but(INPUTS, "ssh")
+    COMPARED: ClassVar = all_but(INPUTS, "ssh", "former")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Only records the password."""
+        """Raises SshError unless an agent has replaced a former password."""
+        if (former := props.get("former")) and former.strip() != props["password"].strip():
+            _ask_any(props, former)
         return CreateResult(f"password-{props['step']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
@@ -49,10 +55,12 @@ class RepositoryPasswordProvider(StatelessProvider):
 class RepositoryPassword(Resource, module="backup", name="RepositoryPassword"):
     """One step of a change of the repository's password."""
 
+    password: pulumi.Output[str | None]
+
     def __init__(
         self, name: str, args: RepositoryPasswordArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        secret = pulumi.ResourceOptions(additional_secret_outputs=["password"])
+        secret = pulumi.ResourceOptions(additional_secret_outputs=["password", "former"])
         options = pulumi.ResourceOptions.merge(opts, secret)
         super().__init__(RepositoryPasswordProvider(), name, props_of(args, RepositoryPassword), options)
 

@@ -1,6 +1,6 @@
 """MariaDB's global transaction IDs.
 
-A member logs three kinds of domains. The cluster's domain has no gaps and orders the logs of all members. The
+A member logs three kinds of domains. The cluster's domain orders the logs of all members. The
 local domain holds a member's unreplicated writes. All others are foreign: their transactions came by
 asynchronous replication and keep the source's GTIDs, which may have gaps and change their server ID.
 """

@@ -156,6 +156,22 @@ groups:
         annotations:
           summary: The last restore test failed, so the newest backup or the archived binary log may not be restorable
           help: docs/runbooks/backup.md#a-restore-test-fails
+      - alert: ArchiveHasGap
+        expr: >-
+          max(galera_swarm_backup_failed{what="log"}
+          unless on (instance) time() - node_textfile_mtime_seconds{file=~".*/backup.prom"} > 120) > 0
+        for: 0m
+        annotations:
+          summary: The archived binary log has a gap, and no later moment can be restored until a backup succeeds
+          help: docs/runbooks/backup.md#the-archive-has-a-gap
+      - alert: BackupCopyStale
+        expr: >-
+          max(galera_swarm_backup_warning{what="copy"}
+          unless on (instance) time() - node_textfile_mtime_seconds{file=~".*/backup.prom"} > 900) > 0
+        for: 1m
+        annotations:
+          summary: The second copy of the backups is more than two days old
+          help: docs/runbooks/backup.md#a-backup-is-overdue
   - name: replication
     rules:
       # Every agent reports that it exists; the one whose member replicates also reports whether that has failed.

@@ -125,6 +125,7 @@ MODULES = (
     Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
+    Module("galera_service/backup_continuity", 8, 23, _AGENT),
     Module(
         "galera_service/backup_exact",
         9,

@@ -15,6 +15,10 @@ RULES = ROOT / "services" / "monitoring" / "alerts.yml"
 _MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
 _CHECKS = "galera_service/test_checks.py"
 _REPLICA = "galera_service/test_replication_mysql.py"
+_GAP = (
+    "galera_service/test_backup_continuity.py",
+    "test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed",
+)
 #: For each alert, what makes it fire against real programs, and in which test.
 FIRED = {
     "MemberDown": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
@@ -66,6 +70,8 @@ FIRED = {
         "test_services_that_fail",
     ),
     "RestoreTestFailed": ("a failed restore test is noted", _STACK, "test_services_that_fail"),
+    "ArchiveHasGap": ("a lone member takes a write with sql_log_bin=0", *_GAP),
+    "BackupCopyStale": ("an old copy is noted", *_GAP),
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ServerSilent": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),

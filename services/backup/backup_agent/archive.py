@@ -1,118 +1,44 @@
-"""Archives the binary log of the member that is next to be backed up. All members log the same GTIDs.
+"""Archives the binary log of the member that is next to be backed up.
 
 A snapshot holds all closed files from a starting file on. Each snapshot supersedes the previous one until it
 reaches a size limit; then the next one starts after it. A member that received an SST has no older log, so
 the archive may get a gap when that member takes over. The gap is recorded in the notebook, and any agent
 whose member has those transactions fills it.
 
-Snapshots are ordered by the cluster's GTID domain alone. With foreign domains (gtid.py), the agent therefore
-writes a transaction before each snapshot, and snapshots overlap by at least one of the cluster's.
+The agent writes a marker before each snapshot (peers.py). It reveals GTIDs that the log has skipped since its
+last transaction (skips.py), and shows the next member whether its own numbers continue the archive. Snapshots
+are ordered by the cluster's GTID domain alone, so with foreign domains (gtid.py) they overlap by a marker.
 """
 
-import functools
-from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
-from pathlib import Path
 
-from services.agent_common.gtid import Gtid, number_in, parse_position, without
-
-from . import binlog, timeline
+from . import peers, skips, timeline
 from .agent import Agent
-from .catalogue import foreign_tags
+from .catalogue import Catalogue, Marker
 from .errors import BackupError
-from .gaps import Gap, LogFile, files_after, gaps, log_file, needs_backup, resumed_at
+from .gaps import Gap, LogFile, files_after, gaps, needs_backup
 from .health import room_left
-from .notebook import is_claimed, replacing
+from .member_log import Checks, MemberLog
+from .notebook import is_claimed
+from .plan import walk
 from .restic import LOCKED, ResticError
-from .schedule import Note, Notes, candidates
+from .schedule import Note, Notes, Standing, candidates
 from .sql import SqlError
-from .system import new_id, note, now, say, text_of
+from .system import note, now, remove, say, text_of
 from .timeline import Timeline
 
-#: Files in the spool: the time archived so far, with any error; restic's errors; a request to archive now.
-ARCHIVED, ERRORS, WAKE = "archived", "archive.err", "archive-now"
-_POSITION = "SELECT @@gtid_binlog_pos"
+#: Files in the spool: the time archived so far, with any error; a request to archive now.
+ARCHIVED, WAKE = "archived", "archive-now"
 _IDLE_SECONDS = 300
-_MOST_FILES, _MOST_BYTES = 100, 1 << 30
+#: Seconds after which GTIDs are compared and the repository is examined, even if no member has changed.
+_CHECK_SECONDS = 300
+#: Seconds for which a gap is not reported: another agent may fill it, or a backup is already due.
+_REPAIR_SECONDS = 55
 #: Seconds for which a member is skipped after it has failed to archive.
 _EXCUSED_SECONDS = 600
 _SUPERSEDED = 10
 #: Minimum free space on the repository's disk. Archiving continues for longer than backups do.
 _FREE_PERCENT = 5
-
-
-def log_directory(agent: Agent) -> Path:
-    """Where the member's binary log is in its volume (keep_logs in services/galera/server.sh)."""
-    directory = Path(agent.cluster.own.value("SELECT @@log_bin_basename")).parent
-    if directory.is_relative_to(agent.config.data_dir):
-        return directory
-    return agent.config.keep_dir / "logs" / directory.relative_to("/")
-
-
-@functools.lru_cache(maxsize=4 * _MOST_FILES)
-def _read(path: Path, line: Timeline, _version: tuple[int, int]) -> LogFile:
-    """Cached, since every round asks again and the first transaction may be at the end of a large file."""
-    with binlog.opened(path) as data:
-        return log_file(path.name, binlog.head(data, line.domain), line.domain, line.local)
-
-
-class MemberLog:
-    """The binary log files of this agent's member, read from its volume."""
-
-    def __init__(self, agent: Agent, line: Timeline) -> None:
-        self._agent, self._line = agent, line
-        self._directory = log_directory(agent)
-        rows = agent.cluster.own.query("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS; SHOW BINARY LOGS", 60)
-        self.names = [row[0] for row in rows]
-
-    def read(self, name: str) -> LogFile:
-        """Describes a file by its first events."""
-        one = self._head(name)
-        return replace(one, is_first=one.before in (None, self._origin))
-
-    @functools.cached_property
-    def _origin(self) -> int | None:
-        """The transaction after which the member's log begins."""
-        for name in self.names:
-            with suppress(BackupError, OSError):  # it may just have expired
-                if (before := self._head(name).before) is not None:
-                    return before
-        return None
-
-    def _head(self, name: str) -> LogFile:
-        found = (self._directory / name).stat()
-        return _read(self._directory / name, self._line, (found.st_size, found.st_mtime_ns))
-
-    def after(self, number: int) -> list[LogFile]:
-        """The files with transactions after `number` (`files_after`). The last is still being written."""
-        return files_after(map(self.read, reversed(self.names)), number)
-
-    def portion(self, files: Sequence[LogFile]) -> tuple[int, int]:
-        """How many of the files, never the last, go into one snapshot; and the index of the file that starts
-        the next snapshot if this one is full, else 0."""
-        size = 0
-        for count, one in enumerate(files[:-1], start=1):
-            size += (self._directory / one.name).stat().st_size
-            if (count >= _MOST_FILES or size >= _MOST_BYTES) and (resumed := resumed_at(files[: count + 1])):
-                return count, resumed
-        return len(files) - 1, 0
-
-    def save(self, files: Sequence[LogFile], *, at: int | None = None, parent: str = "") -> str:
-        """Saves all files but the last, which only marks where they end. Returns the snapshot's ID."""
-        agent, paths = self._agent, [self._directory / one.name for one in files[:-1]]
-        tags = [
-            *(
-                "logs",
-                f"line={self._line.name}",
-                f"member={agent.config.member}",
-                f"local={self._line.local}",
-            ),
-            *(f"first={files[0].start}", f"last={files[-1].before}", *timeline.place_tags(agent)),
-            *foreign_tags(files[-1].foreign),
-            f"at={at or int(paths[-1].stat().st_mtime) - 1}",
-        ]
-        return agent.repository.save_files(paths, tags, parent, agent.config.spool / ERRORS)
 
 
 class Archiver:
@@ -124,23 +50,32 @@ class Archiver:
         self._files: list[LogFile] = []
         """The newest snapshot's files and the file after them; empty until the start is known."""
         self._parent, self._at = "", 0
-        self._position: tuple[int, set[Gtid]] | None = None
+        self._seqno = -1
+        """Galera's seqno, as long as nothing has followed the marker."""
+        self._marker: Marker | None = None
+        self._checks = Checks(agent.config.backup_dir / f"{peers.SCRATCH}own")
+        self._compared: object = None
+        self._unreached, self._line_since = "", 0
+        """Why no backup leads to the present."""
         self._superseded: list[str] = []
         self._faults, self._last_error = 0, ""
-        self._examined: tuple[Note, ...] = ()
+        self._examined: tuple[object, ...] = ()
         self._offered = Note()
+        self._lost: Gap | None = None
 
     def poll(self, *, is_urgent: bool = False) -> None:
         """Archives if it is this member's turn, else fills gaps. is_urgent: even if nothing is new."""
         self._at = 0 if is_urgent else self._at
         agent, began, state = self._agent, now(), self._agent.config.spool / ARCHIVED
-        notes = agent.notebook.read()
-        if self._whose_turn(notes) != agent.config.member:
+        notes, members = agent.notebook.read(), agent.cluster.standings()
+        if self._whose_turn(notes, members) != agent.config.member:
             self._files = []
+            remove(self._checks.directory)
             self._help_out(notes)
             return
         try:
-            self._archive(notes)
+            self._archive(notes, members)
+            self._watch_gaps(notes)
         except (BackupError, OSError) as exc:
             self._files, self._faults = [], self._faults + 1
             note(state, f"{(text_of(state).split() or ['0'])[0]}\t{exc}")
@@ -152,51 +87,58 @@ class Archiver:
             return
         self._faults, self._last_error = 0, ""
         note(state, str(began))
-        self._watch_gaps(notes)
         self._forget_superseded(notes)
 
-    def _whose_turn(self, notes: Notes) -> str:
-        names = candidates(self._agent.cluster.standings())
+    def _whose_turn(self, notes: Notes, members: list[Standing]) -> str:
+        names = candidates(members)
         excused = notes["nologs"].member if notes["nologs"].at > now() - _EXCUSED_SECONDS else ""
         return next((name for name in names if name != excused), names[0] if names else "")
 
-    def _archive(self, notes: Notes) -> None:
-        agent, line = self._agent, timeline.checked(self._agent, notes)
+    def _archive(self, notes: Notes, members: list[Standing]) -> None:
+        agent, at, occasion = self._agent, now() - 1, (members, now() // _CHECK_SECONDS)
+        is_idle = int(agent.cluster.own.status("wsrep_last_committed")) == self._seqno
+        compares = not is_idle and (not self._files or occasion != self._compared)
+        line = timeline.checked(agent, notes, compares=compares)
+        self._compared = occasion if compares else self._compared
         if line.name != self._line:
-            self._line, self._files = line.name, []
-        at, position = now() - 1, parse_position(agent.cluster.own.value(_POSITION))
-        number = number_in(position, line.domain)
-        foreign = set(without(position.values(), line.domain, line.local))
-        is_idle = (number, foreign) == self._position
+            self._line, self._line_since, self._files, is_idle = line.name, now(), [], False
         if self._files and is_idle and now() - self._at < _IDLE_SECONDS:
             return
         percent, advice = room_left(notes, now())
         if percent < _FREE_PERCENT:
             raise BackupError(advice)
-        if foreign or len(self._files) < 2:  # a log that began with an SST may hide foreign domains
-            write = replacing("count", Note(agent.config.member, now(), new_id()))
+        catalogue = None if self._files else agent.repository.open()
+        if len(members) == 1:
+            skips.recent_ddl(agent, begins_round=True)
+        if not is_idle:
+            seqno = int(agent.cluster.own.status("wsrep_last_committed"))
+            # A failed marker is retried once: during long DDL, each attempt leaves a waiting session.
+            self._seqno, self._marker = -1 if self._marker else seqno, None
             with suppress(SqlError):  # a long DDL statement blocks writes, and must not block the archive
-                number = number_in(parse_position(agent.cluster.own.value(write + _POSITION)), line.domain)
-        archived = None if self._files else self._archived(line, number)
+                self._marker, self._seqno = peers.write_marker(agent), seqno + 1
         log = MemberLog(agent, line)
-        files = self._continued(log) if archived is None else log.after(archived)
-        if archived is not None:
-            self._parent, self._examined = "", ()
-        if not files:  # the member's files have expired or been replaced
+        files = self._continued(log) if catalogue is None else self._resumed(log, catalogue, line)
+        if not files:  # the member's files have expired or been replaced, or a timeline has begun
             self._files = []
-            self._archive(notes)
+            self._archive(agent.notebook.read(), members)
         elif len(files) > 1 and files[0].before is not None:
             self._save(log, files, at)
             # One more snapshot follows the last transaction, so that its second becomes restorable soon.
-            self._position, self._at = (number, foreign), at if is_idle else 0
+            self._at = at if is_idle else 0
 
-    def _archived(self, line: Timeline, present: int) -> int:
-        """The transaction to continue from: the last archived one, or else the first that a backup needs."""
-        catalogue = self._agent.repository.open()
+    def _resumed(self, log: MemberLog, catalogue: Catalogue, line: Timeline) -> list[LogFile]:
+        """The files after the last archived transaction, or else after the first that a backup needs."""
+        agent, logs = self._agent, [one for one in catalogue.logs if one.line == line.name]
+        marker = next((one.marker for one in reversed(logs) if one.marker), None)
+        if marker and self._marker and log.contradicts(marker):
+            timeline.begin(agent, agent.notebook.read(), "the members' GTIDs do not continue the archive's")
+            return []
+        present = log.read(log.names[-1]).before or 0
         needed = min((one.gtid.number for one in catalogue.backups if one.line == line.name), default=present)
-        return min(
-            max((one.last for one in catalogue.logs if one.line == line.name), default=needed), present
-        )
+        archived = min(max((one.last for one in logs), default=needed), present)
+        self._parent, self._examined, self._checks = "", (), Checks(self._checks.directory, archived)
+        self._lost = None
+        return log.after(archived)
 
     def _continued(self, log: MemberLog) -> list[LogFile]:
         """The files since the current snapshot's start; none if they expired or an SST replaced them."""
@@ -209,9 +151,14 @@ class Archiver:
     def _save(self, log: MemberLog, files: list[LogFile], at: int) -> None:
         is_last = False
         while not is_last:
-            count, resumed = log.portion(files)
+            known = set(self._checks.files)
+            count, resumed = log.portion(files, self._checks)
             is_last = count == len(files) - 1
-            saved = log.save(files[: count + 1], at=at if is_last else None, parent=self._parent)
+            until, marker = (at, self._marker) if is_last else (None, None)
+            saved = log.save(files[: count + 1], self._checks, at=until, parent=self._parent, marker=marker)
+            if any(one.unknown for name, one in self._checks.files.items() if name not in known):
+                self._examined = ()
+            self._checks.forget(files[:resumed])
             self._superseded += [self._parent] if self._parent and count >= len(self._files) - 1 else []
             self._parent, self._files = ("", files[resumed : resumed + 1]) if resumed else (saved, files)
             files = files[resumed:]
@@ -228,46 +175,62 @@ class Archiver:
         del self._superseded[:500]
 
     def _watch_gaps(self, notes: Notes) -> None:
-        """Looks for gaps after a takeover and after each backup, until each is filled or given up."""
-        agent, missing = self._agent, notes["missing"]
-        is_overdue = bool(missing.at) and now() - missing.at > 3 * agent.config.archive_seconds + 30
-        if (notes["full"], missing) == self._examined and not is_overdue:
-            return
-        catalogue = agent.repository.catalogue()
+        """Keeps a gap reported, and so a backup due, for as long as no backup leads to the present."""
+        agent, missing, full = self._agent, notes["missing"], notes["full"]
+        is_overdue = bool(missing.at) and now() - missing.at > _REPAIR_SECONDS
+        is_young = now() - self._line_since <= _REPAIR_SECONDS
+        occasion = (full, missing, is_young, now() // _CHECK_SECONDS)
+        if occasion != self._examined or is_overdue:
+            catalogue = agent.repository.owned()
+            backups = [one for one in catalogue.backups if one.line == self._line]
+            self._examined = occasion
+            self._unreached = self._fill_gaps(catalogue, notes, is_overdue=is_overdue)
+            if backups and (skip := walk(catalogue, backups[-1]).unknown()):
+                self._unreached = str(skip)
+            elif backups and (why := timeline.bootstrap_since(agent, backups[-1])) not in (
+                "",
+                notes["due"].text,
+            ):
+                agent.notebook.write("due", why)
+            elif not backups and full.at and not is_young:
+                self._unreached = "the cluster's GTIDs do not continue those of any backup"
+        if self._unreached and notes["gap"].at <= full.at and agent.notebook.read()["full"] == full:
+            why = f"{self._unreached}: later moments can be restored once the next backup is there"
+            say(why)
+            agent.notebook.write("gap", why)
+
+    def _fill_gaps(self, catalogue: Catalogue, notes: Notes, *, is_overdue: bool) -> str:
+        """Fills gaps, or asks the other agents to. Returns one that is given up and needs a backup."""
         for gap in reversed(gaps(catalogue, self._line, now())):
             wanted = f"{gap.line} {gap.after} {gap.until}"
-            if wanted == missing.text and is_overdue:
+            if wanted == notes["missing"].text and is_overdue:
                 say(f"{gap} are in no member's binary log any more")
-                if needs_backup(catalogue, gap):
-                    why = (
-                        f"{gap} could not be archived: later moments can be restored once the next"
-                        " backup is there"
-                    )
-                    agent.notebook.write("gap", why)
-            elif wanted == missing.text:
-                is_overdue = False
-            elif self._fill(gap, notes):
-                continue
-            else:
-                agent.notebook.write("missing", wanted)
-                is_overdue = False
-            break
+                self._lost = gap
+                self._agent.notebook.delete("missing")
+            if gap == self._lost:
+                return f"{gap} could not be archived" if needs_backup(catalogue, gap) else ""
+            if wanted != notes["missing"].text:
+                self._examined = ()
+                if self._fill(gap):
+                    continue
+                self._agent.notebook.write("missing", wanted)
+            return ""
         if is_overdue:
-            agent.notebook.delete("missing")
-        self._examined = (notes["full"], Note() if is_overdue else missing)
+            self._agent.notebook.delete("missing")
+        return ""
 
     def _help_out(self, notes: Notes) -> None:
         missing = notes["missing"]
         if not missing.at or missing == self._offered:
             return
         line, after, until = missing.text.split()
-        if self._fill(Gap(line, int(after), int(until)), notes):
+        if self._fill(Gap(line, int(after), int(until))):
             self._agent.notebook.delete("missing")
         self._offered = missing
 
-    def _fill(self, gap: Gap, notes: Notes) -> bool:
+    def _fill(self, gap: Gap) -> bool:
         """Archives the gap from this member's log. Returns whether the log had it."""
-        line = timeline.present(self._agent, notes)
+        line = timeline.present(self._agent, self._agent.notebook.read())
         if line.name != gap.line:
             return False
         log = MemberLog(self._agent, line)
@@ -276,9 +239,11 @@ class Archiver:
             files = files[: 1 + next(i for i, one in enumerate(files) if (one.before or 0) >= gap.until)]
             if not files[0].is_after(gap.after):
                 say(f"archives {gap}, which the archiving member does not have")
+                checks = Checks(self._agent.config.backup_dir / f"{peers.SCRATCH}gap", gap.after)
                 while len(files) > 1:
-                    count, resumed = log.portion(files)
-                    log.save(files[: count + 1])
+                    count, resumed = log.portion(files, checks)
+                    log.save(files[: count + 1], checks)
+                    checks.forget(files[: resumed if count < len(files) - 1 else count])
                     files = files[resumed:] if count < len(files) - 1 else []
                 return True
         return False

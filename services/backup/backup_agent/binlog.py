@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import IO
 
 from services.agent_common.events import GTID, QUERY, QUERY_COMPRESSED, ROTATE, STANDALONE
 from services.agent_common.gtid import Gtid, Position, position_of
@@ -26,7 +27,7 @@ ANNOTATE, CHECKPOINT, GTID_LIST, START_ENCRYPTION = 160, 161, 163, 164
 _BETWEEN_TRANSACTIONS = frozenset({STOP, ROTATE, FORMAT, CHECKPOINT, GTID_LIST})
 #: An annotation is the statement's text, as a comment. The server would read it into memory whole.
 _LONGEST_ANNOTATION = 65536
-_CHUNK = 1 << 20
+CHUNK = 1 << 20
 
 Bytes = bytes | mmap.mmap
 Span = tuple[int, int]
@@ -169,6 +170,22 @@ def write_relay_log(data: Bytes, spans: list[Span], path: Path) -> None:
     """Writes a relay log with the source file's format description and the given spans."""
     _, _, described = next(events(data))
     with path.open("wb") as file:
-        for start, end in [(0, described), *spans]:
-            for at in range(start, end, _CHUNK):
-                file.write(data[at : min(end, at + _CHUNK)])
+        copy(data, [(0, described), *spans], file)
+
+
+def copy(data: Bytes, spans: list[Span], file: IO[bytes]) -> None:
+    """Writes the spans, without holding any in memory whole."""
+    for start, end in spans:
+        for at in range(start, end, CHUNK):
+            file.write(data[at : min(end, at + CHUNK)])
+
+
+def holds(data: Bytes, gtid: Gtid, text: str) -> bool | None:
+    """Whether the transaction with that domain and number contains the text; None if the file lacks it."""
+    begin = None
+    for kind, start, _ in events(data):
+        if kind == GTID and begin:
+            return data.find(text.encode(), begin, start) >= 0
+        if kind == GTID and gtid_at(data, start)[0][::2] == gtid[::2]:
+            begin = start
+    return data.find(text.encode(), begin) >= 0 if begin else None

@@ -5,7 +5,9 @@ end    of at gtid version size [seqno point]   completes the backup with that na
 rows   of gtid                           its tables' row counts and checksums (tables.py)
 logs   line member first last at [seqno point local]   binary log files with transactions first+1 to last
 proof  of until gtid [failed retry partial]   how far a restore test got from that backup, and why no further
+owner  turn uuid switch                  the cluster that writes here (owner.py)
 
+`logs` may name a `marker` in them (peers.py), and `unknown` transactions that they may lack (skips.py).
 `end`, `rows` and `logs` have a tag `foreign` if there are foreign domains (gtid.py): where they end in those.
 `logs` hold every foreign transaction between the cluster's transactions `first` and `last`.
 
@@ -36,6 +38,35 @@ class Keep(NamedTuple):
 
     def __str__(self) -> str:
         return ".".join(map(str, self))
+
+
+class Marker(NamedTuple):
+    """A transaction that can be recognised in any member's log."""
+
+    gtid: Gtid
+    token: str
+
+
+class Skip(NamedTuple):
+    """A log has no transactions after+1 to until. at: the last moment that is certainly before them."""
+
+    after: int
+    until: int
+    at: int
+
+    def __str__(self) -> str:
+        return (
+            f"transactions {self.after + 1} to {self.until} are in no binary log (writes with sql_log_bin=0,"
+            " or DDL without effect)"
+        )
+
+
+class Owner(NamedTuple):
+    """An `owner` snapshot."""
+
+    turn: int
+    uuid: str
+    switch: str
 
 
 def parse_keep(text: str) -> Keep:
@@ -85,6 +116,8 @@ class Log(Entry):
     first: int
     last: int
     local: int | None = None
+    marker: Marker | None = None
+    unknown: tuple[Skip, ...] = ()
 
     @property
     def domain(self) -> int:
@@ -123,6 +156,7 @@ class Catalogue:
     backups: list[Backup] = field(default_factory=list)
     logs: list[Log] = field(default_factory=list)
     parts: list[Part] = field(default_factory=list)
+    owner: Owner | None = None
 
     def __post_init__(self) -> None:
         self.backups.sort(key=lambda one: (one.at, one.gtid.number, one.id))
@@ -168,10 +202,7 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
         if "full" in own and "at" in tags:
             backups.append(_backup(snapshot, tags))
         elif "logs" in own and "at" in tags:
-            local = int(tags["local"]) if "local" in tags else None
-            logs.append(
-                Log(**_common(snapshot, tags), first=int(tags["first"]), last=int(tags["last"]), local=local)
-            )
+            logs.append(_log(snapshot, tags))
         elif kind := next((kind for kind in ("full", "end", "rows", "proof") if kind in own), None):
             of, started = own.get("of") or own.get("name", ""), datetime.fromisoformat(snapshot["time"])
             parts.append(
@@ -188,7 +219,20 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                     is_partial="partial" in own,
                 )
             )
-    return Catalogue(backups=backups, logs=logs, parts=parts)
+    owners = (Owner(int(tags["turn"]), tags["uuid"], tags["switch"]) for _, tags in tagged if "owner" in tags)
+    return Catalogue(backups=backups, logs=logs, parts=parts, owner=max(owners, default=None))
+
+
+def _log(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> Log:
+    marked, _, token = tags.get("marker", "").partition("+")
+    return Log(
+        **_common(snapshot, tags),
+        first=int(tags["first"]),
+        last=int(tags["last"]),
+        local=int(tags["local"]) if "local" in tags else None,
+        marker=Marker(gtid, token) if (gtid := parse_gtid(marked)) else None,
+        unknown=tuple(Skip(*map(int, one.split("."))) for one in tags.get("unknown", "").split("+") if one),
+    )
 
 
 def _common(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> dict[str, Any]:

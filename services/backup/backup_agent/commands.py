@@ -90,14 +90,15 @@ def _in_prover(agent: Agent, words: Sequence[str], data: Path) -> None:
 
 
 def _backups(agent: Agent, *, with_tests: bool = False) -> Iterable[str]:
-    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_tests: ARCHIVED TESTED FAILURE PARTIAL too."""
+    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_tests: ARCHIVED TESTED FAILURE PARTIAL [GAP]."""
     catalogue = agent.repository.catalogue()
     reaches = windows.reaches(catalogue)
     for one in catalogue.backups:
         archived, restorable, proven, failed, is_partial = reaches[one.id]
         fields = (one.short, one.at, one.member, one.size, one.gtid, one.version, restorable or one.at)
         more = (archived, proven, failed or "-", int(is_partial)) if with_tests else ()
-        yield "\t".join(map(str, (*fields, *more)))
+        gap = windows.gap_of(catalogue, one) if with_tests else ""
+        yield "\t".join(map(str, (*fields, *more, *filter(None, [gap]))))
 
 
 def _state(agent: Agent) -> list[str]:
@@ -111,7 +112,7 @@ def _state(agent: Agent) -> list[str]:
 def _plan(agent: Agent, wanted: str, target: str) -> list[str]:
     catalogue = agent.repository.catalogue()
     try:
-        return described(catalogue, plan(catalogue, wanted, parse_target(target)))
+        return described(catalogue, plan(catalogue, wanted, parse_target(target)), parse_target(target))
     except PlanError as exc:
         return [f"fault {exc}"]
 
@@ -122,6 +123,11 @@ def _archive(agent: Agent) -> None:
     wait_for(lambda: now() > asked + 1, 3)  # the log's times are whole seconds
     (spool / WAKE).touch()
     wait_for(lambda: (at := text_of(spool / ARCHIVED)).isdecimal() and int(at) > asked + 1, 20)
+
+
+def _take_over(agent: Agent) -> None:
+    agent.repository.owned(takes_over=True)
+    agent.notebook.delete("nologs", "failure")
 
 
 _JOBS: Mapping[str, Callable[..., object]] = {
@@ -147,6 +153,7 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     "state": _state,
     "space": space.publish,
     "copied": lambda agent, until: agent.notebook.write("copied", str(int(until))),
+    "take-over": _take_over,
     "add-password": keys.add,
     "retire-password": keys.retire,
     "swap": lambda agent, role, uuid: restore.swap(agent.config, role, uuid),

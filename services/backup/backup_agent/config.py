@@ -1,9 +1,12 @@
 """An agent's settings from its environment (components/backup), and its paths."""
 
+import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
+
+from .system import text_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,6 +57,11 @@ class Config:
     def login(self) -> Path:
         """The option file with root's password."""
         return self.run_dir / "root.cnf"
+
+    @property
+    def switch(self) -> str:
+        """A random ID that the stack renews whenever backups are enabled."""
+        return hashlib.sha256(text_of(self.secret("line")).encode()).hexdigest()[:6]
 
     def secret(self, name: str) -> Path:
         """One of the agents' Docker secrets."""

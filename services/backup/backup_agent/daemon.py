@@ -10,10 +10,11 @@ from pathlib import Path
 
 from services.agent_common.waiting import wait_for
 
-from . import health, plugins, prover, restore, space, tables, timeline
+from . import health, peers, plugins, prover, restore, space, tables, timeline
 from .agent import Agent
-from .archive import ARCHIVED, ERRORS, WAKE, Archiver
+from .archive import ARCHIVED, WAKE, Archiver
 from .errors import BackupError
+from .member_log import ERRORS
 from .notebook import TakenError, is_claimed
 from .restic import last_retry
 from .schedule import Notes, failures, is_backup_due, is_test_due, latest_due, may_retry
@@ -36,6 +37,7 @@ def serve(agent: Agent) -> None:
     config = agent.config
     remove(config.keep_dir / "restore" / "data.tmp", config.keep_dir / "restore" / "logs.tmp")
     remove_if_empty(config.keep_dir / "restore")
+    remove(*config.backup_dir.glob(f"{peers.SCRATCH}*"))
     note(config.spool / _STARTED, str(now()))
     with suppress(SqlError):
         agent.notebook.release_all()
@@ -113,7 +115,11 @@ class Scheduler:
         restore.remove_leftovers(agent.config, notes["full"].at)
         if self._is_backup_due(notes):
             if not self._is_own_turn(notes):
-                return _CALM if failures(notes) or is_claimed(notes, "job") else _EAGER
+                return (
+                    _CALM
+                    if failures(notes) or is_claimed(notes, "job") or not may_retry(notes, now())
+                    else _EAGER
+                )
             with suppress(TakenError):
                 take(agent)
             notes = agent.notebook.read()
@@ -211,6 +217,7 @@ class RoomWatch:
                 " keep fewer backups (backup.keep), or give them another place (backup.to)",
             )
         self._published = state
+        self._agent.repository.clear_unfinished()
         return 10
 
 
@@ -239,4 +246,4 @@ def _write_metrics(agent: Agent) -> float:
     """If no member answers, the file goes stale, which raises an alert."""
     with suppress(SqlError):
         note(agent.config.metrics_dir / "backup.prom", health.metrics(health_now(agent)).rstrip())
-    return 60
+    return 15

@@ -17,6 +17,10 @@ class UnreadableError(BrokenError):
     """A snapshot cannot be read completely from the repository."""
 
 
+class ReplayError(BrokenError):
+    """The archived binary log does not apply to its backup, whatever the target."""
+
+
 class NoSpaceError(BackupError):
     """A member's volume is too small for the work."""
 

@@ -22,7 +22,7 @@ from .definitions import Copy, Definition, Reader, Request, Table, names_in, rea
 from .errors import BackupError
 from .loader import DifferenceError, Loader, script
 from .plan import NEWEST, parse_target, plan
-from .rebuild import rebuild
+from .rebuild import rebuild, roll_forward
 from .relocation import Name
 from .repository import SourceRepository
 from .sql import Client, Rows, SqlError
@@ -64,7 +64,7 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
         route = plan(catalogue, wanted, target)
         _check_request(agent, request, catalogue.rows_of(route.backup), present)
         rebuilt = rebuild(agent, catalogue, route, data, spare=space.SPARE_BYTES)
-        rebuilt.replay.roll(route.logs, target)
+        roll_forward(agent, rebuilt.replay, route, target)
     reached = f"GTID {rebuilt.replay.ending}"
     with rebuilt.server.running() as source:
         wait_for(agent.whose_turn, 60, 1)

@@ -58,7 +58,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
     """The archive's health. at: until when this agent has archived everything. trouble: why no further."""
     if notes["gap"].at > notes["full"].at:
-        return Health("log", at, "late", trouble or notes["gap"].text)
+        return Health("log", at, "failed", trouble or notes["gap"].text)
     return Health("log", at, "good" if now - at < GRACE_LOG else "late", trouble or notes["apart"].text)
 
 

@@ -11,27 +11,40 @@ from pathlib import Path
 
 from .agent import Agent
 from .errors import BackupError
-from .restic import MISSING, WRONG_PASSWORD, ResticError
+from .repository import Repository
+from .restic import MISSING, WRONG_PASSWORD, Restic, ResticError
 from .system import new_id, remove, write_private
 
 
 def add(agent: Agent) -> None:
     """Adds the password on stdin to the repository, if the repository exists."""
-    repository = agent.repository
     with _given(agent) as password:
-        if _key_of(agent, password) == "":
-            repository.unblocked(
-                lambda: repository.restic.run("key", "add", f"--new-password-file={password}", seconds=60)
-            )
-            if not _key_of(agent, password):
-                message = "the new password does not open the backup repository"
-                raise BackupError(message)
+        _add(agent, agent.repository, password)
+
+
+def _add(agent: Agent, repository: Repository, password: Path) -> None:
+    if _key_of(agent, password) == "":
+        repository.owned()
+        repository.unblocked(
+            lambda: repository.restic.run("key", "add", f"--new-password-file={password}", seconds=60)
+        )
+        if not _key_of(agent, password):
+            message = "the new password does not open the backup repository"
+            raise BackupError(message)
 
 
 def retire(agent: Agent) -> None:
-    """Removes the password on stdin from the repository. restic refuses to remove the agent's own."""
+    """Removes the password on stdin from the repository. restic refuses to remove the agent's own.
+
+    Adds the agent's own first if no agent ran to do so, as when backups were off.
+    """
+    config = agent.config
     with _given(agent) as password:
         while key := _key_of(agent, password):
+            _add(
+                agent, Repository(config, agent.notebook, Restic(config, password)), config.secret("password")
+            )
+            agent.repository.owned()
             agent.repository.exclusively("key", "remove", key, seconds=120, harms_readers=False)
 
 

@@ -3,9 +3,10 @@
 what      at                     note
 born      backups began          (nothing was due before)
 line      the timeline began     its ID (timeline.py)
-count     written to compare the members' GTIDs, or to follow those of other domains
+count     the last marker (peers.py)
 apart     members give transactions different GTIDs: REASON
-tried     timelines begun because of that: COUNT, and the MariaDB version with which that did not help, or -
+tried     aligning them did not help: 0 VERSION
+repairs   backups in a row that were taken because of a gap: COUNT
 place     the repository was found: SERVER PLACE
 full      the last backup succeeded: GTID VERSION TIMELINE
 failure   backups have failed since: COUNT REASON
@@ -116,6 +117,13 @@ class Notebook:
         if not {"born", "line"} <= {row[0] for row in rows}:
             rows = self._cluster.anywhere(_creating(self._member) + select)
         return Notes({what: Note(member, int(at), text) for what, member, at, text in rows})
+
+    def cluster_uuid(self) -> str:
+        """The cluster's UUID, which a restore keeps. The join fails on a member that is not ready."""
+        return self._cluster.anywhere(
+            f"SELECT variable_value FROM information_schema.global_status, {TABLE}"
+            " WHERE variable_name = 'WSREP_CLUSTER_STATE_UUID' LIMIT 1"
+        )[0][0]
 
     def write(self, what: str, text: str = "", *, instead_of: str = "") -> None:
         """Writes a row with this member's name and the current time."""

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from services.agent_common.gtid import Gtid, Position, number_in, parse_gtid, position_of
 
-from .catalogue import Backup, Catalogue, Log
+from .catalogue import Backup, Catalogue, Log, Skip
 from .errors import BackupError
 
 #: A member logs a peer's transaction when it applies it, which may be up to this many seconds later.
@@ -69,6 +69,16 @@ class Route:
         """The last GTID in the cluster's domain."""
         return self.position[self.backup.gtid.domain]
 
+    def unknown(self, target: Target = NEWEST) -> Skip | None:
+        """The first transactions before the target that the logs may lack."""
+        skips = (one for log in self.logs for one in log.unknown if one.until > self.backup.gtid.number)
+        if (skip := min(skips, default=None)) is None:
+            return None
+        skip = Skip(max(skip.after, self.backup.gtid.number), skip.until, max(skip.at, self.backup.at))
+        if target.gtid and target.gtid.domain == self.backup.gtid.domain:
+            return skip if target.gtid.number > skip.after else None
+        return skip if target.moment is None or target.moment > skip.at else None
+
 
 def when(seconds: int) -> str:
     """Formats a Unix time for messages."""
@@ -112,7 +122,35 @@ def _is_there(target: Target, position: Position, until: int) -> bool:
 
 
 def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
-    """The route to a target. wanted: a prefix of a backup's ID, or `-` for the newest that leads there."""
+    """The route to a target. wanted: a prefix of a backup's ID, or `-` for the newest that leads there.
+
+    Only from a named backup does it cross transactions that may be missing, or end at a gap.
+    """
+    route = _route(catalogue, wanted, target)
+    if wanted == "-" and (skip := route.unknown(target)):
+        message = (
+            f"{gap_after(catalogue, route)}. Restore --to {route.reached._replace(number=skip.after)}, or"
+            f" name --backup {route.backup.short} with a later --to, and do without them"
+        )
+        raise PlanError(message)
+    if wanted == "-" and target == NEWEST and (gap := gap_after(catalogue, route)):
+        message = f"{gap}. Restore --to {route.reached}, or wait for the next backup"
+        raise PlanError(message)
+    return route
+
+
+def gap_after(catalogue: Catalogue, route: Route) -> str:
+    """Describes the first gap between a route's backup and the end of its timeline; empty without one."""
+    if skip := route.unknown():
+        return f"the archive has a gap after {when(skip.at)}: {skip}"
+    number, line = route.reached.number, route.backup.line
+    if later := [log.first for log in catalogue.logs if log.line == line and log.first > number]:
+        lacking = f"transactions {number + 1} to {min(later)}"
+        return f"the archive has a gap after {when(route.until)}: it lacks {lacking}"
+    return ""
+
+
+def _route(catalogue: Catalogue, wanted: str, target: Target) -> Route:
     backups = _candidates(catalogue, wanted, target)
     if wanted == "-" and target.gtid:
         _refuse_ambiguous(catalogue, backups, target, target.gtid)
@@ -216,7 +254,7 @@ def space_needed(route: Route) -> int:
     return route.backup.size * 11 // 10 + (96 << 20) + 2 * max((log.size for log in route.logs), default=0)
 
 
-def described(catalogue: Catalogue, route: Route) -> list[str]:
+def described(catalogue: Catalogue, route: Route, target: Target = NEWEST) -> list[str]:
     """The answer to `ask plan`, which operations/backup/target.py reads."""
     backup, entries = route.backup, [*catalogue.backups, *catalogue.logs]
     lines = [f"full {backup.short} {backup.at} {backup.gtid}", *(f"log {log.short}" for log in route.logs)]
@@ -224,6 +262,8 @@ def described(catalogue: Catalogue, route: Route) -> list[str]:
         lines.append(f"ended {max(one.at for one in entries if one.line == backup.line)}")
     if is_per_member(backup.line):
         lines.append(f"counted {backup.member}")
+    if skip := route.unknown(target):
+        lines.append(f"lacks {skip}")
     lines += [
         f"failed {result.failed}"
         for one in catalogue.backups

@@ -1,17 +1,19 @@
 """Turns a backup into a data directory beside the member's own, for a restore or a restore test."""
 
 import shutil
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from . import stream
 from .agent import Agent
 from .catalogue import Backup, Catalogue, series
-from .errors import BackupError, NoSpaceError, UnreadableError
-from .plan import Route, space_needed, when
+from .errors import BackupError, NoSpaceError, ReplayError, UnreadableError
+from .plan import Route, Target, space_needed, when
 from .replay import Replay
 from .server import Server
 from .system import output_of, remove, say, server_version
+from .windows import failure_tag
 
 #: mariadb-backup's metadata, and the binary log that it copies for an SST.
 _LEFTOVERS = ("xtrabackup_*", "mariadb_backup_*", "backup-my.cnf", "*.[0-9][0-9][0-9][0-9][0-9][0-9]*")
@@ -62,6 +64,21 @@ def rebuild(agent: Agent, catalogue: Catalogue, route: Route, data: Path, *, spa
     output_of("chown", "-R", "mysql:", data)
     server = Server(config, data)
     return Rebuilt(server=server, replay=Replay(agent, server, backup, data.with_name("logs.tmp")))
+
+
+def roll_forward(agent: Agent, replay: Replay, route: Route, target: Target) -> None:
+    """Replays for the operator. A log that does not apply counts as a failed restore test of that backup."""
+    try:
+        replay.roll(route.logs, target)
+    except ReplayError as exc:
+        (gtid, until), backup = replay.applied, route.backup
+        tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}", failure_tag(str(exc))]
+        with suppress(BackupError):  # the repository may be another cluster's, or read-only
+            is_newest = [backup] == agent.repository.owned().backups[-1:]
+            for what in ("unproven", "due") if is_newest else ():
+                agent.notebook.write(what, f"a restore from {backup.short}: {exc}")
+            agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)
+        raise
 
 
 def alternative(catalogue: Catalogue, damaged: Backup) -> str:

@@ -16,7 +16,7 @@ from services.agent_common.masking import without_secrets
 from . import binlog, plugins
 from .agent import Agent
 from .catalogue import Backup, Log
-from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError
+from .errors import BackupError, BrokenError, NoSpaceError, ReplayError, UnreadableError
 from .plan import Target, walk, when
 from .selection import Selection
 from .server import Server
@@ -166,7 +166,7 @@ class Replay:
                     f"the archived binary log cannot be replayed past {applied}, the last GTID to"
                     f" restore to: {reason}"
                 )
-                raise BrokenError(message)
+                raise ReplayError(message)
             if status[_RELAY_FILE] not in relays:
                 break
             if shutil.disk_usage(self._work).free < _FREE_BYTES:

@@ -16,12 +16,14 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, TypeVar
 
-from .catalogue import Catalogue, read_catalogue
+from .catalogue import Catalogue, Owner, read_catalogue
 from .config import Config
 from .errors import BackupError
 from .notebook import Notebook, TakenError, is_claimed
+from .owner import ForeignError, require_own
 from .restic import LOCKED, MISSING, Restic, ResticError
-from .system import locked, say, text_of
+from .sql import SqlError
+from .system import locked, remove, say, text_of
 
 T = TypeVar("T")
 
@@ -52,8 +54,31 @@ class Repository:
         """This cluster's snapshots."""
         return read_catalogue(self.read("snapshots", f"--host={self._config.cluster}", "--json", seconds=60))
 
+    def owned(self, *, takes_over: bool = False) -> Catalogue:
+        """The catalogue, for a caller that goes on to write. Raises ForeignError."""
+        return self._claimed(self.catalogue(), takes_over=takes_over)
+
+    def _claimed(self, catalogue: Catalogue, *, takes_over: bool = False) -> Catalogue:
+        owner, switch = catalogue.owner or Owner(0, "", ""), self._config.switch
+        try:
+            notes, own = self._notebook.read(), Owner(owner.turn, self._notebook.cluster_uuid(), switch)
+        except SqlError:
+            if owner.switch == switch:
+                return catalogue
+            raise
+        if not takes_over:
+            require_own(catalogue, own, notes, text_of(self._config.secret("place")))
+        if own != owner:
+            tags = ["owner", f"turn={own.turn + 1}", f"uuid={own.uuid}", f"switch={switch}"]
+            try:
+                self.save_text("owner", "\n".join(tags), tags, seconds=60)
+            except ResticError:  # a full repository must still be pruned
+                if takes_over:
+                    raise
+        return catalogue
+
     def open(self) -> Catalogue:
-        """Returns the catalogue, after creating the repository if this location never had one."""
+        """As `owned`, after creating the repository if this location never had one."""
         place, deadline = text_of(self._config.secret("place")), time.monotonic() + 90
         is_new = False
         while True:
@@ -67,6 +92,7 @@ class Repository:
                 catalogue = Catalogue()
                 break
             time.sleep(1)
+        self._claimed(catalogue)
         if place and (notes := self._notebook.read())["place"].text != place:
             if is_new and notes["full"].at:
                 self._notebook.write("gap", "the backup repository is new: a backup follows automatically")
@@ -94,13 +120,28 @@ class Repository:
             if "already contains" in str(exc):
                 message = (
                     "the backup repository has files but no `config`: bring that file back, or name another"
-                    " place (backup.to). If it has only `keys`, its creation was interrupted: delete them"
+                    " place (backup.to). If it has only `keys`, its creation was interrupted: in a bucket,"
+                    " delete them"
                 )
                 raise BackupError(message) from exc
             if "already" not in str(exc):
                 raise
             return False
         return True
+
+    def clear_unfinished(self) -> None:
+        """Removes the key that an interrupted `restic init` has left, if the directory holds nothing else."""
+        store = self._config.store_dir
+
+        def leftovers() -> list[Path]:
+            if (store / "config").exists() or any(store.glob("data/*/*")):
+                return []
+            files = [path for path in store.glob("*/*") if path.is_file()]
+            return files if all(path.parent.name == "keys" for path in files) else []
+
+        if leftovers():
+            with suppress(TakenError), self._notebook.claim("store"):
+                remove(*leftovers())
 
     def backup_words(self, tags: Sequence[str]) -> list[str]:
         """The first arguments of a `restic backup`."""
@@ -186,6 +227,11 @@ class Repository:
 
 class SourceRepository(Repository):
     """Another stack's repository, whose cluster may have another name."""
+
+    def owned(self, *, takes_over: bool = False) -> Catalogue:  # noqa: ARG002 -- as in the base class
+        """Raises ForeignError."""
+        message = "the repository of backup.restoreFrom is read-only"
+        raise ForeignError(message)
 
     def catalogue(self) -> Catalogue:
         """The snapshots of `backup.restoreFrom.clusterName`, or of the only cluster there."""

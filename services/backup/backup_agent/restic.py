@@ -39,8 +39,9 @@ class Restic:
 
     _SETTING = "backup.password"
 
-    def __init__(self, config: Config) -> None:
-        self._config, self._region = config, config.s3_region
+    def __init__(self, config: Config, password: Path | None = None) -> None:
+        """password: a file with another one than the agent's."""
+        self._config, self._region, self._password = config, config.s3_region, password
 
     def _secret(self, name: str) -> Path:
         return self._config.secret(name)
@@ -51,7 +52,7 @@ class Restic:
         command = [
             *(str(config.restic), f"--repository-file={self._secret('repository')}"),
             *(
-                f"--password-file={self._secret('password')}",
+                f"--password-file={self._password or self._secret('password')}",
                 f"--cache-dir={config.spool}/cache",
                 "--cleanup-cache",
             ),

@@ -21,7 +21,7 @@ from .errors import BackupError
 from .health import Health
 from .notebook import after_restore
 from .plan import NEWEST, parse_target, plan, when
-from .rebuild import Rebuilt, rebuild
+from .rebuild import Rebuilt, rebuild, roll_forward
 from .role import is_read_only, position_statements, role_statements
 from .schedule import Notes
 from .sql import SqlError
@@ -62,7 +62,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
         draft = place / "data.tmp"
         try:
             rebuilt = rebuild(agent, catalogue, route, draft)
-            rebuilt.replay.roll(route.logs, target)
+            roll_forward(agent, rebuilt.replay, route, target)
             say(f"the last transaction in the data is {rebuilt.replay.ending}")
             say("gives the data the accounts of this stack")
             read_only = is_read_only(agent)

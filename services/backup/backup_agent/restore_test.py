@@ -9,10 +9,8 @@ reads a part of the repository, each time the next one.
 import time
 from contextlib import suppress
 from pathlib import Path
-from urllib.parse import quote
 
 from services.agent_common.gtid import Gtid
-from services.agent_common.masking import without_secrets
 from services.agent_common.waiting import wait_for
 
 from . import space, tables, windows
@@ -127,8 +125,7 @@ class _Test:
         except BackupError as exc:
             is_unread = isinstance(exc, UnreadableError | ResticError)
             is_final = isinstance(exc, BrokenError) and not is_unread
-            failed = f"failed={quote(without_secrets(str(exc))[:400], errors='replace')}"
-            self._store(backup, *good, failed, *([] if is_final else ["retry"]))
+            self._store(backup, *good, windows.failure_tag(str(exc)), *([] if is_final else ["retry"]))
             is_repeated = self._notes["unproven"].at > now() - _REPEATED_SECONDS
             self.needs_backup |= not is_repeated and not is_unread
             message = f"{about}: {exc}"
@@ -151,6 +148,7 @@ class _Test:
     def _store(self, backup: Backup, gtid: Gtid, until: int, *marks: str) -> None:
         tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}", *marks]
         try:
+            self._agent.repository.owned()
             self._agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)
         except BackupError as exc:
             say(f"the result could not be stored in the repository, so it will be tested again: {exc}")

@@ -82,6 +82,7 @@ def _covers(earlier: Route, later: Route) -> bool:
         and one.gtid.number <= other.gtid.number
         and earlier.reached.number >= later.reached.number
         and earlier.until >= later.until
+        and earlier.unknown() == later.unknown()
     )
 
 

@@ -10,6 +10,8 @@ _DAY = 86400
 _SYNCED = 4
 #: Seconds until the next member tries after a failed backup: doubled each time, up to the second number.
 _RETRY = (30, 300)
+#: The same between backups for gaps, after the first few.
+_REPAIR, _PROMPT_REPAIRS = (60, 3600), 3
 #: Seconds until a restore test that lacked space is tried again.
 _SPACE_RETRY = 3600
 
@@ -83,8 +85,17 @@ def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
     )
 
 
+def repairs(notes: Notes) -> int:
+    """How many backups in a row have ended a gap shortly before the present one; 0 without a gap."""
+    gap, last = notes["gap"].at, notes["repairs"]
+    return int(last.text or 0) if notes["full"].at < gap < last.at + _REPAIR[1] else 0
+
+
 def may_retry(notes: Notes, now: int) -> bool:
-    """Whether the pause after a failed backup is over."""
+    """Whether the pause after a failed backup is over, and the one between backups for recurring gaps."""
+    extra = repairs(notes) - _PROMPT_REPAIRS
+    if extra >= 0 and now - notes["full"].at < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
+        return False
     count = failures(notes)
     return not count or now - notes["failure"].at >= min(_RETRY[0] << min(count - 1, 8), _RETRY[1])
 

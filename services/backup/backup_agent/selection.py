@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from services.agent_common.gtid import Gtid, number_in, position_of
 
 from . import binlog
-from .errors import BackupError, BrokenError
+from .errors import BackupError, ReplayError
 from .plan import APPLY_LAG, NEWEST, Target, when
 
 #: Seconds by which the members' clocks may differ.
@@ -85,7 +85,7 @@ class Selection:
         seen, reached = binlog.head(data, self._domain).before(self._domain) or 0, self.reached.number
         if seen > reached:
             message = f"transactions {reached + 1} to {seen} are missing from the archived binary log"
-            raise BrokenError(message)
+            raise ReplayError(message)
         has_begun = False
         for one in binlog.transactions(data):
             domain, server, number = one.gtid

@@ -12,9 +12,9 @@ from services.agent_common.waiting import wait_for
 
 from .config import Config
 from .errors import BackupError, last_errors
-from .options import buffer_pool_mb, cluster_domain, option_file, zone_environment
+from .options import buffer_pool_mb, cluster_domain, members_options, option_file, zone_environment
 from .sql import Client, SqlError
-from .system import as_member, killed_for_memory, output_of, remove, text_of, write_private
+from .system import killed_for_memory, remove, text_of, write_private
 
 #: The replayed log may change root's password. `account_statements` removes this account again.
 _ACCOUNT = "galera_swarm_restore"
@@ -28,9 +28,7 @@ class Server:
     def __init__(self, config: Config, data: Path) -> None:
         self._config, self._data = config, data
         self._run = config.run_dir / "restored"
-        as_member("write_server_config")
-        printed = output_of("my_print_defaults", f"--defaults-file={config.run_dir}/my.cnf", "--mysqld")
-        self._members = printed.split("\n")
+        self._members = members_options(config)
         self.cluster_domain = cluster_domain(self._members)
         """The GTID domain of this agent's stack; the data may be another stack's."""
 

@@ -7,13 +7,12 @@ import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-
-from services.agent_common.gtid import Gtid, parse_position
+from pathlib import Path
 
 from .config import Config
 from .errors import BackupError, last_errors
 from .schedule import Standing
-from .system import as_member, text_of
+from .system import as_member, output_of, text_of
 
 Rows = list[list[str]]
 
@@ -115,10 +114,12 @@ class Client:
             return self.status("wsrep_local_state_comment") == "Synced"
         return False
 
-    def last_gtid(self, domain: int, after: str = "") -> Gtid | None:
-        """The server's last logged GTID, once it has caught up with the cluster and run `after`."""
-        statements = f"SET SESSION wsrep_sync_wait = 5; {after} SELECT @@gtid_binlog_pos"
-        return parse_position(self.value(statements, 3)).get(domain)
+    def download_log(self, name: str, directory: Path, offset: int = 0) -> list[Path]:
+        """Copies a binary log file into the directory; with an offset, the whole log from there on."""
+        rest = [f"--start-position={offset}", "--to-last-log"] if offset else []
+        remote = ["mariadb-binlog", *self.options, "--read-from-remote-server", "--raw", *rest]
+        output_of("timeout", "15" if offset else "300", *remote, f"--result-file={directory}/", name)
+        return sorted(directory.glob("*.[0-9]*"))
 
 
 class Cluster:

@@ -7,17 +7,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from services.agent_common.gtid import Gtid, parse_gtids, position_of, without
+from services.agent_common.gtid import Gtid, Position, number_in, parse_gtids, position_of, without
 from services.agent_common.waiting import wait_for
 
-from . import binlog, stream, tables, timeline
+from . import binlog, peers, skips, stream, tables, timeline
 from .agent import Agent
-from .archive import WAKE, log_directory
+from .archive import WAKE
 from .catalogue import foreign_tags, series
 from .errors import BackupError
 from .health import room_left
+from .member_log import MemberLog, log_directory
 from .notebook import TakenError
-from .schedule import failures
+from .schedule import failures, repairs
 from .sql import SqlError
 from .system import new_id, note, now, say, server_version
 from .tidy import UNTIDY, tidy
@@ -74,14 +75,19 @@ def _back_up(agent: Agent) -> None:
     with _clients_away(agent):
         say(f"backs up {config.member}")
         try:
+            with suppress(SqlError):  # else the log may end before the data does (`_require_exact`)
+                peers.write_marker(agent)
             taken = agent.repository.unblocked(
                 lambda: stream.save(agent, tags, (config.backup_dir / "aside").exists, _Progress(agent))
             )
-            _complete(agent, name, line, taken, _state(directory / taken.file, taken.offset, known))
+            state = _state(directory / taken.file, taken.offset, known)
         finally:
             _await_synced(agent)
+        _require_exact(agent, line, position_of(state))
+        _complete(agent, name, line, taken, state)
         try:
             text, position = tables.record(own, line.domain)
+            _require_exact(agent, line, position)
             foreign = foreign_tags(without(position.values(), line.domain, line.local))
             agent.repository.save_text(
                 "rows", text, ["rows", f"of={name}", f"gtid={position[line.domain]}", *foreign]
@@ -89,6 +95,19 @@ def _back_up(agent: Agent) -> None:
         except BackupError as exc:
             say(f"the backup can be restored, but its restore test will have no checksums to compare: {exc}")
     (config.spool / WAKE).touch()
+
+
+def _require_exact(agent: Agent, line: timeline.Timeline, position: Position) -> None:
+    """Raises BackupError if data that was read at this position of the log may hold later transactions."""
+    with suppress(SqlError):  # the member may have stopped since
+        number = number_in(position, line.domain)
+        if peers.write_marker(agent).gtid.number > number + 1:
+            paths = MemberLog(agent, line).paths_after(number)
+            if skips.is_followed_by_unlogged(agent, paths, line.domain, number):
+                message = (
+                    f"a client may have written to {agent.config.member} with sql_log_bin=0 while it was read"
+                )
+                raise BackupError(message)
 
 
 def _known_foreign(agent: Agent, line: timeline.Timeline) -> tuple[Gtid, ...]:
@@ -147,6 +166,8 @@ def _complete(
     noted_line = timeline.noted_as(agent.config, line.name.partition(".")[0])
     version = taken.version.partition("-")[0]
     text = f"{gtid or '-'} {version or '-'} {noted_line} {taken.size}"
+    if (notes := agent.notebook.read())["gap"].at > notes["full"].at:
+        agent.notebook.write("repairs", str(repairs(notes) + 1))
     agent.notebook.write("full", text, instead_of="failure")
 
 

@@ -24,7 +24,7 @@ def tidy(
     Repacking a large repository takes hours and blocks all writers, so it is done in portions.
     """
     repository, patience = agent.repository, 10 if before_backup else 30
-    catalogue, since = repository.catalogue(), agent.notebook.read()["born"].at
+    catalogue, since = repository.owned(), agent.notebook.read()["born"].at
     running_from = now() if before_backup else max((one.at for one in catalogue.backups), default=0)
     keep = parse_keep(agent.config.keep)
     gone = expired(catalogue, keep, now=now(), since=since, running_from=running_from)

@@ -5,35 +5,32 @@ repository, as when all members crash and lose the newest data: a replay would o
 transactions with later ones. To detect that, each snapshot is tagged with Galera's seqno and the last point
 of the lineage (services/galera/lineage.sh).
 
-After such a crash, members may also give one transaction different GTIDs. They are then aligned in a new
-timeline, which costs a backup. Until then, each member's snapshots have their own timeline.
+After a crash, members may also give one transaction different GTIDs (peers.py). They are then aligned in a
+new timeline, which costs a backup. Where that fails, each member's snapshots have their own timeline.
 
 SWITCH changes whenever backups are enabled, since nothing was logged while they were off.
 """
 
-import hashlib
 from contextlib import suppress
 from dataclasses import dataclass
 
+from services.agent_common.gtid import number_in, parse_position
 from services.agent_common.quoting import literal
 
+from . import peers
 from .agent import Agent
-from .catalogue import Catalogue
+from .catalogue import Catalogue, Entry
 from .config import Config
-from .errors import BackupError
 from .notebook import TABLE, replacing
-from .plan import shared, when
+from .options import cluster_domain, members_options
+from .plan import shared
 from .schedule import Note, Notes
-from .sql import Client, SqlError
-from .system import new_id, note, now, say, server_version, text_of
+from .sql import SqlError
+from .system import locked, new_id, note, now, say, server_version, text_of
 
-#: The minimum age of a timeline before members are aligned again, in seconds; doubles each time.
-_PACE = 3600
-#: Seconds after which earlier alignments are forgotten.
-_MEMORY = 30 * 86400
-_BY_OWN_LOG = (
-    "a backup is rolled forward only by its own member's binary log, and only until that member restarts"
-)
+#: Whether the member takes part in replication, whose agents then look after its domain (upkeep.py there).
+_IS_REPLICATED = """SELECT @@relay_log <=> 'galera-swarm-relay'
+    OR EXISTS (SELECT 1 FROM information_schema.processlist WHERE command = 'Binlog Dump')"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,13 +42,9 @@ class Timeline:
     local: int
 
 
-def _switch(config: Config) -> str:
-    return hashlib.sha256(text_of(config.secret("line")).encode()).hexdigest()[:6]
-
-
 def noted_as(config: Config, identity: str) -> str:
     """A timeline's name in the form that all agents share: without the domain and the member."""
-    return f"{identity}.{_switch(config)}"
+    return f"{identity}.{config.switch}"
 
 
 def has_left(catalogue: Catalogue, line: str, lineage: str) -> bool:
@@ -72,6 +65,12 @@ def place_tags(agent: Agent) -> list[str]:
     return [f"seqno={int(seqno)}", f"point={lineage.rpartition('/')[2]}"]
 
 
+def bootstrap_since(agent: Agent, backup: Entry) -> str:
+    """Names a later bootstrap. It reuses the numbers of the last unlogged writes, and so hides them."""
+    point = _lineage(agent.config).rpartition("/")[2]
+    return "" if point in ("-", backup.point) else f"the cluster was bootstrapped again ({point})"
+
+
 def _lineage(config: Config) -> str:
     return text_of(config.keep_dir / "lineage").partition("\n")[0] or "-"
 
@@ -82,21 +81,32 @@ def present(agent: Agent, notes: Notes) -> Timeline:
         int, agent.cluster.own.query("SELECT @@wsrep_gtid_domain_id, @@global.gtid_domain_id")[0]
     )
     own = [_own_numbers(agent)] if "apart" in notes else []
-    name = ".".join([notes["line"].text, str(domain), *own, _switch(agent.config)])
+    name = ".".join([notes["line"].text, str(domain), *own, agent.config.switch])
     return Timeline(name=name, domain=domain, local=local)
 
 
-def checked(agent: Agent, notes: Notes) -> Timeline:
-    """The current timeline, after starting a new one if necessary."""
-    timeline = present(agent, notes)
+def checked(agent: Agent, notes: Notes, *, compares: bool = True) -> Timeline:
+    """The current timeline, after starting a new one if necessary. compares: also the members' GTIDs."""
+    with locked(agent.config.spool / "timeline.lock"):  # a backup and the archiver often ask together
+        return _checked(agent, agent.notebook.read() if compares else notes, compares=compares)
+
+
+def _checked(agent: Agent, notes: Notes, *, compares: bool) -> Timeline:
+    timeline, reason = present(agent, notes), ""
     seen, lineage = agent.config.spool / "history", _lineage(agent.config)
-    numbering = Numbering(agent, notes, timeline.domain)
     if text_of(seen) != f"{shared(timeline.name)} {lineage}":
         if has_left(agent.repository.open(), shared(timeline.name), lineage):
-            numbering.begin_timeline("the cluster went on from before transactions that are archived")
-            return present(agent, agent.notebook.read())
-        note(seen, f"{shared(timeline.name)} {lineage}")
-    return present(agent, agent.notebook.read()) if numbering.reconcile() else timeline
+            reason = "the cluster went on from before transactions that are archived, as after a power cut"
+        else:
+            note(seen, f"{shared(timeline.name)} {lineage}")
+    if compares and _adopt_domain(agent, timeline.domain):
+        timeline = present(agent, notes)
+        agent.notebook.write("due", "the cluster has moved to its configured GTID domain")
+    if compares and not reason:
+        differs = _differs(agent)
+        if (differs is False or (differs and _can_align(notes))) if "apart" in notes else differs:
+            reason = "members gave one transaction different GTIDs"
+    return begin(agent, notes, reason) if reason else timeline
 
 
 def _own_numbers(agent: Agent) -> str:
@@ -108,115 +118,75 @@ def _own_numbers(agent: Agent) -> str:
     return f"{agent.config.member}@{text_of(path)}"
 
 
-class Numbering:
-    """Compares the members' GTID numbers, and starts new timelines."""
+def _adopt_domain(agent: Agent, former: int) -> bool:
+    """Moves all members to the configured domain, and returns whether they had another.
 
-    def __init__(self, agent: Agent, notes: Notes, domain: int) -> None:
-        self._agent, self._notes, self._domain = agent, notes, domain
-        count, useless = [*notes["tried"].text.split(), "0", "-"][:2] if "tried" in notes else ("0", "-")
-        self._tries = int(count) if notes["tried"].at > now() - _MEMORY else 0
-        self._useless = useless
-        """The MariaDB version that does not pass a session's number on to the others (MDEV-32633)."""
-
-    def reconcile(self) -> bool:
-        """Aligns members whose GTIDs differ. Returns whether the notebook has changed."""
-        apart, began = self._notes["apart"], self._notes["line"].at
-        if max(began, apart.at) >= now() - _PACE:
-            return False
-        differs = self._differs(10 if apart.at else 0)
-        if not differs and not apart.at:
-            return False
-        allowed = began + (_PACE << min(self._tries, 8))
-        if differs and self._useless == server_version():
-            why = self._apart_text()
-        elif differs is None:
-            why = apart.text
-        elif allowed < now():
-            self._tries += 1
-            self._write(self._tried())
-            self.begin_timeline("members gave one transaction different GTIDs", are_alike=not differs)
-            return True
-        else:
-            why = (
-                "members give one transaction different GTIDs. Aligning them costs a backup, so"
-                " that is not done"
-                f" again before {when(allowed)}. Until then {_BY_OWN_LOG}"
-            )
-        if why != apart.text:
-            say(why)
-        self._write(self._row("apart", why))
-        return True
-
-    def begin_timeline(self, reason: str, *, are_alike: bool = False) -> None:
-        """Moves all members to an unused number and starts a timeline. Of concurrent agents, one succeeds."""
-        if not are_alike and self._useless != server_version():
-            highest = max((self._number(one) or 0 for one in self._agent.cluster.everybody()), default=0)
-            self._write(
-                f"SET SESSION wsrep_gtid_seq_no = {highest + 1_000_000}; {self._row('count', new_id())}"
-            )
-        differs, apart = self._differs(3), ""
-        if differs and not are_alike:
-            self._useless = server_version()
-            apart = self._row("apart", self._apart_text())
-            say(self._apart_text())
-        elif differs is False:
-            apart = f"DELETE FROM {TABLE} WHERE what = 'apart' AND @begun = 1;"
-        reason += ", as after a power cut"
-        gap = self._row("gap", f"{reason}: later moments can be restored once the next backup is there")
-        self._write(
-            f"""START TRANSACTION; UPDATE {TABLE} SET member = {literal(self._agent.config.member)},
-            at = {now()}, note = '{new_id()}'
-            WHERE what = 'line' AND note = {literal(self._notes["line"].text)};
-            SET @begun = ROW_COUNT(); {apart} {self._tried()} {gap} COMMIT"""
+    A joiner takes its donor's domain, so a cluster that began without a binary log stays in domain 0. It
+    would leave that at its next bootstrap, and with it the timeline.
+    """
+    if former:
+        return False
+    domain, members = cluster_domain(members_options(agent.config)), agent.cluster.everybody()
+    if not domain or not all(one.is_synced() and one.value(_IS_REPLICATED) == "0" for one in members):
+        return False
+    for member in members:
+        member.query(f"SET GLOBAL wsrep_gtid_domain_id = {domain}")
+    last = _highest(agent, former) + 1000
+    for member in members:  # a later replica needs all logs to end that domain with the same GTID
+        member.query(
+            f"SET SESSION wsrep_on = OFF, gtid_domain_id = {former}, gtid_seq_no = {last};"
+            " DROP TABLE IF EXISTS mysql.galera_swarm_nothing"
         )
-        say(f"{reason}: a backup follows")
+    return True
 
-    def _apart_text(self) -> str:
-        return (
-            f"members give one transaction different GTIDs, and MariaDB {self._useless} cannot align them:"
-            f" {_BY_OWN_LOG}. Another version may help (database.image): the agents try again then"
-        )
 
-    def _row(self, what: str, text: str) -> str:
-        return replacing(what, Note(self._agent.config.member, now(), text))
-
-    def _tried(self) -> str:
-        return self._row("tried", f"{self._tries} {self._useless}")
-
-    def _write(self, statements: str) -> None:
-        self._agent.cluster.anywhere(statements, only=lambda member: member.is_synced())
-
-    def _differs(self, writes: int) -> bool | None:
-        """Whether members' GTIDs differ; None if not all can be compared.
-
-        writes: the number of comparisons that write first; with 0, these run only if a plain read differs. A
-        commit precedes its binary log entry, so on a slow disk a log lags, except right after a local write.
-        """
-        found: bool | None = False
-        for other in self._agent.cluster.others():
-            try:
-                if not writes and not self._is_apart(other, step=0):
-                    continue
-                if any(
-                    self._is_apart(other, step=1) for _ in range(writes or 10)
-                ):  # concurrent writes can hide a difference
-                    return True
-            except BackupError:
-                found = None
-        return found
-
-    def _is_apart(self, other: Client, *, step: int) -> bool:
-        """Whether the other member's number falls outside two of ours, read before and after it."""
-        own = self._agent.cluster.own
-        before, theirs, after = (self._number(one, write=bool(step)) for one in (own, other, own))
-        if before is None or theirs is None or after is None:
-            message = f"{other.name} cannot be compared"
-            raise BackupError(message)
-        return not before + step <= theirs <= after - step
-
-    def _number(self, member: Client, *, write: bool = False) -> int | None:
+def _highest(agent: Agent, domain: int) -> int:
+    numbers = [0]
+    for member in agent.cluster.everybody():
         with suppress(SqlError):
-            if not write or member.is_synced():
-                gtid = member.last_gtid(self._domain, self._row("count", new_id()) if write else "")
-                return gtid.number if gtid else None
-        return None
+            numbers.append(number_in(parse_position(member.value("SELECT @@gtid_binlog_pos", 3)), domain))
+    return max(numbers)
+
+
+def _differs(agent: Agent) -> bool | None:
+    """Whether members' GTIDs differ; None if not all can be compared."""
+    answers = peers.agreement(agent).values()
+    return not all(answers) or (False if len(answers) == len(agent.cluster.others()) else None)
+
+
+def _can_align(notes: Notes) -> bool:
+    """False with a MariaDB version that has not passed a session's number on to the others (MDEV-32633)."""
+    return server_version() not in notes["tried"].text.split()
+
+
+def begin(agent: Agent, notes: Notes, reason: str) -> Timeline:
+    """Moves all members to an unused number and starts a timeline. Of concurrent agents, one succeeds."""
+
+    def row(what: str, text: str) -> str:
+        return replacing(what, Note(agent.config.member, now(), text))
+
+    def write(statements: str) -> None:
+        agent.cluster.anywhere(statements, only=lambda member: member.is_synced())
+
+    if _can_align(notes):
+        unused = _highest(agent, peers.write_marker(agent).gtid.domain) + 1_000_000
+        write(f"SET SESSION wsrep_gtid_seq_no = {unused}; {row('count', new_id())}")
+    rows = ""
+    if differs := _differs(agent):
+        why = (
+            f"members give one transaction different GTIDs, and MariaDB {server_version()} cannot align them:"
+            " a backup is rolled forward only by its own member's binary log, and only until that member"
+            " restarts. Another version may help (database.image): the agents try again then"
+        )
+        rows = row("apart", why) + row("tried", f"0 {server_version()}")
+    elif differs is False:
+        rows = f"DELETE FROM {TABLE} WHERE what IN ('apart', 'tried') AND @begun = 1;"
+    if "full" in notes:
+        rows += row("gap", f"{reason}: later moments can be restored once the next backup is there")
+    write(
+        f"""START TRANSACTION; UPDATE {TABLE} SET member = {literal(agent.config.member)},
+        at = {now()}, note = '{new_id()}' WHERE what = 'line' AND note = {literal(notes["line"].text)};
+        SET @begun = ROW_COUNT(); {rows} COMMIT"""
+    )
+    say(f"{reason}: a backup follows")
+    return present(agent, agent.notebook.read())

@@ -5,9 +5,12 @@ the log goes. A restore test stores a `proof` snapshot for each window that it e
 """
 
 from typing import NamedTuple
+from urllib.parse import quote
+
+from services.agent_common.masking import without_secrets
 
 from .catalogue import Backup, Catalogue
-from .plan import Target, shortfall, walk
+from .plan import Target, gap_after, shortfall, walk, when
 
 
 class Reach(NamedTuple):
@@ -62,7 +65,8 @@ def reaches(catalogue: Catalogue) -> dict[str, Reach]:
     found: dict[str, Reach] = {}
     for backup in reversed(catalogue.backups):
         result, following = catalogue.test_result_of(backup), successor(catalogue, backup)
-        archived = restorable = walk(catalogue, backup).until
+        route = walk(catalogue, backup)
+        archived = restorable = skip.at if (skip := route.unknown()) else route.until
         proven, failed = (result.until, result.failed) if result else (0, "")
         if failed:
             restorable = proven
@@ -73,3 +77,20 @@ def reaches(catalogue: Catalogue) -> dict[str, Reach]:
         restorable, proven = min(restorable, archived), min(proven, archived)
         found[backup.id] = Reach(archived, restorable, proven, failed, bool(result and result.is_partial))
     return found
+
+
+def failure_tag(reason: str) -> str:
+    """The tag of a `proof` snapshot whose window has failed."""
+    return f"failed={quote(without_secrets(reason)[:400], errors='replace')}"
+
+
+def gap_of(catalogue: Catalogue, backup: Backup) -> str:
+    """Why some moments before the next backup cannot be restored; empty if all can, or its log expired."""
+    route, later = walk(catalogue, backup), catalogue.backups[catalogue.backups.index(backup) + 1 :]
+    skip = route.unknown()
+    if not later:
+        return gap_after(catalogue, route)
+    if not route.logs or (skip.at if skip else route.until) >= later[0].at:
+        return ""
+    gap = gap_after(catalogue, route)
+    return gap and f"{gap}; moments from {when(later[0].at)} on can be restored"

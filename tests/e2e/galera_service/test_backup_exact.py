@@ -180,8 +180,9 @@ def test_the_restore_test_covers_every_table_and_the_whole_archive(pair: Members
         with pair.connection(n, 60) as connection:
             for statement in ("SET wsrep_on = OFF", f"INSERT INTO {odd}.plain VALUES (1, 1)"):
                 rows(connection, statement)
-    good = last_gtid(pair)
-    pair.sql(1, f"UPDATE {odd}.plain SET plain = 2")
+    with pair.connection(1, 60) as connection:
+        rows(connection, f"UPDATE {odd}.plain SET plain = 2")
+        good = f"1-1-{int(str(rows(connection, 'SELECT @@last_gtid')[0][0]).split('-')[2]) - 1}"
     agents.archived()
     status, output = agents.run(2, "prove", "-")
     assert (status, f"cannot be replayed past {good}" in output) == ("1", True), output

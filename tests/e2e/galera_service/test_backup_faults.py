@@ -177,6 +177,7 @@ def test_another_member_restarts_as_a_backup_begins(backed_up: Members, agents: 
 def test_the_archiving_member_is_replaced(backed_up: Members, agents: Agents) -> None:
     """Its log is lost with it, and the archive continues without a gap."""
     archiver = int(agents.do(1, "ask", "turn").removeprefix("galera-"))
+    earlier = agents.noted().get("gap")
     with writing(backed_up):
         agents.remove(archiver)
         backed_up.wipe(archiver)
@@ -185,7 +186,7 @@ def test_the_archiving_member_is_replaced(backed_up: Members, agents: Agents) ->
         agents.start(archiver)
         moment = datetime.now(UTC)
         eventually("the log goes on", lambda: agents.reach() > moment, 90)
-    assert "\ngap\t" not in "\n" + agents.do(1, "ask", "notebook")
+    assert agents.noted().get("gap") == earlier
 
 
 @pytest.mark.parametrize(

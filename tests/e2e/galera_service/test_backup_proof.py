@@ -126,7 +126,7 @@ def test_after_an_interrupted_restore_the_same_command_restores_again(
     agents: Agents, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pair, backup = agents.members, agents.backups(1)[0].id
-    for number in range(100, 160):
+    for number in range(100, 200):
         pair.sql(1, f"INSERT INTO r.t VALUES ({number}, 'old')")
     noted = agents.archived()
     with monkeypatch.context() as interrupted:

@@ -100,8 +100,9 @@ def test_a_database_comes_back_and_using_the_copy_leaves_production_alone(
 def test_dropped_tables_are_found_restored_and_moved_back(pair: Members, agents: Agents) -> None:
     then = content(pair, 2, "shop")
     pair.sql(1, "CREATE USER finder IDENTIFIED BY 'hush-hush'")
-    pair.sql(1, "DROP TABLE shop.items, shop.orders")
-    dropped = last_gtid(pair)
+    with pair.connection(1, 60) as connection:
+        rows(connection, "DROP TABLE shop.items, shop.orders")
+        ((dropped,),) = rows(connection, "SELECT @@last_gtid")
     agents.archived()
 
     (found,) = search(agents.named(1, 2), "drop table shop.orders")

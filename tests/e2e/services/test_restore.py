@@ -13,6 +13,7 @@ import pytest
 
 from operations.backup.agents import agents_of, ask_any
 from operations.backup.listing import Stored, shown, stored
+from operations.errors import OperationError
 from settings.model.backup import Backup
 from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.cluster import Cluster
@@ -169,5 +170,9 @@ def test_a_new_stack_has_what_the_repository_of_a_lost_one_has(stack: Stack, tmp
     for endpoint in Cluster.of(outputs).endpoints:
         assert ledger.lost_on(endpoint).isdisjoint(kept)
     all_is_as_the_stack_has_it(stack, outputs)
-    back_up(stack, outputs)
+    with agents_of(outputs) as agents, pytest.raises(OperationError, match="belongs to another cluster"):
+        agents[0].run("take")
+    assert newest(outputs).at <= until
+    make(stack, "backup", TAKE_OVER="1")
+    assert newest(outputs).at > until
     make(stack, "verify-backup")

@@ -140,3 +140,10 @@ def test_the_copy_needs_its_own_password(monkeypatch: pytest.MonkeyPatch) -> Non
         monkeypatch.delenv(name, raising=False)
     with pytest.raises(OperationError, match="a password of its own"):
         copy_backups({}, [], Backup(), "the stack's", "/copy")
+
+
+def test_a_copy_that_has_vanished_is_not_started_again(tmp_path: Path) -> None:
+    (restic := tmp_path / "fake-restic").write_text("#!/bin/sh\nexit 10")
+    restic.chmod(0o755)
+    with pytest.raises(OperationError, match="is its disk mounted"):
+        Copier(str(restic), Source(repository="/a"), "password", "/b", tmp_path)._target(may_create=False)

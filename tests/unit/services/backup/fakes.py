@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import re
+import shutil
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -48,6 +49,8 @@ class FakeMember:
     files: list[tuple[str, str, list[str]]] = field(default_factory=list)
     logged: dict[tuple[int, int], Gtid] = field(default_factory=dict)
     """The last transaction of each domain and server in its files, the newest last."""
+    contents: dict[str, bytes] = field(default_factory=dict)
+    seqno: int = 100
 
     @property
     def volume(self) -> Path:
@@ -61,11 +64,15 @@ class FakeMember:
     def state_of_log(self) -> str:
         return ",".join(map(str, self.logged.values()))
 
-    def commit(self, number: int) -> None:
-        self.number = number
-        self.log(Gtid(1, 1, number))
+    def commit(self, number: int, rows: bytes = b"rows", *, logs: bool = True) -> None:
+        self.number, self.contents[f"1-1-{number}"] = number, rows
+        if logs:
+            self.log(Gtid(1, 1, number))
+        else:
+            self.seqno += 1
 
     def log(self, gtid: Gtid) -> None:
+        self.seqno += 1
         self.logged.pop((gtid.domain, gtid.server), None)
         self.logged[gtid.domain, gtid.server] = gtid
         self.files[-1][2].append(str(gtid))
@@ -74,12 +81,14 @@ class FakeMember:
     def receive_data(self, *listed: Gtid) -> None:
         """Simulates an SST: the log starts again, and lists only the cluster's domain."""
         self.files.clear()
+        self.seqno += 2
         self.logged = {(one.domain, one.server): one for one in (*listed, Gtid(1, 1, self.number))}
         self.rotate()
 
     def _flush(self) -> None:
         name, before, gtids = self.files[-1]
-        (self.volume / name).write_bytes(made.log(before, map(made.transaction, gtids)))
+        logged = (made.transaction(one, self.contents.get(one, b"rows")) for one in gtids)
+        (self.volume / name).write_bytes(made.log(before, logged))
         os.utime(self.volume / name, ns=(0, system.now() * 10**9 + next(_TICKS)))
 
     def is_synced(self) -> bool:
@@ -87,21 +96,27 @@ class FakeMember:
 
     def status(self, name: str) -> str:
         return str(
-            {"Uptime": system.now() - self.started, "wsrep_last_committed": self.number}.get(name, "Synced")
+            {
+                "Uptime": system.now() - self.started,
+                "wsrep_last_committed": self.seqno,
+                "wsrep_local_state": self.state,
+            }.get(name, "Synced")
         )
 
     def value(self, statements: str, seconds: float = 0) -> str:
         self.query(statements)
+        if name := re.search(r"BINLOG_GTID_POS\(_utf8mb4 X'(\w+)'", statements):
+            return next(before for one, before, _ in self.files if one.encode().hex() == name[1].lower())
         answers = {
+            "last_gtid": f"1-1-{self.number}",
             "gtid_binlog_pos": self.state_of_log,
             "version": "11.8.9-MariaDB",
             "log_bin_basename": f"{self.volume}/log",
         }
         return answers[statements.rpartition("@@")[2]]
 
-    def last_gtid(self, domain: int, after: str = "") -> Gtid:
-        self.query(after)
-        return Gtid(domain, 1, self.number)
+    def download_log(self, name: str, directory: Path, offset: int = 0) -> list[Path]:
+        return [Path(shutil.copy(self.volume / name, directory))]
 
     def query(self, statements: str, seconds: float = 0) -> list[list[str]]:
         if not self.state:
@@ -113,10 +128,12 @@ class FakeMember:
             return self.world.tables
         if statements.startswith("SHOW TABLES FROM mysql"):
             return [["galera_swarm_read_only"]] * self.world.is_read_only
+        if "MASTER STATUS" in statements:
+            return [[self.files[-1][0], "4"]]
         if "FLUSH" in statements:
             self.rotate()
-            return [[name] for name, _, _ in self.files]
-        if "REPLACE" in statements:
+            return [[name, "1"] for name, _, _ in self.files]
+        if "REPLACE" in statements or "UPDATE" in statements:
             self.world.replicate(self, statements)
         return []
 
@@ -155,6 +172,9 @@ class FakeNotebook:
         self.rows[what] = Note(self.member, system.now(), text)
         self.delete(instead_of)
 
+    def cluster_uuid(self) -> str:
+        return "ours"
+
     def delete(self, *keys: str) -> None:
         for key in keys:
             self.rows.pop(key, None)
@@ -184,6 +204,11 @@ class FakeRepository:
 
     def open(self) -> Catalogue:
         return self.catalogue()
+
+    owned = catalogue
+
+    def clear_unfinished(self) -> None:
+        pass
 
     def save_files(self, files: Sequence[Path], tags: Sequence[str], parent: str, errors: Path) -> str:
         assert files
@@ -231,7 +256,8 @@ class World:
         self.writers.add(origin.name)
         for member in self.members:
             member.commit(
-                max([member.number + 1, *(jump if self.passes_numbers or member is origin else ())])
+                max([member.number + 1, *(jump if self.passes_numbers or member is origin else ())]),
+                b"".join(bytes.fromhex(row[3]) for row in _ROW.findall(statements)),
             )
         if line := re.search(r"at = (\d+), note = '(\w+)'", statements):
             self.notes["line"] = Note(origin.name, int(line[1]), line[2])

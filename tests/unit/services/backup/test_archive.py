@@ -18,12 +18,6 @@ from tests.unit.services.backup import made
 from tests.unit.services.backup.fakes import FakeClock, World
 
 
-@pytest.fixture(autouse=True)
-def young_timeline(world: World, clock: FakeClock) -> None:
-    """Makes the timeline too young for the members' GTIDs to be compared."""
-    world.notes["line"] = Note("galera-1", clock.now, "first")
-
-
 def ranges(world: World) -> list[tuple[int, int]]:
     return [(log.first, log.last) for log in world.repository.catalogue().logs]
 
@@ -62,12 +56,12 @@ def test_each_snapshot_replaces_the_one_before_and_an_idle_cluster_costs_few(
     for _ in range(10):
         world.commit(2)
         rounds(world, clock, 1, archivers)
-    assert ranges(world) == [(100, 121)], "with the agent's own first transaction"
+    assert ranges(world) == [(100, 132)], "with the agent's markers"
     last_write = clock.now
     rounds(world, clock, 1, archivers)
     assert world.repository.catalogue().logs[-1].at > last_write
     rounds(world, clock, 20, archivers)
-    assert ranges(world) == [(100, 121)] * 3
+    assert ranges(world) == [(100, 132)] * 3
     assert (world.members[2].volume / "spool" / ARCHIVED).read_text() == f"{clock.now}\n"
 
 
@@ -80,7 +74,7 @@ def test_transactions_that_only_the_writer_has_logged_are_archived_by_its_agent(
     receive_data(world, 2, 3)
     world.commit(5)
     rounds(world, clock, 2)
-    assert reach(world) == 131
+    assert reach(world) == world.members[0].number
     assert {"gap", "missing"}.isdisjoint(world.notes)
 
 
@@ -111,8 +105,8 @@ def test_files_that_only_have_the_names_of_earlier_ones_supersede_nothing(
     for _ in range(12):
         world.commit()
         rounds(world, clock, 1, archivers)
-    assert (100, 106) in ranges(world)
-    assert reach(world) == 124
+    assert (100, 107) in ranges(world)
+    assert reach(world) == world.members[0].number
 
 
 def test_a_long_backlog_goes_into_snapshots_of_bounded_size(world: World, clock: FakeClock) -> None:
@@ -121,7 +115,7 @@ def test_a_long_backlog_goes_into_snapshots_of_bounded_size(world: World, clock:
         world.commit()
         world.members[2].rotate()
     rounds(world, clock, 1)
-    assert sorted(ranges(world)) == [(100, 200), (200, 300), (300, 331)]
+    assert sorted(ranges(world)) == [(100, 200), (200, 300), (300, 332)]
 
 
 def test_a_member_that_cannot_archive_reports_why_and_another_takes_over(

@@ -51,7 +51,7 @@ def test_the_first_backup_and_its_restore_test_start_at_once(
     (backup,) = world.repository.catalogue().backups
     assert (backup.at, backup.gtid, backup.size, str(backup.keep)) == (
         clock.now - 1,
-        (1, 1, 100),
+        (1, 1, 102),
         77,
         "3.7.4.6",
     )
@@ -72,7 +72,7 @@ def test_a_backup_has_the_position_of_the_binary_log_and_of_what_came_before_tha
         world.members[2].log(gtid)
     assert poll(world) == ["galera-3"]
     (backup,) = world.repository.catalogue().backups
-    assert (backup.gtid, backup.foreign) == ((1, 44, 101), ((5, 70, 3), (0, 70, 20), (0, 71, 12)))
+    assert (backup.gtid, backup.foreign) == ((1, 1, 102), ((5, 70, 3), (0, 70, 20), (0, 71, 12)))
 
 
 def test_a_member_that_has_just_started_stays_free_for_joiners(world: World, clock: FakeClock) -> None:

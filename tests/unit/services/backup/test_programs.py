@@ -1,5 +1,6 @@
 """The agent with fakes of restic and of the image's programs."""
 
+import io
 import json
 import os
 import socket
@@ -13,13 +14,14 @@ import pytest
 
 from services.agent_common.gtid import Gtid
 from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import jobs, repository, stream
+from services.backup.backup_agent import jobs, keys, repository, state_copy, stream, take, tidy
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.catalogue import Backup
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.repository import Repository
 from services.backup.backup_agent.restic import Restic
 from services.backup.backup_agent.schedule import Note, Notes
+from services.backup.backup_agent.sql import Cluster
 from tests.unit.services.backup.fakes import FakeNotebook, config
 
 Program = Callable[[str, str], None]
@@ -129,6 +131,29 @@ def test_a_repository_without_its_config_is_named(agent: Agent, program: Program
     program("restic", f'case "$*" in *init) echo "{refusal}" >&2; exit 1 ;; *) exit 10 ;; esac')
     with pytest.raises(BackupError, match="has files but no `config`"):
         agent.repository.open()
+
+
+@pytest.mark.parametrize("other", ["", "config", "snapshots/1", "index/1", "data/00/1"])
+def test_a_key_is_removed_only_if_it_is_all_there_is(agent: Agent, tmp_path: Path, other: str) -> None:
+    own = replace(agent.config, store_dir=tmp_path / "store")
+    for name in filter(None, ("keys/1", other)):
+        (own.store_dir / name).parent.mkdir(parents=True, exist_ok=True)
+        (own.store_dir / name).touch()
+    Repository(own, agent.notebook, Restic(own)).clear_unfinished()
+    assert (own.store_dir / "keys/1").exists() == bool(other)
+
+
+@pytest.mark.parametrize("action", [tidy.tidy, state_copy.keep_state, keys.retire, take.take])
+def test_another_clusters_repository_is_only_read(
+    agent: Agent, program: Program, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: Any
+) -> None:
+    listed = [{"id": "1", "current": True, "tags": ["owner", "turn=1", "uuid=theirs", "switch=theirs"]}]
+    program("restic", f"[[ $* == *--no-lock* ]] || touch written; echo '{json.dumps(listed)}'")
+    monkeypatch.setattr("sys.stdin", io.StringIO("{}"))
+    monkeypatch.setattr(keys, "write_private", Path.write_text)
+    with pytest.raises(BackupError, match="belongs to another cluster"):
+        action(replace(agent, cluster=Cluster(agent.config), config=replace(agent.config, run_dir=tmp_path)))
+    assert not (tmp_path / "written").exists()
 
 
 def test_an_archive_that_lacks_a_file_is_not_kept(agent: Agent, program: Program, tmp_path: Path) -> None:

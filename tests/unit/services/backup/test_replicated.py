@@ -8,7 +8,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from services.agent_common.gtid import Gtid, parse_gtids, without
-from services.backup.backup_agent import archive, binlog, role, timeline
+from services.backup.backup_agent import archive, binlog, member_log, role, timeline
 from services.backup.backup_agent.catalogue import foreign_tags
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.options import cluster_domain
@@ -101,8 +101,8 @@ class History:
 
 
 def lived(root: str, patched: pytest.MonkeyPatch, steps: list[str], rounds: int = 20) -> History:
-    """Plays the steps, then `rounds` of archiving. An idle member's SST is noticed after five minutes."""
-    patched.setattr(archive, "_MOST_FILES", 3)
+    """Plays the steps, then `rounds` of archiving."""
+    patched.setattr(member_log, "_MOST_FILES", 3)
     history = History(Path(root), FakeClock(patched))
     for step in ["backup", *steps, *["archive"] * rounds]:
         history.step(step)
@@ -129,7 +129,7 @@ def test_while_a_member_has_its_log_every_backup_leads_to_the_present(steps: lis
 def test_whatever_is_lost_a_restore_is_exact_or_refused(steps: list[str]) -> None:
     with tempfile.TemporaryDirectory() as root, pytest.MonkeyPatch.context() as patched:
         history = lived(root, patched, [step for step in steps if step != "backup" or "all sst" not in steps])
-        newest = history.restored(Target())
+        newest = history.restored(Target(), list(history.backups)[-1])
         assert newest == history.order[: len(newest)]
         assert newest == history.order or {"gap", "missing"} & set(history.world.notes)
         for index, gtid in enumerate(history.order):

@@ -136,7 +136,7 @@ def test_what_status_reads(rows: Notes, backup: tuple[str, str], test: tuple[str
     [
         (notes(), 119, ("good", "")),
         (notes(), 120, ("late", "")),
-        (notes(full=5, gap=(9, "lost")), 0, ("late", "lost")),
+        (notes(full=5, gap=(9, "lost")), 0, ("failed", "lost")),
         (notes(full=9, gap=(5, "lost"), apart=(1, "they differ")), 0, ("good", "they differ")),
     ],
 )

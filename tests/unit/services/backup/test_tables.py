@@ -27,3 +27,10 @@ class FakeMember:
 @pytest.mark.parametrize("replaced", [0, -1])
 def test_another_sessions_show_status_does_not_move_the_position(replaced: int) -> None:
     assert str(tables.record(FakeMember(replaced), 1)[1][1]) == "1-1-4"
+
+
+def test_a_float_is_checksummed_in_full_unless_an_earlier_release_recorded_it() -> None:
+    listed, columns = ["d", "t", "BASE TABLE", "InnoDB", "", "1"], ["d", "t", "v", "NEVER", "float", ""]
+    assert "CRC32(CAST(`v` AS DOUBLE))" in tables._summing(0, *tables._described([listed], [columns]))
+    earlier = '{"format": 1, "tables": [{"schema": "d", "name": "t", "columns": ["v"]}]}'
+    assert "CRC32(`v`)" in tables._summing(0, *tables._recorded(earlier, []))

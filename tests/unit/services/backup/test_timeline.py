@@ -46,6 +46,7 @@ def test_a_bootstrap_from_before_a_snapshot_leaves_the_timeline(lineage: str, le
 
 
 def test_leaving_the_timeline_starts_a_new_one_once(world: World) -> None:
+    world.notes["full"] = Note("galera-1", 5)
     before = check(world)
     world.repository.add("logs", f"line={before}", "first=0", "last=60", "at=1", "seqno=90", "point=-")
     assert check(world) == before
@@ -80,19 +81,8 @@ def test_members_with_differing_gtids_continue_from_one_unused_number(world: Wor
     assert "apart" not in world.notes
 
 
-def test_nothing_is_written_while_members_agree_or_are_unreachable(world: World) -> None:
+def test_the_timeline_stays_while_members_agree_or_are_unreachable(world: World) -> None:
     world.members[0].state, world.members[0].number = 0, 7
-    assert check(world).startswith("first.")
-    assert world.writers == set()
-
-
-def test_a_log_that_is_only_late_is_no_difference(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    late, truly = world.members[0], world.members[0].last_gtid
-    monkeypatch.setattr(
-        late,
-        "last_gtid",
-        lambda domain, after: truly(domain, after)._replace(number=late.number - 3 * (not after)),
-    )
     assert check(world).startswith("first.")
     assert world.jumps == []
 
@@ -120,19 +110,6 @@ def test_an_alignment_that_fails_is_tried_once_per_mariadb_version(
     assert check(world).count(".") == 2
 
 
-def test_repeated_alignments_back_off(world: World, clock: FakeClock) -> None:
-    hours, warning = [], ""
-    for hour in range(7):
-        was = world.notes["line"]
-        world.members[0].number += 7
-        check(world)
-        hours += [hour] if world.notes["line"] != was else []
-        warning = world.notes["apart"].text or warning
-        clock.now += 3601
-    assert hours == [0, 2, 6]
-    assert "costs a backup, so that is not done again before 20" in warning
-
-
 def test_a_timeline_is_begun_only_through_synced_members(world: World) -> None:
     world.members[0].state, world.members[1].number = 2, 155
     check(world)
@@ -140,4 +117,4 @@ def test_a_timeline_is_begun_only_through_synced_members(world: World) -> None:
     for member in world.members:
         member.state = 2
     with pytest.raises(SqlError):
-        timeline.Numbering(world.agent(3), world.notes, 1).begin_timeline("a reason")
+        timeline.begin(world.agent(3), world.notes, "a reason")

@@ -1,0 +1,143 @@
+"""The binary log of an agent's own member, and how its files become snapshots."""
+
+import functools
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from . import binlog, peers, skips, timeline
+from .agent import Agent
+from .catalogue import Marker, foreign_tags
+from .errors import BackupError
+from .gaps import LogFile, files_after, log_file, resumed_at
+from .system import remove
+from .timeline import Timeline
+
+#: A file in the spool: restic's errors.
+ERRORS = "archive.err"
+_MOST_FILES, _MOST_BYTES = 100, 1 << 30
+
+
+@dataclass
+class Checks:
+    """The files that were checked after the transaction `floor`. directory: of their completed copies."""
+
+    directory: Path
+    floor: int = 0
+    files: dict[str, skips.Checked] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        remove(self.directory)
+
+    def forget(self, files: Sequence[LogFile]) -> None:
+        """For files that no further snapshot holds."""
+        for one in files:
+            self.files.pop(one.name, None)
+            remove(self.directory / one.name)
+
+
+def log_directory(agent: Agent) -> Path:
+    """Where the member's binary log is in its volume (keep_logs in services/galera/server.sh)."""
+    directory = Path(agent.cluster.own.value("SELECT @@log_bin_basename")).parent
+    if directory.is_relative_to(agent.config.data_dir):
+        return directory
+    return agent.config.keep_dir / "logs" / directory.relative_to("/")
+
+
+@functools.lru_cache(maxsize=4 * _MOST_FILES)
+def _read(path: Path, line: Timeline, _version: tuple[int, int]) -> LogFile:
+    """Cached, since every round asks again and the first transaction may be at the end of a large file."""
+    with binlog.opened(path) as data:
+        return log_file(path.name, binlog.head(data, line.domain), line.domain, line.local)
+
+
+class MemberLog:
+    """The binary log files of this agent's member, read from its volume."""
+
+    def __init__(self, agent: Agent, line: Timeline) -> None:
+        self._agent, self._line = agent, line
+        self._directory = log_directory(agent)
+        rows = agent.cluster.own.query(peers.ROTATE, 60)
+        self.names = [row[0] for row in rows]
+
+    def read(self, name: str) -> LogFile:
+        """Describes a file by its first events."""
+        one = self._head(name)
+        return replace(one, is_first=one.before in (None, self._origin))
+
+    @functools.cached_property
+    def _origin(self) -> int | None:
+        """The transaction after which the member's log begins."""
+        for name in self.names:
+            with suppress(BackupError, OSError):  # it may just have expired
+                if (before := self._head(name).before) is not None:
+                    return before
+        return None
+
+    def _head(self, name: str) -> LogFile:
+        found = (self._directory / name).stat()
+        return _read(self._directory / name, self._line, (found.st_size, found.st_mtime_ns))
+
+    def after(self, number: int) -> list[LogFile]:
+        """The files with transactions after `number` (`files_after`). The last is still being written."""
+        return files_after(map(self.read, reversed(self.names)), number)
+
+    def paths_after(self, number: int) -> list[Path]:
+        """The closed files of `after`."""
+        return [self._directory / one.name for one in self.after(number)[:-1]]
+
+    def contradicts(self, marker: Marker) -> bool:
+        """Whether this log has another transaction under the marker's GTID, or has not come that far."""
+        for path in self.paths_after(marker.gtid.number - 1):
+            with binlog.opened(path) as data:
+                if (holds := binlog.holds(data, *marker)) is not None:
+                    return not holds
+        return (self._head(self.names[-1]).before or 0) < marker.gtid.number
+
+    def _checked(self, one: LogFile, checks: Checks) -> skips.Checked:
+        if one.name not in checks.files:
+            path, domain = self._directory / one.name, self._line.domain
+            checks.files[one.name] = skips.check(self._agent, path, domain, checks.floor, checks.directory)
+        return checks.files[one.name]
+
+    def portion(self, files: Sequence[LogFile], checks: Checks) -> tuple[int, int]:
+        """How many of the files, never the last, go into one snapshot; and the index of the file that starts
+        the next snapshot if this one is full, else 0."""
+        size = 0
+        for count, one in enumerate(files[:-1], start=1):
+            size += self._checked(one, checks).path.stat().st_size
+            if (count >= _MOST_FILES or size >= _MOST_BYTES) and (resumed := resumed_at(files[: count + 1])):
+                return count, resumed
+        return len(files) - 1, 0
+
+    def save(
+        self,
+        files: Sequence[LogFile],
+        checks: Checks,
+        *,
+        at: int | None = None,
+        parent: str = "",
+        marker: Marker | None = None,
+    ) -> str:
+        """Saves all files but the last, which only marks where they end. Returns the snapshot's ID."""
+        agent, checked = self._agent, [self._checked(one, checks) for one in files[:-1]]
+        paths, first = (
+            [one.path for one in checked],
+            max(files[0].start or 0, *(one.start for one in checked)),
+        )
+        unknown = "+".join(".".join(map(str, one.unknown)) for one in checked if one.unknown)
+        tags = [
+            *(
+                "logs",
+                f"line={self._line.name}",
+                f"member={agent.config.member}",
+                f"local={self._line.local}",
+            ),
+            *(f"first={first}", f"last={files[-1].before}", *timeline.place_tags(agent)),
+            *([f"unknown={unknown}"] if unknown else []),
+            *([f"marker={marker.gtid}+{marker.token}"] if marker else []),
+            *foreign_tags(files[-1].foreign),
+            f"at={at or int(paths[-1].stat().st_mtime) - 1}",
+        ]
+        return agent.repository.save_files(paths, tags, parent, agent.config.spool / ERRORS)

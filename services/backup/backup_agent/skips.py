@@ -1,0 +1,142 @@
+"""Completes log files that skip GTIDs.
+
+A member skips the number of a transaction that one of its own sessions wrote with sql_log_bin=0, and the
+others log it. All members skip the number of a DDL statement that failed or did nothing. Another member's log
+tells the two apart. What it has goes into a copy of the file, which is archived in place of the original.
+"""
+
+import os
+import tempfile
+from bisect import bisect_left
+from collections.abc import Sequence
+from pathlib import Path
+from typing import IO, NamedTuple
+
+from services.agent_common.events import GTID, STANDALONE
+
+from . import binlog, peers
+from .agent import Agent
+from .catalogue import Skip
+from .errors import BackupError
+from .plan import APPLY_LAG
+from .system import note, say, text_of
+
+_DDL = """SELECT SUM(IF(variable_name = 'WSREP_REPLICATED', 1, -1) * variable_value) FROM
+    information_schema.global_status WHERE variable_name IN ('WSREP_REPLICATED', 'WSREP_LOCAL_COMMITS');"""
+
+
+class Checked(NamedTuple):
+    """A file to archive. start: it is complete only after this transaction. unknown: it may lack these."""
+
+    path: Path
+    start: int = 0
+    unknown: Skip | None = None
+
+
+def skips_in(data: binlog.Bytes, domain: int, before: int) -> dict[Skip, int]:
+    """The numbers that a file skips, with the offset at which they belong."""
+    found, time = {}, binlog.HEADER.unpack_from(data, len(binlog.MAGIC))[0] - APPLY_LAG
+    for kind, start, _ in binlog.events(data):
+        if kind == GTID:
+            gtid, at, _ = binlog.gtid_at(data, start)
+            if gtid.domain == domain:
+                if gtid.number > before + 1:
+                    found[Skip(before, gtid.number - 1, min(time, at - 1))] = start
+                before, time = max(before, gtid.number), at - 1
+    return found
+
+
+class Borrowed:
+    """What the other members have logged under skipped numbers. unknown: skips that no log explains."""
+
+    def __init__(self, agent: Agent, domain: int, skips: Sequence[Skip], spool: IO[bytes]) -> None:
+        """skips: in order. spool: a temporary file for the transactions."""
+        self.unknown, self._skips, self._spool, self._domain = set(skips), skips, spool, domain
+        self.found: dict[Skip, dict[int, binlog.Span]] = {}
+        agreement = peers.agreement(agent)
+        for other in agent.cluster.others():
+            if not self.unknown or agreement.get(other.name) is False:
+                continue
+            wanted, known = set(self.unknown), dict(self.found)
+            try:
+                for data in peers.files_between(agent, other, domain, min(wanted).after, max(wanted).until):
+                    self._read(data)
+            except (BackupError, OSError) as exc:
+                say(f"the binary log of {other.name} cannot be read: {exc}")
+            if other.name not in agreement:  # as during long DDL: it can only confirm that nothing is missing
+                self.unknown, self.found = self.unknown | (wanted & set(self.found)), known
+            self.found = {skip: spans for skip, spans in self.found.items() if skip not in self.unknown}
+
+    def _read(self, data: binlog.Bytes) -> None:
+        for one in binlog.transactions(data):
+            domain, _, number = one.gtid
+            skip = self._skips[bisect_left(self._skips, (number,)) - 1]
+            if domain == self._domain and skip.after < number <= skip.until and skip in self.unknown:
+                start = self._spool.tell()
+                binlog.copy(data, one.spans, self._spool)
+                # Files come newest first, and after a crash the later use of a number counts.
+                self.found.setdefault(skip, {}).setdefault(number, (start, self._spool.tell()))
+        if (before := binlog.head(data, self._domain).before(self._domain)) is not None:
+            self.unknown = {skip for skip in self.unknown if skip.after < before}
+
+    def write(self, skip: Skip, file: IO[bytes]) -> None:
+        """Writes a skip's transactions in order."""
+        for _, (start, end) in sorted(self.found.get(skip, {}).items()):
+            self._spool.seek(start)
+            for at in range(start, end, binlog.CHUNK):
+                file.write(self._spool.read(min(binlog.CHUNK, end - at)))
+
+
+def recent_ddl(agent: Agent, *, begins_round: bool = False) -> int:
+    """How many DDL statements the member has taken since the previous round of archiving began."""
+    count = min(int(row[0]) for row in agent.cluster.own.query(_DDL * 9))  # a running commit raises it
+    rounds = text_of(path := agent.config.spool / "ddl").split() or [str(count)]
+    if begins_round:
+        note(path, f"{rounds[-1]} {count}")
+    return count - int(rounds[0])
+
+
+def _is_only_ddl(agent: Agent, data: binlog.Bytes, domain: int, floor: int, skipped: int) -> bool:
+    """Whether a lone member has taken enough DDL to explain that many skipped numbers."""
+    heads = (binlog.gtid_at(data, start) for kind, start, _ in binlog.events(data) if kind == GTID)
+    logged = (gtid.domain == domain and gtid.number > floor for gtid, _, flags in heads if flags & STANDALONE)
+    return not agent.cluster.others() and skipped + sum(logged) <= recent_ddl(agent)
+
+
+def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path) -> Checked:
+    """Checks a closed file after the transaction `floor`. directory: for its copy, if it needs one."""
+    with binlog.opened(path) as data:
+        every = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
+        start = max((min(skip.until, floor) for skip in every if skip.after < floor), default=0)
+        skips = {
+            one._replace(after=max(one.after, floor)): at for one, at in every.items() if one.until > floor
+        }
+        if not skips or _is_only_ddl(agent, data, domain, floor, sum(one.until - one.after for one in skips)):
+            return Checked(path, start)
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with tempfile.TemporaryFile(dir=directory) as spool:
+            borrowed = Borrowed(agent, domain, list(skips), spool)
+            if count := sum(map(len, borrowed.found.values())):
+                say(f"archives {count} transactions that only other members have logged (sql_log_bin=0)")
+                peers.require_space(directory, len(data) + spool.tell())
+                closed, path, done = path.stat().st_mtime_ns, directory / path.name, 0
+                with path.open("wb") as file:
+                    for skip, offset in skips.items():
+                        binlog.copy(data, [(done, offset)], file)
+                        borrowed.write(skip, file)
+                        done = offset
+                    binlog.copy(data, [(done, len(data))], file)
+                os.utime(path, ns=(closed, closed))
+    unknown = sorted(borrowed.unknown)
+    return Checked(path, start, unknown[0]._replace(until=unknown[-1].until) if unknown else None)
+
+
+def is_followed_by_unlogged(agent: Agent, paths: Sequence[Path], domain: int, number: int) -> bool:
+    """Whether the transaction is followed by one that these files lack and another member may have."""
+    for path in paths:
+        with binlog.opened(path) as data, tempfile.TemporaryFile(dir=agent.config.backup_dir) as spool:
+            skips = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
+            if following := [skip for skip in skips if skip.after == number]:
+                borrowed = Borrowed(agent, domain, following, spool)
+                return bool(borrowed.found or (borrowed.unknown and agent.cluster.others()))
+    return False

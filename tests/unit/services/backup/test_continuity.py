@@ -1,0 +1,159 @@
+"""Every transaction is archived once and in order, or a gap is reported and no restore crosses it."""
+
+import tempfile
+from pathlib import Path
+
+import pytest
+from hypothesis import example, given
+from hypothesis import strategies as st
+
+from services.agent_common.gtid import Gtid
+from services.backup.backup_agent import health, member_log, take, timeline, windows
+from services.backup.backup_agent.catalogue import Keep, Owner
+from services.backup.backup_agent.errors import BackupError
+from services.backup.backup_agent.owner import ForeignError, require_own
+from services.backup.backup_agent.plan import NEWEST, PlanError, Target, described, plan
+from services.backup.backup_agent.retention import expired
+from services.backup.backup_agent.schedule import Note, Notes, may_retry
+from tests.unit.services.backup.fakes import FakeClock, World
+from tests.unit.services.backup.made import catalogue
+from tests.unit.services.backup.test_archive import back_up, rounds
+from tests.unit.services.backup.test_replicated import History
+
+STORE = """\
+a full name=a at=100 gtid=1-1-10 line=x.1.s
+b full name=b at=300 gtid=1-1-30 line=x.1.s
+c full name=c at=350 gtid=1-1-35 line=x.1.s
+l logs at=400 first=0 last=40 line=x.1.s unknown=20.22.200
+"""
+
+
+def skip(world: World, *numbers: int) -> None:
+    """A transaction that these members do not log."""
+    for n, member in enumerate(world.members, start=1):
+        member.commit(member.number + 1, logs=n not in numbers)
+
+
+def state(world: World, clock: FakeClock) -> str:
+    return health.of_archive(world.notes, clock.now, clock.now, "").state
+
+
+@given(
+    st.lists(st.sampled_from(["own", "archive", "rotate", "turn", (1,), (2,), (3,), (1, 2, 3)]), max_size=20)
+)
+@example([(1,), (2,), (3,)])
+@example([(2,), "archive", "turn", (2,), (1, 2, 3), (2,), "rotate"])
+def test_unlogged_writes_are_archived_and_failed_ddl_is_no_gap(steps: list[str | tuple[int, ...]]) -> None:
+    with tempfile.TemporaryDirectory() as root, pytest.MonkeyPatch.context() as patched:
+        patched.setattr(member_log, "_MOST_FILES", 3)
+        history = History(Path(root), FakeClock(patched))
+        for step in ["backup", *steps, *["archive"] * 4]:
+            if isinstance(step, str):
+                history.step(step)
+            else:
+                skip(history.world, *step)
+                history.order += [Gtid(1, 1, history.world.members[0].number)] * (len(step) == 1)
+        assert history.restored(NEWEST) == history.order
+        assert "gap" not in history.world.notes
+
+
+def test_a_skip_that_no_other_log_reaches_fails_until_a_backup_follows(
+    world: World, clock: FakeClock
+) -> None:
+    back_up(world, clock)
+    archivers = rounds(world, clock, 4)
+    skip(world, 3)
+    for member in world.members[:2]:
+        member.receive_data()
+    rounds(world, clock, 1, archivers)
+    assert state(world, clock) == "failed"
+    world.notes["full"] = Note("galera-1", clock.now + 1)  # of data from before the gap
+    rounds(world, clock, 1, archivers)
+    assert state(world, clock) == "failed"
+    back_up(world, clock)
+    rounds(world, clock, 3, archivers)
+    assert state(world, clock) == "good"
+
+
+@pytest.mark.parametrize("shift", [-3, 3])
+def test_a_member_whose_numbers_differ_from_the_archives_does_not_continue_it(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, shift: int
+) -> None:
+    """No member is left to compare with."""
+    monkeypatch.setattr(timeline, "server_version", lambda: "11.8.9")
+    back_up(world, clock)
+    archivers = rounds(world, clock, 1)
+    world.members[1].number += shift
+    world.commit(10)
+    rounds(world, clock, 1, archivers)
+    world.members[0].state = world.members[2].state = 0
+    rounds(world, clock, 1, archivers[1:2])
+    assert (world.notes["line"].text != "first", state(world, clock)) == (True, "failed")
+
+
+def test_a_timeline_without_a_backup_fails_within_two_minutes(world: World, clock: FakeClock) -> None:
+    world.repository.add("full", f"line=first.0.{world.agent(1).config.switch}", "at=5", "gtid=0-1-50")
+    world.notes["full"] = Note("galera-1", 5)
+    rounds(world, clock, 4)
+    assert state(world, clock) == "failed"
+
+
+def test_a_bootstrap_makes_one_backup_due(world: World, clock: FakeClock) -> None:
+    back_up(world, clock)
+    (world.members[2].volume / ".galera-swarm" / "lineage").write_text("100/ef\n")
+    rounds(world, clock, 20)
+    assert world.notes["due"].at == world.notes["full"].at + 20
+
+
+def test_a_backup_whose_position_is_uncertain_fails(world: World) -> None:
+    agent = world.agent(3)
+    agent.config.backup_dir.mkdir()
+    skip(world, 3)
+    with pytest.raises(BackupError, match="sql_log_bin=0"):
+        take._require_exact(agent, timeline.present(agent, world.notes), {1: Gtid(1, 1, 100)})
+
+
+@pytest.mark.parametrize(("count", "pause"), [(2, 1), (3, 60), (5, 240), (50, 3600)])
+def test_recurring_gaps_delay_the_backup_and_not_the_report(count: int, pause: int) -> None:
+    notes = Notes(full=Note("m", 1000), gap=Note("m", 1001), repairs=Note("m", 1000, str(count)))
+    assert next(now for now in range(1001, 9000) if may_retry(notes, now)) == 1000 + pause
+    assert health.of_archive(notes, 1001, 1001, "").state == "failed"
+
+
+@pytest.mark.parametrize("target", [Target(moment=201), Target(gtid=Gtid(1, 1, 23))])
+def test_a_gap_is_crossed_only_from_a_named_backup_and_with_a_warning(target: Target) -> None:
+    found = catalogue(STORE)
+    with pytest.raises(PlanError, match=r"gap after 1970-01-01 00:03:20 .* --to 1-1-20"):
+        plan(found, "-", target)
+    assert "lacks transactions 21 to 22" in " ".join(described(found, plan(found, "a", target), target))
+
+
+def test_moments_on_both_sides_of_a_gap_stay_restorable() -> None:
+    found = catalogue(STORE)
+    assert [plan(found, "-", Target(moment=at)).backup.id for at in (200, 300)] == ["a", "b"]
+    assert [bool(windows.gap_of(found, one)) for one in found.backups] == [True, False, False]
+    assert windows.reaches(found)["a"].restorable == 200
+    assert expired(found, Keep(1, 1, 0, 0), now=500, since=0, running_from=0) == set()
+
+
+@pytest.mark.parametrize(
+    ("store", "is_ours"),
+    [
+        ("", True),
+        ("a full at=1 line=theirs.1.t\nb full at=2 line=ours.1.s\nc full at=3 line=theirs.1.t", False),
+        ("a full at=1 line=ours.1.s\nb full at=2 line=theirs.1.t", True),
+        ("a full at=1 line=theirs.1.t", False),
+        ("a full at=1 line=ours.1.t", True),
+        ("a full at=1 line=restored.1.s", True),
+        ("o owner turn=1 uuid=u switch=t", True),
+        ("o owner turn=1 uuid=v switch=s", True),
+        ("a full at=1 line=ours.1.s\no owner turn=10 uuid=v switch=t\np owner turn=9 uuid=u switch=s", False),
+    ],
+)
+def test_whose_repository_it_is(store: str, is_ours: bool) -> None:
+    asked = catalogue(store), Owner(0, "u", "s"), Notes(line=Note("m", 1, "ours")), "s3 bucket"
+    if is_ours:
+        require_own(*asked)
+    else:
+        with pytest.raises(ForeignError, match="--take-over"):
+            require_own(*asked)
