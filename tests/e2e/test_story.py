@@ -4,6 +4,7 @@ The tests share the stack and run in order.
 """
 
 import json
+import os
 import secrets
 import shutil
 import subprocess
@@ -14,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from sandbox.nodes.image_sources import FORKY
+from sandbox.nodes.images import STOCK_ONLY
 from tests.e2e import migrations
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
@@ -31,6 +32,13 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 NAME = "test-story"
 FILE = ROOT / f"Pulumi.{NAME}.yaml"
 PASSWORD = f"it's {secrets.token_hex(8)}"
+#: The sandbox builds the defaults from Debian's testing suite, which changes daily. Other modules run those,
+#: and test_first_use.py runs that suite's Docker and coreutils.
+STABLE_IMAGES = {
+    "loadBalancer.image": "haproxy:3.0",
+    "backup.image": "restic/restic:0.18.0",
+    "backup.storeImage": "restic/rest-server:0.13.0",
+}
 
 
 def run(command: str, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
@@ -72,8 +80,8 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
     shutil.copy(ROOT / "Pulumi.dev.yaml", FILE)
     try:
         galera_swarm("config", "set", "servers.hostnamePrefix", "story")
-        # In the sandbox that is Debian's testing suite: the newest Docker, and the Rust coreutils.
-        galera_swarm("config", "set", "servers.os", FORKY.os_code)
+        for key, image in ({} if os.environ.get(STOCK_ONLY) else STABLE_IMAGES).items():
+            galera_swarm("config", "set", key, image)
         galera_swarm("config", "set", "loadBalancer.enabled", "true")
         galera_swarm("config", "set", "backup.enabled", "true")
         galera_swarm("config", "set", "database.rootPassword", "--secret", stdin=f"{PASSWORD}\n")
