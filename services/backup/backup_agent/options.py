@@ -7,9 +7,6 @@ character sets. It drops what could filter, stop or redirect a replay, and what 
 import re
 from collections.abc import Iterable, Mapping
 
-from .config import Config
-from .system import as_member, locked, output_of
-
 _DROPPED = re.compile(
     r"""replica | slave | relay | master | gtid | rpl_ | server_id | secure_timestamp | wsrep
     | log | binlog | max_binlog | max_relay | sync_(binlog|master|relay) | expire_logs | general_log | slow_
@@ -25,15 +22,6 @@ _DROPPED = re.compile(
     re.VERBOSE,
 )
 _PREFIXES = re.compile(r"^(?:loose_|maximum_|autoset_|skip_|enable_|disable_)*(?:\w*\.)?")
-
-
-def members_options(config: Config) -> list[str]:
-    """The options that a member starts with."""
-    with locked(config.spool / "options.lock"):
-        as_member("write_server_config")
-        return output_of("my_print_defaults", f"--defaults-file={config.run_dir}/my.cnf", "--mysqld").split(
-            "\n"
-        )
 
 
 def option_file(members: Iterable[str], own: Mapping[str, object]) -> str:

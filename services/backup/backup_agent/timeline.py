@@ -22,9 +22,10 @@ from .agent import Agent
 from .catalogue import Catalogue, Entry
 from .config import Config
 from .notebook import TABLE, replacing
-from .options import cluster_domain, members_options
+from .options import cluster_domain
 from .plan import shared
 from .schedule import Note, Notes
+from .server import members_options
 from .sql import SqlError
 from .system import locked, new_id, note, now, say, server_version, text_of
 
