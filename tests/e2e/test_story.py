@@ -135,10 +135,9 @@ def test_sql_and_ssh_reach_the_writer_a_member_and_a_server(outputs: dict[str, A
 def test_the_first_backup_and_its_restore_test_come_by_themselves() -> None:
     def is_tested() -> bool:
         listed = json.loads(galera_swarm("backups", "--json"))
-        assert listed["problems"] == []
-        return any(backup["restoreTested"] for backup in listed["backups"])
+        return not listed["problems"] and any(backup["restoreTested"] for backup in listed["backups"])
 
-    await_condition("a tested backup", is_tested, timeout=400, every=3)
+    await_condition("a tested backup, and no problem", is_tested, timeout=400, every=3)
 
 
 def test_a_killed_writer_loses_no_write_and_rejoins(outputs: dict[str, Any]) -> None:

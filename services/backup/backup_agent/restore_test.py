@@ -19,7 +19,7 @@ from .catalogue import Backup, Catalogue, series
 from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError
 from .gaps import gaps
 from .notebook import is_claimed
-from .plan import NEWEST, Target, plan, shortfall, walk, when
+from .plan import Target, plan, shortfall, walk, when
 from .prover import TEST_SPARE_BYTES
 from .rebuild import Rebuilt, check_version, rebuild
 from .restic import ResticError
@@ -100,7 +100,7 @@ class _Test:
         check_version(backup)
         catalogue, about = self._catalogue, f"{backup.short} of {when(backup.at)}"
         following = windows.successor(catalogue, backup)
-        end = windows.checksummed(catalogue, following) if following else NEWEST
+        end = windows.end_of(catalogue, backup)
         route, compared = walk(catalogue, backup, end), ""
         good, previous, omitted = (backup.gtid, 0), catalogue.test_result_of(backup), len(self.omissions)
         try:

@@ -10,7 +10,7 @@ from urllib.parse import quote
 from services.agent_common.masking import without_secrets
 
 from .catalogue import Backup, Catalogue
-from .plan import Target, gap_after, shortfall, walk, when
+from .plan import NEWEST, Target, gap_after, shortfall, walk, when
 
 
 class Reach(NamedTuple):
@@ -37,8 +37,20 @@ def successor(catalogue: Catalogue, backup: Backup) -> Backup | None:
     later = catalogue.backups[catalogue.backups.index(backup) + 1 :]
     if following := next((one for one in later if one.line == backup.line), None):
         end = checksummed(catalogue, following)
-        return None if shortfall(walk(catalogue, backup, end), end) else following
+        route = walk(catalogue, backup, end)
+        return None if shortfall(route, end) or route.unknown(end) else following
     return None
+
+
+def end_of(catalogue: Catalogue, backup: Backup) -> Target:
+    """Where the backup's window ends. A gap is reported by itself, and must not fail a test as well."""
+    if following := successor(catalogue, backup):
+        return checksummed(catalogue, following)
+    if skip := walk(catalogue, backup).unknown():
+        own = checksummed(catalogue, backup)
+        is_later = skip.after > (own.gtid or backup.gtid).number
+        return Target(gtid=backup.gtid._replace(number=skip.after)) if is_later else own
+    return NEWEST
 
 
 def is_proven(catalogue: Catalogue, backup: Backup) -> bool:
@@ -51,7 +63,8 @@ def is_proven(catalogue: Catalogue, backup: Backup) -> bool:
         return bool(
             result and result.gtid and result.gtid.number >= end.number and result.until >= following.at
         )
-    return ((result and result.gtid) or backup.gtid).number >= walk(catalogue, backup).reached.number
+    end = end_of(catalogue, backup).gtid or walk(catalogue, backup).reached
+    return ((result and result.gtid) or backup.gtid).number >= end.number
 
 
 def is_open(catalogue: Catalogue, backup: Backup) -> bool:

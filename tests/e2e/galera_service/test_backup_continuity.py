@@ -189,6 +189,8 @@ def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agent
     members.sql(1, f"DELETE FROM {NOTEBOOK} WHERE what = 'job'")
     agents.until("a backup", lambda: "\tfailed\t" not in agents.do(1, "ask", "health"), 300)
     restores(agents, "d.t")
+    ended = agents.run(1, "prove", last)
+    assert ended[0] == "0", ended
 
 
 def test_a_restore_that_cannot_be_replayed_marks_its_window(agents: Agents) -> None:

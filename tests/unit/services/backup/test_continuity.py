@@ -38,6 +38,18 @@ def state(world: World, clock: FakeClock) -> str:
     return health.of_archive(world.notes, clock.now, clock.now, "").state
 
 
+def test_a_restore_test_ends_at_a_gap() -> None:
+    store = catalogue(STORE)
+    assert [windows.end_of(store, one).gtid for one in store.backups] == [
+        Gtid(1, 1, 20),
+        Gtid(1, 1, 35),
+        None,
+    ]
+    assert windows.is_open(store, store.backups[0])
+    tested = catalogue(f"{STORE}p proof of=a until=200 gtid=1-1-20\n")
+    assert not windows.is_open(tested, tested.backups[0])
+
+
 @given(
     st.lists(st.sampled_from(["own", "archive", "rotate", "turn", (1,), (2,), (3,), (1, 2, 3)]), max_size=20)
 )
