@@ -34,6 +34,11 @@ IMAGES = {
     ],
 }
 IMAGES["fbccfe4"] = IMAGES["fdc8343"]
+IMAGES["39b5e9bc"] = [
+    *("mariadb:11.8", "haproxy:3.2", "restic/restic:0.19.1", "restic/rest-server:0.14.0"),
+    *("prom/prometheus:v3.13.2", "prom/mysqld-exporter:v0.19.0", "prom/node-exporter:v1.11.1"),
+    *("prom/alertmanager:v0.33.1", "python:3.13-slim"),
+]
 #: 7c108cc asks for a property that SoftLayer may not have, and the sandbox does not.
 ASKED = {
     "resourceTableId]": "provisionTransaction[guestId]]",
@@ -180,7 +185,7 @@ def await_all_scraped(outputs: dict[str, Any]) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("running_sandbox")
-@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4"])
+@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4", "39b5e9bc"])
 def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release: str) -> None:
     with deployed_by(release, tmp_path, "loadBalancer", "backup", "monitoring") as stack:
         outputs = stack.outputs()
