@@ -118,9 +118,9 @@ _RECOVERY = _members(
 MODULES = (
     # Members as plain containers.
     Module(
-        "galera_service/accounts", 5, 23, "providers/galera/accounts.py providers/galera/user_provider.py"
+        "galera_service/accounts", 5, 24, "providers/galera/accounts.py providers/galera/user_provider.py"
     ),
-    Module("galera_service/client_address", 4, 23, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
+    Module("galera_service/client_address", 4, 14, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
     Module("galera_service/logs", 6, 23, f"{_members('slow_log')} settings/logs.py operations/shell/logs.py"),
     Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
@@ -138,7 +138,7 @@ MODULES = (
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
-    Module("galera_service/sql_client", 1, 18, "operations/shell/"),
+    Module("galera_service/sql_client", 1, 3, "operations/shell/"),
     Module("galera_service/connections", 3, 21, _members("writer", "server", "wsrep_sst")),
     Module(
         "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
@@ -182,7 +182,7 @@ MODULES = (
     Module("galera_service/tls", 5, 12, _members("tls", "wsrep_sst")),
     Module("galera_service/trial", 1, 9, f"{_members('trial', 'server', 'flavor')} providers/galera/tri"),
     Module("galera_service/upgrade", 2, 13, _members("upgrade", "flavor")),
-    Module("galera_service/wordpress_installation", 3, 14, "services/wordpress/"),
+    Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
     Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
     Module("galera_service/fail_open", 3, 24, _members("writer", "claim", "lb-")),
     Module(
@@ -215,7 +215,7 @@ MODULES = (
         "components/preflight/lost.py settings/existing.py components/host/shell/disk_grow.sh",
     ),
     Module("production_example", 7, 26, "Pulumi.prod.yaml.example tests/production_example.py"),
-    Module("ended_program", 2, 24, "providers/ssh/key_server.py"),
+    Module("ended_program", 2, 20, "providers/ssh/key_server.py"),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.
