@@ -32,7 +32,7 @@ def interrupted(shell: Shell, flavor: str) -> None:
         ("flavor", JOIN, LEFT),
         ("flavor", BOOTSTRAP, LEFT),
         ("percona/flavor", JOIN, {".sst"}),
-        ("percona/flavor", BOOTSTRAP, LEFT),
+        ("percona/flavor", BOOTSTRAP, {".sst"}),
     ],
 )
 def test_what_a_server_finds_of_a_killed_sst(shell: Shell, flavor: str, start: str, left: set[str]) -> None:
