@@ -221,7 +221,7 @@ def _job(agents: Agents, n: int, *words: str, awaited: str = "") -> tuple[float,
 
     The agent is not polled meanwhile, since each request would cost it time.
     """
-    job = f"/run/galera-swarm-backup/jobs/{words[0]}"
+    job = f"/dev/shm/galera-swarm-jobs/{words[0]}"  # noqa: S108 -- in the container
     begun = time.monotonic()
     agents.do(n, "start", *words)
     took = [

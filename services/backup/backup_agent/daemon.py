@@ -28,7 +28,7 @@ _CALM, _EAGER = 15, 2
 #: Seconds after its start in which a member stays free for joiners, if any member is not Synced.
 _JOINER_SECONDS = 120
 #: Seconds until a failed cleanup of the repository is retried.
-_TIDY_SECONDS = 900
+_TIDY_SECONDS = 300
 _STARTED = "started"
 
 
@@ -50,7 +50,7 @@ def serve(agent: Agent) -> None:
         archiver.poll(is_urgent=is_urgent)
         return 0
 
-    loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent)]
+    loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent), lambda: unlock(agent)]
     loops += [RoomWatch(agent).poll] if config.store_dir.is_dir() else []
     loops += [lambda: _write_metrics(agent)] if config.metrics_dir.is_dir() else []
     for loop in loops:
@@ -84,6 +84,15 @@ def watch_member(agent: Agent) -> float:
                 agent.notebook.write("due", "plugins or servers have changed, which no binary log records")
             agent.notebook.write("unlogged", found)
     return 30
+
+
+def unlock(agent: Agent) -> float:
+    """A shared lock that a power cut or an outage has left would block pruning for half an hour."""
+    agent.notebook.read()  # raises until the cluster is up
+    with suppress(BackupError):  # the archiver reports the repository's problems
+        agent.repository.remove_own_locks()
+        return _TIDY_SECONDS
+    return 60
 
 
 def stopped(agent: Agent) -> None:

@@ -31,8 +31,8 @@ def main() -> int:
 
 
 def place_of(config: Config, name: str) -> Path:
-    """The directory of a job."""
-    return config.spool / "jobs" / name
+    """The directory of a job. It is in memory, so that a job can report a full disk."""
+    return config.run_dir.with_name("galera-swarm-jobs") / name
 
 
 def start(job: Path, words: Sequence[str]) -> None:

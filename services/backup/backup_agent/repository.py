@@ -207,6 +207,12 @@ class Repository:
                     raise ResticError(message, LOCKED) from exc
             time.sleep(5)
 
+    def remove_own_locks(self) -> None:
+        """Removes the locks of killed restics of this host name. No other host can tell that they ended."""
+        if self.read("list", "locks", seconds=60).strip():
+            self.owned()  # another stack's agents have the same host names
+            self.restic.run("unlock", seconds=60)
+
     def _remove_dead_locks(self) -> bool:
         """Removes a stale exclusive lock; needs the claim `tidy`. Returns whether it found one.
 

@@ -153,7 +153,7 @@ class Agents:
 
         def is_over() -> bool:
             nonlocal output
-            ended = f"until [ -e /run/galera-swarm-backup/jobs/{job}/status ]; do sleep 0.2; done"
+            ended = f"until [ -e /dev/shm/galera-swarm-jobs/{job}/status ]; do sleep 0.2; done"
             docker("exec", self.name(n), "timeout", "20", "sh", "-c", ended, check=False)
             output = self.do(n, "look", job, "1")
             return not output.startswith("running")

@@ -14,7 +14,7 @@ import pytest
 
 from services.agent_common.gtid import Gtid
 from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import jobs, keys, repository, state_copy, stream, take, tidy
+from services.backup.backup_agent import daemon, jobs, keys, repository, state_copy, stream, take, tidy
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.catalogue import Backup
 from services.backup.backup_agent.errors import BackupError
@@ -269,3 +269,13 @@ def test_restic_times_out_on_lack_of_progress_not_on_total_time(agent: Agent, pr
     program("restic", "exec sleep 60")
     with pytest.raises(BackupError, match="did not answer in time"):
         agent.repository.read("snapshots", seconds=1)
+
+
+@pytest.mark.parametrize("owner", ["ours", "theirs"])
+def test_an_agent_unlocks_only_its_own_repository(
+    agent: Agent, program: Program, tmp_path: Path, owner: str
+) -> None:
+    listed = json.dumps([{"id": "1", "tags": ["owner", "turn=1", f"uuid={owner}", "switch=s"]}])
+    program("restic", f"[[ $* != *unlock ]] || touch unlocked; echo '{listed}'")
+    daemon.unlock(agent)
+    assert (tmp_path / "unlocked").exists() == (owner == "ours")
