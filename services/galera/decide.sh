@@ -231,6 +231,13 @@ _decide_unusable() {
     fi
 }
 
+_is_given_up() { # MEMBER: has the operator discarded the data that it holds now?
+    case ${field[$1.data]}/${field[$1.discard]} in
+    foreign/foreign | "position/${field[$1.uuid]}" | lost/unusable | null/unusable) ;;
+    *) return 1 ;;
+    esac
+}
+
 _decide_initial_bootstrap() {
     local data=${field[$self.data]} other=""
     if [[ ${field[$self.permit]} == yes && ${field[$self.view]} == - ]]; then
@@ -241,6 +248,7 @@ _decide_initial_bootstrap() {
                 return
             fi
             [[ ${field[$member.view]} == - && ${field[$member.data]} =~ ^(none|null)$ ]] && continue
+            ! _is_given_up "$member" || continue
             other+="${other:+, }$member"
         done
         if [[ -n $other ]]; then

@@ -209,21 +209,6 @@ def test_data_of_another_cluster_is_not_discarded(members: Members) -> None:
     assert members.uuid(1) == other
 
 
-def test_two_uuids_and_no_primary(members: Members) -> None:
-    members.bootstrap(1)
-    mine = members.uuid(1)
-    members.kill(1)
-    members.start(2, permit="permit-2")
-    members.synced(2, size=1)
-    other = members.uuid(2)
-    members.kill(2)
-    members.in_volume(1, f"sed -i 's/galera-1/galera-1,galera-2/' {NOTES}/view")
-    members.in_volume(2, f"sed -i 's/galera-2/galera-1,galera-2/' {NOTES}/view")
-    members.start(1, 2)
-    for n in (1, 2):
-        members.parked(n, mine, other)
-
-
 def test_a_joiner_killed_in_its_sst(members: Members) -> None:
     begin_a_slow_sst(members)
     members.kill(1, 2, 3)

@@ -50,6 +50,17 @@ INITIAL_BOOTSTRAP = [
         says=("g2",),
     ),
     Case(
+        name="bootstrap beside discarded data",
+        answers=(blank("g1", permit=True), Answer(member="g2", data="foreign", discard="foreign")),
+        verdict="birth",
+    ),
+    Case(
+        name="no bootstrap beside data that the override does not name",
+        answers=(blank("g1", permit=True), Answer(member="g2", seqno=5, discard="foreign")),
+        verdict="park",
+        says=("g2",),
+    ),
+    Case(
         name="no bootstrap while a position is not known",
         answers=(blank("g1", permit=True), Answer(member="g2", data="unknown", phase="recovering")),
         verdict="wait",
