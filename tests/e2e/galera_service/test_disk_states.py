@@ -162,6 +162,14 @@ def leave_rows_on_the_third(members: Members) -> None:
         members.kill(1, 2, 3)
 
 
+def test_a_crash_of_all_ends_in_ist_without_a_search_of_the_gcache(three: Members) -> None:
+    leave_rows_on_the_third(three)
+    restart_all(three)
+    assert_rows(three, 1005)
+    assert "Offset: 1280\nSynced: 0" in three.log(3)
+    assert SST not in three.log(1) + three.log(2)
+
+
 def test_the_files_of_an_ist_and_of_an_sst(three: Members) -> None:
     leave_rows_on_the_third(three)
     three.in_volume(3, f"{ZERO_UUID}; cd {DATA}; touch sst_in_progress; echo 1 >wsrep_sst.pid")

@@ -194,3 +194,19 @@ kill -KILL $found $other
 wait 2>/dev/null
 """
     assert shell.run(f"{{ {script} }} 2>/dev/null") == "4"
+
+
+@pytest.mark.parametrize(
+    ("version", "synced", "filler", "added"),
+    [(2, 0, b"\0", "offset: 1280\n"), (2, 0, b"x", ""), (2, 1, b"\0", ""), (3, 0, b"\0", "")],
+    ids=["crashed", "wrapped", "shut down", "another format"],
+)
+def test_the_offset_of_a_gcache(shell, tmp_path, version, synced, filler, added) -> None:
+    def cache(more: str) -> bytes:
+        preamble = f"Version: {version}\nGID: {'a' * 36}\nsynced: {synced}\n{more}\n"
+        return preamble.encode().ljust(1280, b"\0") + b"write sets".ljust(16 << 20, filler)
+
+    file = tmp_path / "galera.cache"
+    file.write_bytes(cache(""))
+    shell.run("shorten_gcache_scan; shorten_gcache_scan", data_dir=str(tmp_path))
+    assert file.read_bytes() == cache(added)
