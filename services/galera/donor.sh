@@ -147,13 +147,14 @@ can_leave() {
 # Prints wsrep_sst_donor for a joiner: all Primary members but one, so that they are never all donors at once. Busy
 # donors stay in the list, and Galera waits for them: an empty name means any member, unless an earlier entry is
 # merely busy or the list ends in a comma. So the spare member donates only when the others are gone. Members that
-# were desynced manually are not waited for, since that may last forever.
+# were desynced manually are not waited for, since that may last forever. The spare is the writer if possible,
+# because a donor commits nothing while its table definitions are copied.
 # A server of a newer release series cannot donate to this one; if there is any, only eligible members are listed.
 # Free members in the joiner's own segment are listed alone, since Galera picks any entry for an IST. They include the
 # spare, unless there are enough joiners to occupy every free member.
 donor_list() { # (answers on stdin)
     local result line member own theirs busy="" free="" older="" primaries="" spare asked="" anybody=yes
-    local near=" " nearby="" unoccupied=-1
+    local near=" " nearby="" unoccupied=-1 writer=""
     read_server_line
     own=$result
     while IFS= read -r line; do
@@ -172,13 +173,14 @@ donor_list() { # (answers on stdin)
         case ${result:--} in
         -)
             if [[ $theirs == "$own" ]]; then free+="$member "; else older+="$member "; fi
+            [[ $line != *' writer=yes '* ]] || writer="$member "
             unoccupied=$((unoccupied + 1))
             ;;
         nothing) ;;
         *) busy+="$member " ;;
         esac
     done < <(LC_ALL=C sort -k 2,2)
-    spare=$older$free$busy spare=${spare%% *}
+    spare=$older$writer$free$busy spare=${spare%% *}
     for member in $free$older$busy; do
         [[ $member == "$spare" ]] || asked+="$member,"
     done

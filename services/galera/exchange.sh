@@ -94,6 +94,7 @@ own_answer() { # [voted]
     line+=${GALERA_SEGMENT:+ segment=$GALERA_SEGMENT}
     ! read_progress 3000000 || line+=" applied=$at flow=$flow"
     [[ ! -e $read_only_table ]] || line+=" read_only=yes"
+    [[ ! -e $run_dir/writer ]] || line+=" writer=yes"
     read_note "$run_dir/stalled"
     [[ -z $result ]] || line+=" stalled=${result#* }"
     [[ ! -e $run_dir/left_stalled ]] || line+=" leaving=yes"

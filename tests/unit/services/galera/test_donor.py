@@ -134,6 +134,8 @@ def peer_answer(member: int, gives: str = "-", phase: str = "primary", line: str
         ([peer_answer(1)], "galera-1,"),
         ([peer_answer(1), peer_answer(2)], "galera-2,,galera-2"),
         ([peer_answer(2), peer_answer(1)], "galera-2,,galera-2"),
+        ([peer_answer(1), peer_answer(2, "- writer=yes")], "galera-1,,galera-1"),
+        ([peer_answer(1), peer_answer(2, "10.0.0.4 writer=yes")], "galera-2,,galera-2"),
         ([peer_answer(1, ""), peer_answer(2, "")], "galera-2,,galera-2"),
         ([peer_answer(1), peer_answer(2), peer_answer(3)], "galera-2,galera-3,,galera-2"),
         ([peer_answer(1, "10.0.0.4"), peer_answer(2)], "galera-1,,galera-1"),
