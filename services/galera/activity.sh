@@ -3,7 +3,7 @@
 # Determines whether a server whose position does not advance is working on a transaction, from the kernel's thread
 # and disk counters, and if not, what it waits for. examine_stall keeps the counters. In doubt, the server is working.
 
-: "${proc_dir:=/proc}"
+: "${proc_dir:=/proc}" "${block_dir:=/sys/block}"
 readonly only_reads='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the client prints a newline as \n
 readonly changes_schema='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
@@ -69,11 +69,14 @@ thread_works() { # ID; sets on_disk if it waits for the disk
 }
 
 # A busy disk that completes requests is slow, not dead. Btrfs has no real device number, so the name is matched too.
+# On LUKS or LVM, the mount shows the mapper's name, and the counters the kernel's (dm-0).
 disk_works() {
     local before=$disk_before busy
-    read -r disk_before busy < <(awk -v at="$data_dir" '
+    read -r disk_before busy < <(awk -v at="$data_dir" -v block="$block_dir" '
         NR == FNR { if ($5 == at) { number = $3; name = $(NF - 1); sub(/.*\//, "", name) }; next }
-        $1 ":" $2 == number || $3 == name { print $4 "+" $8, $12 }' "$proc_dir/self/mountinfo" "$proc_dir/diskstats" 2>/dev/null)
+        { alias = $3 }
+        alias ~ /^dm-/ { file = block "/" alias "/dm/name"; getline alias <file; close(file) }
+        $1 ":" $2 == number || $3 == name || alias == name { print $4 "+" $8, $12 }' "$proc_dir/self/mountinfo" "$proc_dir/diskstats" 2>/dev/null)
     [[ $disk_before != "$before" && (${busy:-0} != 0 || -n $on_disk) ]]
 }
 

@@ -283,3 +283,17 @@ def test_a_member_that_stalls_again_and_again_waits_longer_each_time(shell: Shel
         ': >"$run_dir/left_stalled"; count_stall; may_join; echo "$?:$((joins_from - SECONDS))"; done'
     )
     assert output.split() == ["0:0", "1:30", "1:60", "1:120", "1:240", "1:480", "1:480", "0:0"]
+
+
+@pytest.mark.parametrize(("name", "works"), [("data", "0"), ("swap", "1")])
+def test_btrfs_on_a_mapped_device(shell: Shell, tmp_path: Path, name: str, works: str) -> None:
+    files = {
+        "self/mountinfo": "1 2 0:45 / /v rw - btrfs /dev/mapper/data rw",
+        "diskstats": "253 0 dm-0 9 0 0 0 9 0 0 0 32",
+        "dm-0/dm/name": name,
+    }
+    for path, text in files.items():
+        (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / path).write_text(text + "\n")
+    places = {"proc_dir": str(tmp_path), "block_dir": str(tmp_path), "data_dir": "/v"}
+    assert shell.run("disk_before= on_disk=; disk_works; echo $?", **places) == works
