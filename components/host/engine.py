@@ -6,7 +6,7 @@ restart stops the containers. `engine_settings` applies a changed daemon.json, o
 
 from components.host.daemon_json import STORAGE_DRIVERS, DaemonSettings
 from components.host.plan import DATA_ROOT, EnginePlan, HostPlan
-from components.host.script import STATE_DIR, Part, shell, standalone
+from components.host.script import STATE_DIR, Part, render, shell, standalone
 
 STOP_PROGRAM = "/usr/local/sbin/galera-swarm-stop-containers"
 
@@ -22,6 +22,14 @@ def engine_control(plan: EnginePlan) -> Part:
         },
         functions=shell("engine_control"),
     )
+
+
+def restart_script(hostname: str) -> str:
+    """Stops the containers gracefully, and restarts Docker. It runs to its end if the caller is killed."""
+    values: dict[str, str | int] = {"stop_program": STOP_PROGRAM, "stop_seconds": 600}
+    steps = ("stop_engine", "start_engine", "wait_for_engine")
+    parts = [Part(values=values, functions=shell("engine_control"), call=step) for step in steps]
+    return render(host=hostname, parts=parts, closing="true")
 
 
 def stop_program(plan: HostPlan) -> str:

@@ -17,6 +17,7 @@ from client.hosts import Host, hosts
 from client.members import query
 from client.stack import DeployedStack
 from operations.repair.accounts import repair_accounts
+from operations.repair.managers import revive_managers
 from providers.ssh import SshError, connect
 from tools.errors import ToolError
 
@@ -28,9 +29,13 @@ def main(name: str) -> None:
     stack = DeployedStack(name)
     servers, declared = hosts(stack.outputs()).values(), read_declared(stack)
     root = functools.cache(lambda: _root_password(stack))
+    sees_leader: dict[str, bool] = {}
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
-        found = pool.map(lambda host: _on_server(host, declared, root), servers)
+        found = pool.map(lambda host: _on_server(host, declared, root, sees_leader), servers)
         for line in dict.fromkeys(line for lines in found for line in lines):
+            print(line)
+    if not any(sees_leader.values()):
+        for line in revive_managers(host for host in servers if host.name in sees_leader):
             print(line)
 
 
@@ -41,11 +46,14 @@ def _root_password(stack: DeployedStack) -> str:
     return stack.outputs(show_secrets=True)["databaseRootPassword"]
 
 
-def _on_server(host: Host, declared: Declared, root: Callable[[], str]) -> list[str]:
+def _on_server(
+    host: Host, declared: Declared, root: Callable[[], str], sees_leader: dict[str, bool]
+) -> list[str]:
     lines, drifted = [], []
     with suppress(SshError), connect(host.target(), deadline_seconds=_SECONDS) as session:
         command = f"timeout {_SECONDS} docker service ls --format '{{{{.Name}}}}'"
         listed = session.run(command, timeout_seconds=3 * _SECONDS)
+        sees_leader[host.name] = listed.ok
         drifted += [name for name in declared.services if listed.ok and name not in listed.stdout.split()]
         for member, service in host.members.items():
             if has_inventory(query(session, service)):
