@@ -6,7 +6,7 @@ from dataclasses import dataclass
 STORY = "tests/e2e/test_story.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 29
+SHIFTS = 31
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -23,6 +23,7 @@ class Module:
     covers: path prefixes of the code that it is a main test of, separated by spaces.
     stack: the shared stack that it uses. Such modules run in one pytest process.
     alone: it needs a quiet machine or takes the sandbox down, so nothing runs beside it.
+    daily: it runs with every shift.
     """
 
     name: str
@@ -32,6 +33,7 @@ class Module:
     stack: str | None = None
     alone: bool = False
     browser: bool = False
+    daily: bool = False
 
     @property
     def path(self) -> str:
@@ -146,6 +148,7 @@ MODULES = (
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
     Module("galera_service/schema_sync", 1, 0, _members("schema_sync")),
     Module("galera_service/disk_states", 15, 9, f"{_RECOVERY} operations/galera/"),
+    Module("galera_service/parked_states", 5, 29, f"{_RECOVERY} operations/galera/"),
     Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst")),
     Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),
     Module("galera_service/init_scripts", 2, 8, f"{_members('birth', 'scripts')} settings/sql_script.py"),
@@ -252,6 +255,7 @@ MODULES = (
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
     ),
     Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
+    Module("soak", 9, 30, "tests/faults/soak/", daily=True),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module("make", 12, 16, "Makefile tools/ operations/deploy/ commands/ sandbox/cli/", alone=True),
 )

@@ -108,7 +108,7 @@ def choose(history: Sequence[Commit], modules: Sequence[Module] = MODULES) -> Pl
     rotation = sorted(modules, key=lambda module: (module.shift - turn) % SHIFTS)
     changed: list[Module] = []
     spare: list[Module] = []
-    plan = Plan(turn, changed, [one for one in rotation if one.shift == turn % SHIFTS], spare)
+    plan = Plan(turn, changed, [one for one in rotation if one.daily or one.shift == turn % SHIFTS], spare)
     budget = max(BUDGET_MINUTES, minutes(plan.jobs))
     for module in sorted(rotation, key=lines_per_minute, reverse=True):
         chosen = changed if lines_per_minute(module) else spare

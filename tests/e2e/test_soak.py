@@ -18,6 +18,7 @@ def journal_of(site: Site) -> Journal:
 @pytest.fixture(scope="module")
 def site(running_sandbox: None) -> Iterator[Site]:
     made = Site("test-soak")
+    made.settings["monitoring.enabled"] = False  # its images take longer to build than the rounds to run
     try:
         assert prepare(made, journal_of(made)) == []
         yield made

@@ -19,6 +19,8 @@ from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes, sa
 
 #: An activity may begin after the command that causes it.
 _AFTER_COMMAND_SECONDS = 90
+#: Otherwise every restore would replay more rounds, and each long DDL among them.
+_ROUNDS_PER_BACKUP = 6
 
 
 def prepare(site: Site, journal: Journal) -> list[str]:
@@ -64,6 +66,8 @@ class Round:
                     checks.restore(self.site, self.record, self.plan.chance("moment"), begun, healed),
                 )
                 status.result()
+                if self.plan.activity.startswith("ddl") or self.number % _ROUNDS_PER_BACKUP == 0:
+                    self.site.command("backup", seconds=PATIENCE_SECONDS)
         result = self.result
         result.seconds, result.writes = int(time.time() - started), self.record.acknowledged(started)
         self.journal.add(result)
@@ -135,7 +139,7 @@ class Round:
         try:
             if scene.work:
                 scene.work.result()
-            if scene.needs_up:
+            if scene.needs_up or (self.plan.fault == "full-disk" and site.has_stopped_manager()):
                 site.repeat_up()
             await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
             site.cluster.await_recovered(PATIENCE_SECONDS)

@@ -66,6 +66,7 @@ class Site:
         self.directory = ROOT / ".test-results" / name
         self.directory.mkdir(parents=True, exist_ok=True)
         self.stack, self.commit = Stack(name, ROOT / f"Pulumi.{name}.yaml"), commit
+        self.settings = dict(_SETTINGS)
         self.outputs: dict[str, Any] = {}
         self.cluster: Cluster
         self._deployed = self.directory / "deployed"
@@ -78,7 +79,7 @@ class Site:
         else:
             stack.config = dev_config()
             own = {"servers.hostnamePrefix": stack.name, "cloud.sshKeyFile": str(self.directory / "ssh_key")}
-            for key, value in (_SETTINGS | own).items():
+            for key, value in (self.settings | own).items():
                 stack.set(key, value)
             stack.run("init")
         if self.commit:
@@ -90,6 +91,11 @@ class Site:
             self._read_outputs()
         else:
             self.repeat_up()
+
+    def has_stopped_manager(self) -> bool:
+        """After a full disk, a swarm may need `up` to get a leader."""
+        ask = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
+        return any("manager stopped" in server.run(ask) for server in self.servers())
 
     def _wanted(self) -> str:
         """A digest of the program and the configuration."""
