@@ -25,11 +25,13 @@ def engine_control(plan: EnginePlan) -> Part:
 
 
 def restart_script(hostname: str) -> str:
-    """Stops the containers gracefully, and restarts Docker. It runs to its end if the caller is killed."""
+    """Restarts Docker gracefully, so that its swarm manager starts from its own Raft log."""
     values: dict[str, str | int] = {"stop_program": STOP_PROGRAM, "stop_seconds": 600}
-    steps = ("stop_engine", "start_engine", "wait_for_engine")
-    parts = [Part(values=values, functions=shell("engine_control"), call=step) for step in steps]
-    return render(host=hostname, parts=parts, closing="true")
+    parts = [
+        Part(values=values, functions=shell("engine_control")),
+        Part(functions=shell("manager_restart"), call="restart_manager"),
+    ]
+    return render(host=hostname, parts=parts, closing="wait_for_engine")
 
 
 def stop_program(plan: HostPlan) -> str:

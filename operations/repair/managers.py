@@ -1,7 +1,7 @@
 """Restarts Docker on swarm managers that cannot recover by themselves.
 
 A manager stops when its disk is full. Docker then tries to rejoin it, which needs a leader. If most managers
-have stopped there is none, and only a new daemon starts from its own Raft log.
+have stopped there is none, even after a reboot.
 """
 
 from collections.abc import Iterable, Iterator
@@ -22,7 +22,7 @@ _OBSTACLE = """
 [ "$(df -Pm "$(docker info -f '{{.DockerRootDir}}')" | awk 'END { print $4 }')" -gt 256 ] ||
   echo "free some disk space, and run up again"
 [ "$(docker ps -q)" = "$(docker ps -q --filter label=com.docker.swarm.task)" ] ||
-  echo "other containers run there, so restart Docker yourself"
+  echo "Docker has to restart, so stop your own containers there, and run up again"
 """
 
 
