@@ -109,6 +109,28 @@ def test_the_initial_bootstrap_finds_data_and_a_second_permit(members: Members, 
     members.synced(1, 3)
 
 
+def test_discarded_writes_do_not_come_back_by_ist(members: Members) -> None:
+    with_table(members, 1, 2, 3)
+    members.stop(3)
+    members.stop(2)
+    members.synced(1)
+    for row in range(2000, 2100):
+        members.sql(1, f"INSERT INTO d.t VALUES ({row})")
+    members.stop(1)
+    members.start(2, absent="galera-1")
+    members.synced(2)
+    add_five_rows(members, 2)
+    members.start(1)
+    members.parked(1, "[v1 diverged]")
+    override(members, overrides.discard, named="galera-1")
+    members.synced(1, 2)
+    members.stop(2)
+    members.start(3)
+    members.synced(1, 3)
+    rows = "SELECT id FROM d.t WHERE id NOT BETWEEN 1 AND 1000 ORDER BY id"
+    assert members.sql(3, rows) == tuple((row,) for row in range(-4, 1))
+
+
 def test_two_uuids_and_no_primary(members: Members) -> None:
     with_table(members, 1)
     mine = members.uuid(1)

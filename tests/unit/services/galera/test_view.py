@@ -217,6 +217,7 @@ def test_a_parked_member_waits_for_those_that_continued_without_it(shell: Shell)
 def test_discarding_data_forgets_its_view(shell: Shell, discard: str) -> None:
     shell.rest(seqno=16, uuid=UUID_A, view="galera-1", view_seqno=16)
     (shell.run_dir / "answers").write_text(f"answer member=galera-2 phase=primary data=- uuid={UUID_A} x=-\n")
+    (shell.data / "galera.cache").touch()
     shell.run(f"""
         parts='/^prepare_join()/,/^}}/p; /^primary_history()/p; /^verdict_field()/p'
         eval "$(sed -n "$parts" "$program_dir/entrypoint")"
@@ -228,6 +229,7 @@ def test_discarding_data_forgets_its_view(shell: Shell, discard: str) -> None:
     assert recorded(shell) == ("" if discard else f"{UUID_A} 16 galera-1")
     assert not (shell.keep / "ahead").exists()
     assert (shell.data / "grastate.dat").exists() == bool(discard)
+    assert (shell.data / "galera.cache").exists() != bool(discard)
 
 
 @pytest.mark.parametrize(("view", "widened"), [("a", "a,b,c"), ("a,c", "a,c")])
