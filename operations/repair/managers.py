@@ -12,9 +12,9 @@ from client.members import query
 from components.host.engine import restart_script
 from providers.patience import START_SECONDS, Patience
 from providers.ssh import SshError, connect
-from providers.swarm.docker_view import local_swarm
+from providers.swarm.docker_view import LocalSwarm, local_swarm
 
-_SSH_SECONDS, _ELECTION_SECONDS = 10, 60
+_SSH_SECONDS = 10
 #: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 #: Docker would not start on a full disk, and its restart stops containers that are not ours.
@@ -28,33 +28,44 @@ _OBSTACLE = """
 
 def revive_managers(servers: Iterable[Host]) -> Iterator[str]:
     """For a swarm without a leader: restart only as many as it needs. Yields lines of progress."""
+    views = [(host, _view_of(host)) for host in servers]
+    stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]
+    if any(view.is_manager for _, view in views):
+        return
+    running = sum(view.is_leaderless for _, view in views)
+    total = max([running + len(stopped), *(len(view.managers) for _, view in views)])
+    able = []
     try:
-        stopped = [host for host in servers if any(text in _error_of(host) for text in _REJOIN_ERRORS)]
-        for host in sorted(stopped, key=_serves):
-            with connect(host.target(), deadline_seconds=_SSH_SECONDS) as session:
-                obstacle = session.must(_OBSTACLE, doing="checking Docker").strip()
-                yield f"{host.name}: its swarm manager has stopped; {obstacle or 'restarting Docker'}"
-                if obstacle:
-                    continue
-                script = restart_script(host.name)
-                session.must("bash -s", stdin=script, doing="restarting Docker", timeout_seconds=1800)
-                views = (local_swarm(session) for _ in Patience(_ELECTION_SECONDS).pauses())
-                has_leader = any(view and view.is_manager for view in views)
-            if has_leader:
-                yield "the swarm has a leader; waiting for its other managers and the members"
+        for host in stopped:
+            obstacle = _run(host, _OBSTACLE).strip()
+            yield f"{host.name}: its swarm manager has stopped" + (obstacle and f"; {obstacle}")
+            able += [] if obstacle else [host]
+        if 2 * (running + len(able)) <= total:
+            return  # without a leader, no container would start again
+        for host in sorted(able, key=_serves):
+            yield f"{host.name}: restarting Docker"
+            _run(host, restart_script(host.name))
+            running += 1
+            if 2 * running > total:
+                yield "waiting for the swarm's managers and the members"
                 for _ in Patience(START_SECONDS).pauses():
-                    if not any(map(_error_of, stopped)) and _serves(host):
+                    if all(_view_of(one).is_manager and _serves(one) for one in able):
                         break
                 return
     except SshError as error:
         yield str(error)
 
 
-def _error_of(host: Host) -> str:
+def _run(host: Host, script: str) -> str:
+    with connect(host.target(), deadline_seconds=_SSH_SECONDS) as session:
+        return session.must("bash -s", stdin=script, doing="reviving the swarm manager", timeout_seconds=1800)
+
+
+def _view_of(host: Host) -> LocalSwarm:
     with suppress(SshError), connect(host.target(), deadline_seconds=_SSH_SECONDS) as session:
         if local := local_swarm(session):
-            return local.error
-    return ""
+            return local
+    return LocalSwarm(state="unknown")
 
 
 def _serves(host: Host) -> bool:
