@@ -56,6 +56,8 @@ def test_an_unanswered_write_may_not_come_or_go_later(
     record.settle(before)
     assert record.faults_of_member(after)
     assert not record.faults_of_member(before)
+    assert record.faults_of_restore(after, 2**32)
+    assert not record.faults_of_restore(before, 2**32)
 
 
 @pytest.mark.parametrize(

@@ -57,7 +57,8 @@ def database_problems(status: dict[str, Any]) -> set[str]:
     return set(status["problems"]) - {"backup", "alerts"}
 
 
-def status_afterwards(site: Site, *, is_damaged: bool) -> Iterator[str]:
+def status_afterwards(site: Site, *, is_damaged: bool, was_full: bool) -> Iterator[str]:
+    """was_full: Galera votes a member out that cannot apply a write, and the report awaits the operator."""
     deadline = time.monotonic() + _PATIENCE_SECONDS
     while problems := database_problems(status := status_of(site)):
         if is_damaged:
@@ -66,10 +67,22 @@ def status_afterwards(site: Site, *, is_damaged: bool) -> Iterator[str]:
             yield f"the clients write to equal members, but `status` reports {sorted(problems)}"
             return
         if events := status.get("consistency", {}).get("votedOut"):
-            say(f"  nothing is lost, so this report is acknowledged: {events}")
-            site.command("acknowledge", "--delete-data", "--yes", seconds=_PATIENCE_SECONDS)
+            say(f"  acknowledging {events}")
+            if not was_full:
+                yield f"a member's data was kept aside: {events}"
+            site.command("acknowledge", "--yes", seconds=_PATIENCE_SECONDS)
     if is_damaged:
         yield "the data is damaged, and `status` reports no problem of the database"
+
+
+def succeeds(site: Site, *words: str) -> Iterator[str]:
+    """The command may have to wait for a job that the fault interrupted."""
+    deadline = time.monotonic() + _PATIENCE_SECONDS
+    while (done := site.command(*words, seconds=PATIENCE_SECONDS)).returncode:
+        if time.monotonic() > deadline:
+            yield f"`{words[0]}` keeps failing: {done.stderr.strip()[-400:]}"
+            return
+        time.sleep(5)
 
 
 def offered(site: Site) -> list[range]:

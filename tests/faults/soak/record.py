@@ -24,6 +24,7 @@ class Write:
     ended: float = 0.0
     outcome: Outcome = "unknown"
     error: str = ""
+    settled: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -85,13 +86,15 @@ class Record:
         with all that overtook it.
         """
         writes, end = self.writes, second + 1
-        latest = max([end, *(one.ended for one in writes if one.begun < end)])
+        failed = ("refused", "absent")
+        latest = max([end, *(one.ended for one in writes if one.begun < end and one.outcome not in failed)])
         required = [
             one
             for one in writes
-            if one.outcome == "acknowledged" and one.ended < end and one.kind != "long ddl"
+            if 0 < {"acknowledged": one.ended, "found": one.settled}.get(one.outcome, 0) < end
+            and one.kind != "long ddl"
         ]
-        forbidden = [one for one in writes if one.outcome == "refused" or one.begun > latest]
+        forbidden = [one for one in writes if one.outcome in failed or one.begun > latest]
         return list(self._faults(held, required, forbidden))
 
     def _faults(self, held: Contents, required: list[Write], forbidden: list[Write]) -> Iterator[str]:
@@ -112,6 +115,7 @@ class Record:
         for one in self.writes:
             is_held = one.number in held.numbers
             if one.outcome not in (("acknowledged", "found") if is_held else ("refused", "absent")):
+                one.settled = time.time()
                 self.end(one, "found" if is_held else "absent", one.error)
 
 

@@ -66,8 +66,7 @@ class Round:
                     checks.restore(self.site, self.record, self.plan.chance("moment"), begun, healed),
                 )
                 status.result()
-                if self.plan.activity.startswith("ddl") or self.number % _ROUNDS_PER_BACKUP == 0:
-                    self.site.command("backup", seconds=PATIENCE_SECONDS)
+                self._check_backups(scene)
         result = self.result
         result.seconds, result.writes = int(time.time() - started), self.record.acknowledged(started)
         self.journal.add(result)
@@ -75,6 +74,14 @@ class Round:
         if result.findings:
             say(f"  the logs are in {self.site.save_logs(self.number, started)}")
         return result
+
+    def _check_backups(self, scene: Scene) -> None:
+        activity, has_failed = self.plan.activity, scene.work and scene.work.result().returncode
+        if activity == "restore-test" and has_failed:
+            self._find("archive", checks.succeeds(self.site, "verify-backup"))
+        is_due = activity.startswith(("ddl", "prune")) or self.number % _ROUNDS_PER_BACKUP == 0
+        if is_due or (activity == "backup" and has_failed):
+            self._find("archive", checks.succeeds(self.site, "backup"))
 
     def _find(self, area: str, findings: Iterable[str]) -> None:
         try:
@@ -104,8 +111,7 @@ class Round:
         if scene.needs_up:
             servers = self.site.servers()
         plan.chance("victims").shuffle(servers)
-        if plan.chance("aim").random() < 0.7:
-            servers.sort(key=lambda server: server not in busy)
+        servers.sort(key=lambda server: server not in busy)
         victims = servers[: EXTENTS[plan.extent]]
         self.result.hit = self._inject(scene, victims, sign)
         if plan.chance("again").random() < 0.25:
@@ -116,7 +122,7 @@ class Round:
             self._inject(scene, victims, list)
 
     def _inject(self, scene: Scene, victims: list[Server], sign: Sign) -> bool:
-        """Returns whether the activity was running when the fault struck."""
+        """Returns whether the activity was running on a victim when the fault struck."""
         busy: list[Server] = []
         try:
             FAULTS[self.plan.fault](victims, lambda: busy.extend(sign()))
@@ -126,16 +132,21 @@ class Round:
             time.sleep(self.plan.chance("length").uniform(*((1, 8) if is_brief else (4, 30))))
         finally:
             undo([one for one in self.site.servers() if one in victims])
-        return bool(busy)
+        return bool(set(busy) & set(victims))
 
     def _green_status(self) -> tuple[float, float] | None:
         """From when to when `status` ran, if it found the database in order."""
         begun = time.time()
-        return None if checks.database_problems(checks.status_of(self.site)) else (begun, time.time())
+        problems = checks.database_problems(checks.status_of(self.site))
+        if "no answer" in problems:
+            self._find("status", ["`status` gave no answer"])
+        return None if problems else (begun, time.time())
 
     def _heal(self, scene: Scene) -> float | None:
         """Wait for the recovery, and return its time."""
         begun, site = time.time(), self.site
+        if self._green[-1].done():
+            self._green.append(scene.pool.submit(self._green_status))
         try:
             if scene.work:
                 scene.work.result()
@@ -155,4 +166,5 @@ class Round:
                 self._find(
                     "status", ["no client could write, and `status` reported no problem of the database"]
                 )
-        self._find("status", checks.status_afterwards(self.site, is_damaged="data" in self.result.findings))
+        is_damaged, was_full = "data" in self.result.findings, self.plan.fault == "full-disk"
+        self._find("status", checks.status_afterwards(self.site, is_damaged=is_damaged, was_full=was_full))
