@@ -151,6 +151,7 @@ unrecovered_state() {
 prepare_bootstrap() {
     local first=$seqno
     [[ $data == position ]] || flaw=ddl
+    note_last_gtid || return 1
     note_durably "$mark_file" "bootstrap $uuid $seqno $flaw" || return 1
     if [[ $flaw != no ]]; then
         say "A schema change may have been interrupted here, so the other members will receive an SST"
@@ -160,6 +161,14 @@ prepare_bootstrap() {
     rm -f "$voted_out_dir"/*/pending "$data_dir/sst_in_progress"
     position=$uuid:$first
     forget_overrides resync discard && extend_lineage "$uuid" "$seqno" && write_grastate "$uuid" "$first" 1
+}
+
+# A bootstrap continues from the binary log's last GTID. InnoDB's tells the backup agent if unlogged writes followed.
+note_last_gtid() {
+    local log=$run_dir/recovery.log file=$data_dir/galera-swarm-bootstraps
+    [[ -d $keep_dir/backup && $data == position && $seqno != 0 ]] || return 0
+    grep -qs "Recovered position: $uuid:$seqno" "$log" || : "$(run_recovery)"
+    sed -n "s/.*Recovered position: .*,/$EPOCHSECONDS /p" "$log" >>"$file" && sync "$file" "$data_dir"
 }
 
 run_recovery() { # prints the log of the recovery run

@@ -82,7 +82,7 @@ class Archiver:
             if str(exc) != self._last_error:
                 say(f"the binary log is not archived: {exc}")
             self._last_error = str(exc)
-            if self._faults % 3 == 0:
+            if self._faults % (2 if isinstance(exc, skips.UndecidedError) else 3) == 0:
                 agent.notebook.write("nologs", str(exc))
             return
         self._faults, self._last_error = 0, ""
@@ -112,19 +112,24 @@ class Archiver:
             skips.recent_ddl(agent, begins_round=True)
         if not is_idle:
             seqno = int(agent.cluster.own.status("wsrep_last_committed"))
-            # A failed marker is retried once: during long DDL, each attempt leaves a waiting session.
-            self._seqno, self._marker = -1 if self._marker else seqno, None
+            self._seqno, self._marker = -1, None
             with suppress(SqlError):  # a long DDL statement blocks writes, and must not block the archive
                 self._marker, self._seqno = peers.write_marker(agent), seqno + 1
+        elsewhere = 0 if self._marker or "apart" in notes else timeline.highest(agent, line.domain)
         log = MemberLog(agent, line)
         files = self._continued(log) if catalogue is None else self._resumed(log, catalogue, line)
         if not files:  # the member's files have expired or been replaced, or a timeline has begun
             self._files = []
             self._archive(agent.notebook.read(), members)
         elif len(files) > 1 and files[0].before is not None:
-            self._save(log, files, at)
+            is_behind = elsewhere > (files[-1].before or 0)
+            is_complete = self._marker or (not is_behind and sum(bool(one.state) for one in members) > 1)
+            self._save(log, files, at if is_complete else log.complete_until(-1))
             # One more snapshot follows the last transaction, so that its second becomes restorable soon.
             self._at = at if is_idle else 0
+            if is_behind:
+                message = "another member has logged later transactions"
+                raise skips.UndecidedError(message)
 
     def _resumed(self, log: MemberLog, catalogue: Catalogue, line: Timeline) -> list[LogFile]:
         """The files after the last archived transaction, or else after the first that a backup needs."""

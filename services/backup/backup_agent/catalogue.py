@@ -5,7 +5,7 @@ end    of at gtid version size [seqno point]   completes the backup with that na
 rows   of gtid                           its tables' row counts and checksums (tables.py)
 logs   line member first last at [seqno point local]   binary log files with transactions first+1 to last
 proof  of until gtid [failed retry partial]   how far a restore test got from that backup, and why no further
-owner  turn uuid switch                  the cluster that writes here (owner.py)
+owner  turn uuid switch [others]         the cluster that writes here (owner.py)
 
 `logs` may name a `marker` in them (peers.py), and `unknown` transactions that they may lack (skips.py).
 `end`, `rows` and `logs` have a tag `foreign` if there are foreign domains (gtid.py): where they end in those.
@@ -16,7 +16,7 @@ Earlier releases added the tags of `end` to the `full` snapshot itself.
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, NamedTuple
 from urllib.parse import unquote
@@ -26,6 +26,8 @@ from services.agent_common.gtid import Gtid, parse_gtid, parse_gtids
 from .errors import BackupError
 
 STREAM = "galera.xbstream.zst"
+#: The first letter of a timeline that a restore began.
+RESTORED = "r"
 
 
 class Keep(NamedTuple):
@@ -67,6 +69,7 @@ class Owner(NamedTuple):
     turn: int
     uuid: str
     switch: str
+    others: str = ""
 
 
 def parse_keep(text: str) -> Keep:
@@ -140,6 +143,7 @@ class Part:
     id: str
     kind: str
     of: str
+    line: str = ""
     started: int = 0
     gtid: Gtid | None = None
     foreign: tuple[Gtid, ...] = ()
@@ -151,12 +155,13 @@ class Part:
 
 @dataclass(frozen=True, kw_only=True)
 class Catalogue:
-    """A repository's snapshots. Backups and logs are sorted, oldest first."""
+    """A cluster's snapshots, oldest first. is_shared: the repository also has another cluster's."""
 
     backups: list[Backup] = field(default_factory=list)
     logs: list[Log] = field(default_factory=list)
     parts: list[Part] = field(default_factory=list)
     owner: Owner | None = None
+    is_shared: bool = False
 
     def __post_init__(self) -> None:
         self.backups.sort(key=lambda one: (one.at, one.gtid.number, one.id))
@@ -182,13 +187,15 @@ def foreign_tags(gtids: Sequence[Gtid]) -> list[str]:
     return [f"foreign={'+'.join(map(str, gtids))}"] if gtids else []
 
 
-def read_catalogue(text: str) -> Catalogue:
+def read_catalogue(text: str, cluster: str = "") -> Catalogue:
     """Parses the output of `restic snapshots --json`, ignoring snapshots that are not ours."""
     try:
         tagged = [
             (one, dict(tag.partition("=")[::2] for tag in one.get("tags") or ())) for one in json.loads(text)
         ]
-        return _sorted_out(tagged)
+        names = {one.get("hostname", cluster) for one, tags in tagged if {"line", "switch"} & set(tags)}
+        own = [(one, tags) for one, tags in tagged if cluster in ("", one.get("hostname", cluster))]
+        return replace(_sorted_out(own), is_shared=bool(cluster and names - {cluster}))
     except (ValueError, KeyError, TypeError, IndexError) as exc:
         message = f"restic's list of snapshots cannot be read: {exc!r}"
         raise BackupError(message) from exc
@@ -210,6 +217,7 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                     id=snapshot["id"],
                     kind=kind,
                     of=of,
+                    line=own.get("line", ""),
                     started=int(started.timestamp()),
                     gtid=parse_gtid(own.get("gtid", "")),
                     foreign=parse_gtids(own.get("foreign", "")),
@@ -219,7 +227,8 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                     is_partial="partial" in own,
                 )
             )
-    owners = (Owner(int(tags["turn"]), tags["uuid"], tags["switch"]) for _, tags in tagged if "owner" in tags)
+    claims = (tags for _, tags in tagged if "owner" in tags)
+    owners = (Owner(int(one["turn"]), one["uuid"], one["switch"], one.get("others", "")) for one in claims)
     return Catalogue(backups=backups, logs=logs, parts=parts, owner=max(owners, default=None))
 
 

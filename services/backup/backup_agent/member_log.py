@@ -1,17 +1,21 @@
 """The binary log of an agent's own member, and how its files become snapshots."""
 
 import functools
+import re
+from bisect import bisect_left
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from services.agent_common.events import GTID
+
 from . import binlog, peers, skips, timeline
 from .agent import Agent
-from .catalogue import Marker, foreign_tags
+from .catalogue import Marker, Skip, foreign_tags
 from .errors import BackupError
 from .gaps import LogFile, files_after, log_file, resumed_at
-from .system import remove
+from .system import remove, text_of
 from .timeline import Timeline
 
 #: A file in the spool: restic's errors.
@@ -95,10 +99,35 @@ class MemberLog:
                     return not holds
         return (self._head(self.names[-1]).before or 0) < marker.gtid.number
 
+    def _created(self, name: str) -> int:
+        with binlog.opened(self._directory / name) as data:
+            return int(binlog.HEADER.unpack_from(data, len(binlog.MAGIC))[0])
+
+    def complete_until(self, index: int) -> int:
+        """The second before the last transaction that precedes this file. Unlogged ones may have followed."""
+        for name in reversed(self.names[:index]):
+            with binlog.opened(self._directory / name) as data:
+                heads = (binlog.gtid_at(data, at) for kind, at, _ in binlog.events(data) if kind == GTID)
+                if last := max((at for gtid, at, _ in heads if gtid.domain == self._line.domain), default=0):
+                    return last - 1
+        return self._created(self.names[0]) - 1
+
+    def _hidden_after(self, number: int) -> Skip | None:
+        """Unlogged writes whose numbers a bootstrap has used again (note_last_gtid in galera/state.sh)."""
+        noted = text_of(self._agent.config.data_dir / "galera-swarm-bootstraps")
+        for at, last in re.findall(rf"(\d+) {self._line.domain}-\d+-(\d+)", noted):
+            index = bisect_left(self.names, int(at), key=self._created) if int(last) > number else 0
+            if 0 < index < len(self.names) and self._head(self.names[index]).before == number:
+                return Skip(number, number + 1, self.complete_until(index))
+        return None
+
     def _checked(self, one: LogFile, checks: Checks) -> skips.Checked:
         if one.name not in checks.files:
             path, domain = self._directory / one.name, self._line.domain
-            checks.files[one.name] = skips.check(self._agent, path, domain, checks.floor, checks.directory)
+            found = skips.check(self._agent, path, domain, checks.floor, checks.directory)
+            if hidden := self._hidden_after(one.before or 0):
+                found = found._replace(unknown=hidden._replace(until=(found.unknown or hidden).until))
+            checks.files[one.name] = found
         return checks.files[one.name]
 
     def portion(self, files: Sequence[LogFile], checks: Checks) -> tuple[int, int]:

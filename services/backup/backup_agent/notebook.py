@@ -35,6 +35,7 @@ from contextlib import contextmanager, suppress
 from services.agent_common.masking import without_secrets
 from services.agent_common.quoting import literal
 
+from .catalogue import RESTORED
 from .errors import BackupError
 from .schedule import Note, Notes
 from .sql import Cluster, SqlError
@@ -86,7 +87,11 @@ def after_restore(member: str, present: Mapping[str, Note]) -> str:
     ]
     return "".join(
         [
-            *(_creating(member), deleting(*void), replacing("line", Note(member, now(), new_id()))),
+            *(
+                _creating(member),
+                deleting(*void),
+                replacing("line", Note(member, now(), RESTORED + new_id())),
+            ),
             f"DELETE FROM {TABLE} WHERE {_READERS};\n",
             *(replacing(what, note) for what, note in present.items() if what in _OF_THE_STACK),
         ]

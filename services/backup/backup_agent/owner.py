@@ -13,6 +13,31 @@ class ForeignError(BackupError):
     """The repository is another cluster's."""
 
 
+def other_stacks(catalogue: Catalogue, switch: str) -> set[str]:
+    """The SWITCH of each stack that wrote here at the same time as this one, as earlier releases allowed.
+
+    The `owner` snapshot records them, since the backups that show the overlap expire.
+    """
+    own = [one for one in catalogue.backups if one.line.endswith(f".{switch}")]
+    later = (one.line for one in [*catalogue.backups, *catalogue.logs] if own and one.at > own[0].at)
+    identities = tuple(f"{one.line.partition('.')[0]}." for one in own)
+    found = {line.rpartition(".")[2] for line in later if not line.startswith(identities)}
+    return found.union(catalogue.owner.others.split("+") if catalogue.owner else ()) - {switch, ""}
+
+
+def seen_by(catalogue: Catalogue, switch: str) -> Catalogue:
+    """The catalogue without the other stacks' snapshots, so that they are neither restored nor pruned."""
+    others = tuple(f".{one}" for one in other_stacks(catalogue, switch))
+    names = {one.name for one in catalogue.backups if one.line.endswith(others)}
+    return Catalogue(
+        backups=[one for one in catalogue.backups if not one.line.endswith(others)],
+        logs=[one for one in catalogue.logs if not one.line.endswith(others)],
+        parts=[one for one in catalogue.parts if one.of not in names and not one.line.endswith(others)],
+        owner=catalogue.owner,
+        is_shared=catalogue.is_shared or bool(others),
+    )
+
+
 def require_own(catalogue: Catalogue, own: Owner, notes: Notes, place: str) -> None:
     """Raises ForeignError. A repository of an earlier release belongs to the cluster that has used it."""
     if owner := catalogue.owner:
@@ -20,7 +45,7 @@ def require_own(catalogue: Catalogue, own: Owner, notes: Notes, place: str) -> N
     else:
         lines = [one.line.split(".") for one in catalogue.backups]
         is_known = any(line[0] == notes["line"].text or line[-1] == own.switch for line in lines)
-        is_ours = not lines or is_known or (bool(place) and notes["place"].text == place)
+        is_ours = not (lines or catalogue.is_shared) or is_known or "" != place == notes["place"].text
         switches = [line[-1] for line in lines]
         if own.switch in switches and set(switches[switches.index(own.switch) :]) != {own.switch}:
             is_ours = switches[0] == own.switch  # two stacks share it, and the earlier one keeps it

@@ -28,10 +28,15 @@ ROTATE = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS; SHOW BINARY LOGS"
 #: The prefix of temporary directories in the volume, which an agent removes when it starts.
 SCRATCH = "logs-"
 _APPLY_SECONDS = 10
+_WAITING = """SELECT 1 FROM information_schema.processlist
+    WHERE time >= 9 AND info LIKE '%.galera_swarm_backup VALUES (_count%'"""
 
 
 def write_marker(agent: Agent) -> Marker:
     """Writes a marker through this agent's member. Raises SqlError."""
+    if agent.cluster.own.query(_WAITING):  # during long DDL, each attempt would leave a session
+        message = f"writes are blocked on {agent.config.member}"
+        raise SqlError(message)
     token = new_id() + new_id()
     write = replacing("count", Note(agent.config.member, now(), token))
     if gtid := parse_gtid(agent.cluster.own.value(f"{write} SELECT @@last_gtid")):

@@ -134,19 +134,22 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
         )
         raise PlanError(message)
     if wanted == "-" and target == NEWEST and (gap := gap_after(catalogue, route)):
-        message = f"{gap}. Restore --to {route.reached}, or wait for the next backup"
+        message = f"{gap}. Restore --to {route.reached} --backup {route.backup.short}, or wait for a backup"
         raise PlanError(message)
     return route
 
 
 def gap_after(catalogue: Catalogue, route: Route) -> str:
-    """Describes the first gap between a route's backup and the end of its timeline; empty without one."""
+    """Describes the first gap between a route's backup and the end of the archive; empty without one."""
     if skip := route.unknown():
         return f"the archive has a gap after {when(skip.at)}: {skip}"
     number, line = route.reached.number, route.backup.line
     if later := [log.first for log in catalogue.logs if log.line == line and log.first > number]:
         lacking = f"transactions {number + 1} to {min(later)}"
         return f"the archive has a gap after {when(route.until)}: it lacks {lacking}"
+    lines = {shared(one.line) for one in [*catalogue.backups, *catalogue.logs] if one.at > route.until}
+    if lines and shared(line) not in lines:
+        return f"the archive has a gap after {when(route.until)}: a new GTID timeline began"
     return ""
 
 

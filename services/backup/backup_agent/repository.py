@@ -16,11 +16,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, TypeVar
 
+from . import bucket
 from .catalogue import Catalogue, Owner, read_catalogue
 from .config import Config
 from .errors import BackupError
 from .notebook import Notebook, TakenError, is_claimed
-from .owner import ForeignError, require_own
+from .owner import ForeignError, other_stacks, require_own, seen_by
 from .restic import LOCKED, MISSING, Restic, ResticError
 from .sql import SqlError
 from .system import locked, remove, say, text_of
@@ -52,30 +53,41 @@ class Repository:
 
     def catalogue(self) -> Catalogue:
         """This cluster's snapshots."""
-        return read_catalogue(self.read("snapshots", f"--host={self._config.cluster}", "--json", seconds=60))
+        return seen_by(self._listed(), self._config.switch)
+
+    def _listed(self) -> Catalogue:
+        return read_catalogue(self.read("snapshots", "--json", seconds=60), self._config.cluster)
 
     def owned(self, *, takes_over: bool = False) -> Catalogue:
         """The catalogue, for a caller that goes on to write. Raises ForeignError."""
-        return self._claimed(self.catalogue(), takes_over=takes_over)
+        return self._claimed(self._listed(), takes_over=takes_over)
 
     def _claimed(self, catalogue: Catalogue, *, takes_over: bool = False) -> Catalogue:
         owner, switch = catalogue.owner or Owner(0, "", ""), self._config.switch
+        others = "+".join(sorted(other_stacks(catalogue, switch)))
         try:
-            notes, own = self._notebook.read(), Owner(owner.turn, self._notebook.cluster_uuid(), switch)
+            notes = self._notebook.read()
+            own = Owner(owner.turn, self._notebook.cluster_uuid(), switch, others)
         except SqlError:
             if owner.switch == switch:
-                return catalogue
+                return seen_by(catalogue, switch)
             raise
         if not takes_over:
             require_own(catalogue, own, notes, text_of(self._config.secret("place")))
         if own != owner:
-            tags = ["owner", f"turn={own.turn + 1}", f"uuid={own.uuid}", f"switch={switch}"]
+            tags = [
+                "owner",
+                f"turn={own.turn + 1}",
+                f"uuid={own.uuid}",
+                f"switch={switch}",
+                f"others={others}",
+            ]
             try:
                 self.save_text("owner", "\n".join(tags), tags, seconds=60)
             except ResticError:  # a full repository must still be pruned
                 if takes_over:
                     raise
-        return catalogue
+        return seen_by(catalogue, switch)
 
     def open(self) -> Catalogue:
         """As `owned`, after creating the repository if this location never had one."""
@@ -83,7 +95,7 @@ class Repository:
         is_new = False
         while True:
             try:
-                catalogue = self.catalogue()
+                catalogue = self._listed()
                 break
             except ResticError as exc:
                 if exc.status != MISSING or time.monotonic() > deadline:
@@ -92,7 +104,7 @@ class Repository:
                 catalogue = Catalogue()
                 break
             time.sleep(1)
-        self._claimed(catalogue)
+        catalogue = self._claimed(catalogue)
         if place and (notes := self._notebook.read())["place"].text != place:
             if is_new and notes["full"].at:
                 self._notebook.write("gap", "the backup repository is new: a backup follows automatically")
@@ -113,15 +125,19 @@ class Repository:
         try:
             # A container that stops waits for this lock (../agent).
             with self._notebook.claim("store"), locked(self._config.spool / "init"):
-                self.restic.run("init", seconds=60)
+                try:
+                    self.restic.run("init", seconds=60)
+                except ResticError as exc:
+                    if "already contains keys" not in str(exc) or not bucket.clear_unfinished(self._config):
+                        raise
+                    self.restic.run("init", seconds=60)
         except TakenError:
             return False
         except ResticError as exc:
             if "already contains" in str(exc):
                 message = (
                     "the backup repository has files but no `config`: bring that file back, or name another"
-                    " place (backup.to). If it has only `keys`, its creation was interrupted: in a bucket,"
-                    " delete them"
+                    " place (backup.to)"
                 )
                 raise BackupError(message) from exc
             if "already" not in str(exc):
@@ -209,8 +225,8 @@ class Repository:
 
     def remove_own_locks(self) -> None:
         """Removes the locks of killed restics of this host name. No other host can tell that they ended."""
-        if self.read("list", "locks", seconds=60).strip():
-            self.owned()  # another stack's agents have the same host names
+        # Another stack's agents have the same host names.
+        if self.read("list", "locks", seconds=60).strip() and not self.owned().is_shared:
             self.restic.run("unlock", seconds=60)
 
     def _remove_dead_locks(self) -> bool:
@@ -241,11 +257,8 @@ class SourceRepository(Repository):
 
     def catalogue(self) -> Catalogue:
         """The snapshots of `backup.restoreFrom.clusterName`, or of the only cluster there."""
-        snapshots, wanted = (
-            json.loads(self.read("snapshots", "--json", seconds=60)),
-            self._config.source_cluster,
-        )
-        names = sorted({one["hostname"] for one in snapshots if "full" in (one.get("tags") or ())})
+        listed, wanted = self.read("snapshots", "--json", seconds=60), self._config.source_cluster
+        names = sorted({one["hostname"] for one in json.loads(listed) if "full" in (one.get("tags") or ())})
         if not names:
             message = "the repository of backup.restoreFrom has no backup"
             raise BackupError(message)
@@ -254,9 +267,7 @@ class SourceRepository(Repository):
                 f"set backup.restoreFrom.clusterName to a cluster in that repository: {', '.join(names)}"
             )
             raise BackupError(message)
-        return read_catalogue(
-            json.dumps([one for one in snapshots if one["hostname"] == (wanted or names[0])])
-        )
+        return seen_by(read_catalogue(listed, wanted or names[0]), self._config.switch)
 
 
 def _is_dead(lock: dict[str, Any]) -> bool:

@@ -19,10 +19,16 @@ from .agent import Agent
 from .catalogue import Skip
 from .errors import BackupError
 from .plan import APPLY_LAG
-from .system import note, say, text_of
+from .system import note, now, say, text_of
 
 _DDL = """SELECT SUM(IF(variable_name = 'WSREP_REPLICATED', 1, -1) * variable_value) FROM
     information_schema.global_status WHERE variable_name IN ('WSREP_REPLICATED', 'WSREP_LOCAL_COMMITS');"""
+#: Seconds after a file was closed in which members that did not answer are asked again.
+_ASK_SECONDS = 45
+
+
+class UndecidedError(BackupError):
+    """Another member may have logged what this one has not."""
 
 
 class Checked(NamedTuple):
@@ -53,7 +59,7 @@ class Borrowed:
         """skips: in order. spool: a temporary file for the transactions."""
         self.unknown, self._skips, self._spool, self._domain = set(skips), skips, spool, domain
         self.found: dict[Skip, dict[int, binlog.Span]] = {}
-        agreement = peers.agreement(agent)
+        agreement, self.has_asked_all = peers.agreement(agent), True
         for other in agent.cluster.others():
             if not self.unknown or agreement.get(other.name) is False:
                 continue
@@ -63,8 +69,10 @@ class Borrowed:
                     self._read(data)
             except (BackupError, OSError) as exc:
                 say(f"the binary log of {other.name} cannot be read: {exc}")
+                self.has_asked_all = False
             if other.name not in agreement:  # as during long DDL: it can only confirm that nothing is missing
                 self.unknown, self.found = self.unknown | (wanted & set(self.found)), known
+                self.has_asked_all = False
             self.found = {skip: spans for skip, spans in self.found.items() if skip not in self.unknown}
 
     def _read(self, data: binlog.Bytes) -> None:
@@ -116,6 +124,13 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path) ->
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         with tempfile.TemporaryFile(dir=directory) as spool:
             borrowed = Borrowed(agent, domain, list(skips), spool)
+            if (
+                borrowed.unknown
+                and not borrowed.has_asked_all
+                and now() < path.stat().st_mtime + _ASK_SECONDS
+            ):
+                message = "the log skips transactions, and not all members could be asked for them"
+                raise UndecidedError(message)
             if count := sum(map(len, borrowed.found.values())):
                 say(f"archives {count} transactions that only other members have logged (sql_log_bin=0)")
                 peers.require_space(directory, len(data) + spool.tell())

@@ -19,11 +19,11 @@ def keep_state(agent: Agent) -> None:
     except ValueError as exc:
         message = "the copy of the state has not arrived completely"
         raise BackupError(message) from exc
-    repository.open()
-    repository.save_text("state.json", text, ["state"])
+    tags = ["state", *([f"switch={agent.config.switch}"] if repository.open().is_shared else [])]
+    repository.save_text("state.json", text, tags)
     with suppress(BackupError):  # the next copy tries again
         listed = repository.read(
-            "snapshots", f"--host={agent.config.cluster}", "--tag=state", "--json", seconds=60
+            "snapshots", f"--host={agent.config.cluster}", f"--tag={','.join(tags)}", "--json", seconds=60
         )
         copies = sorted(json.loads(listed), key=lambda one: datetime.fromisoformat(one["time"]))
         if len(copies) >= 2 * _KEPT:

@@ -99,15 +99,18 @@ def _back_up(agent: Agent) -> None:
 
 def _require_exact(agent: Agent, line: timeline.Timeline, position: Position) -> None:
     """Raises BackupError if data that was read at this position of the log may hold later transactions."""
-    with suppress(SqlError):  # the member may have stopped since
-        number = number_in(position, line.domain)
-        if peers.write_marker(agent).gtid.number > number + 1:
-            paths = MemberLog(agent, line).paths_after(number)
-            if skips.is_followed_by_unlogged(agent, paths, line.domain, number):
-                message = (
-                    f"a client may have written to {agent.config.member} with sql_log_bin=0 while it was read"
-                )
-                raise BackupError(message)
+    number = number_in(position, line.domain)
+    with suppress(SqlError):  # long DDL blocks it, and the other members' positions then decide
+        if peers.write_marker(agent).gtid.number <= number + 1:
+            return
+    elsewhere, log = timeline.highest(agent, line.domain), MemberLog(agent, line)
+    if (log.read(log.names[-1]).before or 0) > number:
+        is_exact = not skips.is_followed_by_unlogged(agent, log.paths_after(number), line.domain, number)
+    else:
+        is_exact = elsewhere <= number and all(one.state for one in agent.cluster.standings())
+    if not is_exact:
+        message = f"a client may have written to {agent.config.member} with sql_log_bin=0 while it was read"
+        raise BackupError(message)
 
 
 def _known_foreign(agent: Agent, line: timeline.Timeline) -> tuple[Gtid, ...]:

@@ -67,7 +67,7 @@ def place_tags(agent: Agent) -> list[str]:
 
 
 def bootstrap_since(agent: Agent, backup: Entry) -> str:
-    """Names a later bootstrap. It reuses the numbers of the last unlogged writes, and so hides them."""
+    """Names a later bootstrap. Its data may hold part of a DDL statement that no log has."""
     point = _lineage(agent.config).rpartition("/")[2]
     return "" if point in ("-", backup.point) else f"the cluster was bootstrapped again ({point})"
 
@@ -132,7 +132,7 @@ def _adopt_domain(agent: Agent, former: int) -> bool:
         return False
     for member in members:
         member.query(f"SET GLOBAL wsrep_gtid_domain_id = {domain}")
-    last = _highest(agent, former) + 1000
+    last = highest(agent, former) + 1000
     for member in members:  # a later replica needs all logs to end that domain with the same GTID
         member.query(
             f"SET SESSION wsrep_on = OFF, gtid_domain_id = {former}, gtid_seq_no = {last};"
@@ -141,7 +141,8 @@ def _adopt_domain(agent: Agent, former: int) -> bool:
     return True
 
 
-def _highest(agent: Agent, domain: int) -> int:
+def highest(agent: Agent, domain: int) -> int:
+    """The last number that any member that answers has logged."""
     numbers = [0]
     for member in agent.cluster.everybody():
         with suppress(SqlError):
@@ -170,7 +171,7 @@ def begin(agent: Agent, notes: Notes, reason: str) -> Timeline:
         agent.cluster.anywhere(statements, only=lambda member: member.is_synced())
 
     if _can_align(notes):
-        unused = _highest(agent, peers.write_marker(agent).gtid.domain) + 1_000_000
+        unused = highest(agent, peers.write_marker(agent).gtid.domain) + 1_000_000
         write(f"SET SESSION wsrep_gtid_seq_no = {unused}; {row('count', new_id())}")
     rows = ""
     if differs := _differs(agent):

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 from services.agent_common.masking import without_secrets
 
-from .catalogue import Backup, Catalogue
+from .catalogue import RESTORED, Backup, Catalogue
 from .plan import NEWEST, Target, gap_after, shortfall, walk, when
 
 
@@ -105,5 +105,7 @@ def gap_of(catalogue: Catalogue, backup: Backup) -> str:
         return gap_after(catalogue, route)
     if not route.logs or (skip.at if skip else route.until) >= later[0].at:
         return ""
+    if later[0].line.startswith(RESTORED):  # the operator has ended this timeline
+        catalogue = Catalogue(logs=[one for one in catalogue.logs if one.line == backup.line])
     gap = gap_after(catalogue, route)
     return gap and f"{gap}; moments from {when(later[0].at)} on can be restored"

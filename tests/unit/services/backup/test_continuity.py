@@ -8,14 +8,15 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from services.agent_common.gtid import Gtid
-from services.backup.backup_agent import health, member_log, take, timeline, windows
+from services.backup.backup_agent import health, member_log, peers, take, timeline, windows
 from services.backup.backup_agent.catalogue import Keep, Owner
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.owner import ForeignError, require_own
+from services.backup.backup_agent.owner import ForeignError, require_own, seen_by
 from services.backup.backup_agent.plan import NEWEST, PlanError, Target, described, plan
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, may_retry
-from tests.unit.services.backup.fakes import FakeClock, World
+from services.backup.backup_agent.sql import SqlError
+from tests.unit.services.backup.fakes import FakeClock, FakeMember, World
 from tests.unit.services.backup.made import catalogue
 from tests.unit.services.backup.test_archive import back_up, rounds
 from tests.unit.services.backup.test_replicated import History
@@ -117,9 +118,87 @@ def test_a_bootstrap_makes_one_backup_due(world: World, clock: FakeClock) -> Non
     assert world.notes["due"].at == world.notes["full"].at + 20
 
 
-def test_a_backup_whose_position_is_uncertain_fails(world: World) -> None:
+def blocked(*_: object) -> None:
+    message = "no answer"
+    raise SqlError(message)
+
+
+@pytest.mark.parametrize("is_last", [True, False])
+@pytest.mark.parametrize(("count", "what"), [(1, "marker"), (8, "marker"), (1, "log"), (8, "log")])
+def test_blocked_writes_and_slow_members_neither_hide_a_write_nor_make_a_gap(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, count: int, what: str, is_last: bool
+) -> None:
+    back_up(world, clock)
+    archivers = rounds(world, clock, 4)
+    for member in world.members:
+        member.commit(member.number + 1, b"unlogged", logs=member.name != "galera-3")
+    world.commit(0 if is_last else 1)
+    written = clock.now
+
+    def is_archived() -> bool:
+        route = plan(world.repository.catalogue(), "-", NEWEST)
+        found = any(b"unlogged" in file for log in route.logs for file in world.repository.files[log.id])
+        assert found or route.until <= written
+        return found
+
+    with monkeypatch.context() as patched:
+        if what == "marker":
+            patched.setattr(peers, "write_marker", blocked)
+        else:
+            patched.setattr(FakeMember, "download_log", blocked)
+        for done in range(count):
+            rounds(world, clock, 1, archivers)
+            assert is_archived() or done < 3
+    rounds(world, clock, 1, archivers)
+    assert (is_archived(), state(world, clock)) == (True, "good")
+
+
+def test_a_member_that_never_answers_delays_the_report_by_a_minute(world: World, clock: FakeClock) -> None:
+    back_up(world, clock)
+    archivers = rounds(world, clock, 4)
+    skip(world, 3)
+    world.members[0].state = world.members[1].state = 0
+    rounds(world, clock, 4, archivers[:1])
+    assert state(world, clock) == "failed"
+
+
+@pytest.mark.parametrize(("line", "stays_listed"), [("e.1.s", True), ("x.0.s", True), ("re.1.s", False)])
+def test_a_gap_between_timelines_is_refused_and_listed(line: str, stays_listed: bool) -> None:
+    store = f"""a full name=a at=100 gtid=1-1-10 line=x.1.s
+        l logs at=200 first=0 last=20 line=x.1.s
+        m logs at=900 first=1000 last=2000 line={line}"""
+    with pytest.raises(PlanError, match=r"gap after 1970-01-01 00:03:20 .* --to 1-1-20 --backup a"):
+        plan(found := catalogue(store), "-", NEWEST)
+    assert windows.gap_of(found, found.backups[0])
+    found = catalogue(f"{store}\nb full name=b at=800 gtid=1-1-1500 line={line}")
+    assert [bool(windows.gap_of(found, one)) for one in found.backups] == [stays_listed, False]
+
+
+@pytest.mark.parametrize(
+    "first", ["p0 full name=p0 at=1 line=x.1.s", "o owner turn=1 uuid=u switch=s others=t"]
+)
+def test_a_stack_that_shared_the_repository_is_neither_pruned_nor_restored(first: str) -> None:
+    found = catalogue(f"""{first}
+        s1 full name=s1 at=2 line=y.1.t
+        s2 rows of=s1
+        s3 logs at=3 first=0 last=1 line=y.1.t
+        s4 full name=running line=y.1.t
+        p1 full name=p1 at=4 line=x.1.s
+        p2 full name=p2 at=5 line=x.1.s""")
+    gone = expired(seen_by(found, "s"), Keep(1, 0, 0, 0), now=10**7, since=0, running_from=10**7)
+    assert gone - {"p0"} == {"p1"}
+    assert [plan(seen_by(found, switch), "-", NEWEST).backup.id for switch in "st"] == ["p2", "s1"]
+
+
+@pytest.mark.parametrize("is_blocked", [False, True])
+def test_a_backup_whose_position_is_uncertain_fails(
+    world: World, monkeypatch: pytest.MonkeyPatch, is_blocked: bool
+) -> None:
     agent = world.agent(3)
     agent.config.backup_dir.mkdir()
+    if is_blocked:
+        monkeypatch.setattr(peers, "write_marker", blocked)
+        take._require_exact(agent, timeline.present(agent, world.notes), {1: Gtid(1, 1, 100)})
     skip(world, 3)
     with pytest.raises(BackupError, match="sql_log_bin=0"):
         take._require_exact(agent, timeline.present(agent, world.notes), {1: Gtid(1, 1, 100)})

@@ -279,3 +279,15 @@ def test_an_agent_unlocks_only_its_own_repository(
     program("restic", f"[[ $* != *unlock ]] || touch unlocked; echo '{listed}'")
     daemon.unlock(agent)
     assert (tmp_path / "unlocked").exists() == (owner == "ours")
+
+
+def test_a_cluster_of_another_name_shares_a_repository_only_if_it_did_before(
+    agent: Agent, program: Program
+) -> None:
+    listed = [{"id": "1", "hostname": "production", "tags": ["owner", "turn=1", "uuid=u", "switch=s"]}]
+    program("restic", f"echo '{json.dumps(listed)}'")
+    agent.config.secret("place").write_text("s3 bucket")
+    with pytest.raises(BackupError, match="belongs to another cluster"):
+        agent.repository.open()
+    agent.notebook.write("place", "s3 bucket")
+    assert agent.repository.open().is_shared
