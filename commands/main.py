@@ -85,7 +85,7 @@ def _run(command: Command, options: Namespace) -> int:
         return command.run(options) or 0
     except Exception as exc:
         # Each package has its own error classes, and importing them all here would slow every command down.
-        if type(exc).__module__.partition(".")[0] in ("operations", "providers", "settings"):
+        if type(exc).__module__.partition(".")[0] in ("operations", "components", "providers", "settings"):
             raise ToolError(str(exc)) from exc
         raise
 

@@ -1,14 +1,16 @@
 """The SSH key for ordered servers: a file in the project, whose public half is uploaded to the cloud."""
 
 import os
+import subprocess
+import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import rsa
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-_RSA_BITS = 3072
+#: The comment in a generated key's file, which tells it from a person's own key.
+GENERATED = "galera-swarm-generated"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -21,7 +23,7 @@ class SshKeyPair:
 
 
 class SshKeyFileError(Exception):
-    """The key file is there but cannot be used."""
+    """The key file cannot be created or used."""
 
 
 def key_pair(path: Path, comment: str) -> SshKeyPair:
@@ -29,8 +31,7 @@ def key_pair(path: Path, comment: str) -> SshKeyPair:
 
     Raises SshKeyFileError when the file is not a private key in OpenSSH's form without a passphrase.
     """
-    if not path.exists():
-        _make(path)
+    generate(path)
     text = path.read_text()
     try:
         private = serialization.load_ssh_private_key(text.encode(), password=None)
@@ -46,20 +47,16 @@ def key_pair(path: Path, comment: str) -> SshKeyPair:
     return SshKeyPair(path=path, public=f"{public.decode()} {comment}", private=text)
 
 
-def _make(path: Path) -> None:
-    """Generate the key. The file is linked into place whole, so of two concurrent runs the first wins."""
+def generate(path: Path) -> None:
+    """Generate the key if there is none; of two concurrent runs the first wins. Raises SshKeyFileError."""
+    if path.exists():
+        return
     path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-    is_rsa = "rsa" in path.name.lower()
-    key = rsa.generate_private_key(65537, _RSA_BITS) if is_rsa else Ed25519PrivateKey.generate()
-    text = key.private_bytes(
-        serialization.Encoding.PEM, serialization.PrivateFormat.OpenSSH, serialization.NoEncryption()
-    )
-    draft = path.with_name(f"{path.name}.{os.getpid()}")
-    draft.touch(mode=0o600)
-    draft.write_bytes(text)
-    try:
-        os.link(draft, path)
-    except FileExistsError:
-        pass
-    finally:
-        draft.unlink()
+    kind = ["rsa", "-b", "3072"] if "rsa" in path.name.lower() else ["ed25519"]
+    with tempfile.TemporaryDirectory(dir=path.parent) as drafts, suppress(FileExistsError):
+        command = ["ssh-keygen", "-q", "-t", *kind, "-N", "", "-C", GENERATED, "-f", f"{drafts}/key"]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            message = f"cannot create a new SSH key at {path}: {done.stderr.strip() or done.stdout.strip()}"
+            raise SshKeyFileError(message)
+        os.link(f"{drafts}/key", path)

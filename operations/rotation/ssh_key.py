@@ -16,6 +16,7 @@ from typing import Protocol
 
 from client.hosts import Host, hosts
 from client.stack import DeployedStack
+from components.ssh_key import GENERATED, generate
 from operations.deploy.up import bring_up
 from tools.checkout import ROOT
 from tools.errors import ToolError
@@ -91,8 +92,8 @@ def rotate(
     settle: brings the stack up with the key that is in `files.current`. Raises ToolError.
     """
     if not files.going.exists():
-        _make(files.coming, comment)
-        new_public = public_half(files.coming)
+        generate(files.coming)
+        new_public = public_half(files.coming).replace(GENERATED, comment)
         for host in servers:
             say(f"  {host.name}: added the new SSH key")
             reach(host, files.current, ADMIT, new_public)
@@ -139,24 +140,3 @@ def _unreachable(host: Host, why: str) -> ToolError:
         f"{host.name} ({host.login.address}): {why}; every server must be reachable during a key rotation."
         " The project's key still works on all servers. Bring the server back, or remove it from the stack"
     )
-
-
-def _make(path: Path, comment: str) -> None:
-    """Generate a key atomically, or keep the one that an interrupted run generated."""
-    if path.exists():
-        return
-    draft = path.with_name(f"{path.name}.{os.getpid()}")
-    public = draft.with_name(f"{draft.name}.pub")
-    # The key type follows the file's name, as in the Pulumi program (components/ssh_key.py).
-    kind = ["rsa", "-b", "3072"] if "rsa" in path.name.lower() else ["ed25519"]
-    done = subprocess.run(
-        ["ssh-keygen", "-q", "-t", *kind, "-N", "", "-C", comment, "-f", str(draft)],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    public.unlink(missing_ok=True)
-    if done.returncode != 0:
-        message = f"cannot create a new SSH key at {path}: {done.stderr.strip() or done.stdout.strip()}"
-        raise ToolError(message)
-    draft.replace(path)

@@ -54,13 +54,13 @@ def halves(monkeypatch: pytest.MonkeyPatch) -> None:
     """A key's file is its own public half: hundreds of real keys would take a minute."""
     made = iter(range(1000))
 
-    def make(path: Path, _comment: str) -> None:
+    def make(path: Path) -> None:
         if not path.exists():
             path.write_text(f"ssh-ed25519 key-{next(made)}")
 
     monkeypatch.setattr(key_rotation, "public_half", Path.read_text)
     monkeypatch.setitem(globals(), "public_half", Path.read_text)
-    monkeypatch.setattr(key_rotation, "_make", make)
+    monkeypatch.setattr(key_rotation, "generate", make)
 
 
 def exchanged(files: KeyFiles, servers: FakeServers) -> None:
@@ -128,9 +128,9 @@ def test_an_unreachable_server_stops_it_before_the_old_key_is_removed(tmp_path: 
 @pytest.mark.parametrize(("name", "kind"), [("key.next", "ssh-ed25519 "), ("ssh_rsa.next", "ssh-rsa ")])
 def test_a_key_is_generated_once_and_without_a_public_file(tmp_path: Path, name: str, kind: str) -> None:
     path = tmp_path / name
-    key_rotation._make(path, "galera-swarm-dev")
+    key_rotation.generate(path)
     first = public_half(path)
-    key_rotation._make(path, "galera-swarm-dev")
+    key_rotation.generate(path)
     assert public_half(path) == first
     assert first.startswith(kind)
     assert path.stat().st_mode & 0o777 == 0o600

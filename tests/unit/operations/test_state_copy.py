@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
+from components.ssh_key import key_pair
 from operations.deploy.deployment import renew_logins
 from operations.deploy.exclusive import _holds_a_personal_key, refuse_outdated
 from operations.deploy.lineage import LocalState, Version, parse_version
@@ -125,13 +126,23 @@ def test_a_renamed_state_is_not_outdated(alice: str) -> None:
 
 @pytest.mark.parametrize(
     ("place", "comment", "is_personal"),
-    [("db", "", False), ("db", "galera-swarm-prod", False), ("db", "alice@laptop", True), (".ssh", "", True)],
+    [
+        ("db", "", False),
+        ("db", "galera-swarm-prod", False),
+        ("db", "alice@laptop", True),
+        (".ssh", "", True),
+        (".ssh", "galera-swarm-alice", True),
+    ],
 )
 def test_whose_key_it_is(monkeypatch, tmp_path, place, comment, is_personal):
     monkeypatch.setattr(personal_key, "ROOT", tmp_path / "db")
     (key := tmp_path / place / "key").parent.mkdir()
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", key], check=True)
     assert personal_key.is_personal(key) is is_personal
+
+
+def test_a_key_that_we_generate_outside_the_project_is_the_stacks(tmp_path):
+    assert not personal_key.is_personal(key_pair(tmp_path / "key", "galera-swarm-prod").path)
 
 
 def test_a_version_of_a_later_release_is_refused_and_a_damaged_one_ignored(alice: str) -> None:
