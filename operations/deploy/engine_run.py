@@ -36,8 +36,6 @@ from tools.stack_endpoint import lists_servers
 
 #: Set to a stack's name, allows a new state although the stack's servers exist, because the old is lost.
 NEW_STATE = "GALERA_SWARM_NEW_STATE"
-#: The exit status of `operations.guests` when it has found servers.
-_FOUND = 3
 #: The Docker provider opens an SSH connection for each parallel operation, and by default sshd drops some
 #: from the tenth on. Host preparation raises that limit only on servers that it has ordered.
 _PARALLEL = ("--parallel", "8")
@@ -85,18 +83,16 @@ class EngineStack:
         return any(entry["name"].split("/")[-1] == self.name.split("/")[-1] for entry in known)
 
     def ensure(self) -> None:
-        """Create the stack if the backend does not know it.
-
-        Raises ToolError if the account has servers of it, or cannot be checked: its state is then elsewhere,
-        and a second state would adopt the servers, for the next `down` to cancel.
-        """
+        """Create the stack if the backend does not know it. The program refuses a second state."""
         if self.exists():
             return
         if self.in_checkout:
             effective_config(self.name)
-        if not self.local and not self.has_existing_servers and os.environ.get(NEW_STATE) != self.name:
-            self._refuse_a_second_state()
-        self.create()
+        try:
+            self.create()
+        except ToolError as exc:  # as in a clone, which lacks the passphrase
+            remedy = f"if the stack is deployed already: galera-swarm recover-state --stack {self.name}"
+            raise ToolError(exc.problem, remedy) from exc
 
     def create(self) -> None:
         """Create the stack, without any check."""
@@ -139,33 +135,10 @@ class EngineStack:
 
         Raises ToolError after listing any, and if the account cannot be checked.
         """
-        if supervise([*self._guests("left"), *self.config_options()], self.environment) != 0:
+        command = python("operations.guests", "left", "--stack", self.name, *self.config_options())
+        if supervise(command, self.environment) != 0:
             message = f"the state of stack {self.name} is empty, but some of its servers may still exist"
             raise ToolError(message)
-
-    def _refuse_a_second_state(self) -> None:
-        status = supervise([*self._guests("begin"), *self.config_options()], self.environment)
-        if status == 0:
-            return
-        backend = self.environment.get("PULUMI_BACKEND_URL") or "the backend you are logged in to"
-        again = f"{NEW_STATE}={self.name} galera-swarm up --stack {self.name}"
-        if status == _FOUND:
-            message = (
-                f"{backend} knows no stack {self.name}, but its servers exist, so its state is in another"
-                " backend"
-            )
-            remedy = (
-                "pulumi login to that backend, or export PULUMI_BACKEND_URL; if it is lost: galera-swarm"
-                f" recover-state --stack {self.name}, or without any copy of it: {again}"
-            )
-        else:
-            message = (
-                f"{backend} knows no stack {self.name}, and the account cannot be checked for its servers"
-            )
-            remedy = (
-                f"export SL_USERNAME=… SL_API_KEY=…, or fix the error above; if it has no servers: {again}"
-            )
-        raise ToolError(message, remedy)
 
     def change(
         self, verb: str, *options: str, verbose: bool = False, on_change: Callable[[], None] = lambda: None
@@ -242,9 +215,6 @@ class EngineStack:
             if "no stack named" in exc.problem:
                 return {}
             raise
-
-    def _guests(self, operation: str) -> list[str]:
-        return python("operations.guests", operation, "--stack", self.name)
 
     def config_options(self) -> list[str]:
         """The options that tell Pulumi where the stack's config is."""

@@ -159,8 +159,7 @@ def _masked(value: Any, mask: str) -> Any:
 def _draft(name: str, *, with_secrets: bool) -> Iterator[tuple[Path, Callable[..., str]]]:
     """A copy of the stack file, and a function that runs `pulumi config` on it.
 
-    Pulumi edits only the file of a stack that exists. Creating the stack here would skip the check of `up`
-    for servers that belong to another state, so a scratch stack is used unless the backend has to encrypt.
+    Pulumi edits only the file of a stack that exists. A scratch stack is used unless the backend encrypts.
     """
     perform(chosen("engine", name))
     stack = EngineStack.open(name)

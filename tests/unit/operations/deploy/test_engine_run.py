@@ -3,14 +3,13 @@
 import errno
 import json
 import subprocess
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from operations.deploy import engine_run
-from operations.deploy.engine_run import NEW_STATE, EngineStack
+from operations.deploy.engine_run import EngineStack
 from providers.swarm import silence
 from tools import environment, run_command
 from tools.errors import ToolError
@@ -70,87 +69,19 @@ def test_an_empty_state_does_not_pin_the_backend(checkout: Path) -> None:
     assert not EngineStack.open("prod").in_checkout
 
 
-@pytest.fixture
-def begun(checkout: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[str]]:
-    """What `ensure` does for a stack, depending on the backend and the cloud account."""
-    monkeypatch.setattr(engine_run, "effective_config", lambda stack: checkout / f"copy.{stack}.yaml")
-    monkeypatch.setattr(engine_run, "project_directory", lambda: checkout)
-
-    def run(name: str = "prod", *, known: tuple[str, ...] = (), answer: int = 0) -> list[str]:
-        done: list[str] = []
-
-        def ask(_stack: EngineStack, *words: str) -> str:
-            if words[:2] == ("stack", "ls"):
-                return json.dumps([{"name": one} for one in known])
-            done.append(" ".join(words[:3]))
-            return ""
-
-        def supervise(command: list[str], _environment: Any) -> int:
-            done.append(" ".join(command[2:]))
-            return answer
-
-        monkeypatch.setattr(EngineStack, "ask", ask)
-        monkeypatch.setattr(engine_run, "supervise", supervise)
-        EngineStack.open(name).ensure()
-        return done
-
-    return run
-
-
-ASKED = "operations.guests begin --stack prod"
-
-
-def test_a_stack_without_servers_is_created(begun: Callable[..., list[str]]) -> None:
-    assert begun() == [ASKED, "stack init prod"]
-
-
-def test_the_account_is_not_checked_for_a_stack_that_the_backend_knows(
-    begun: Callable[..., list[str]],
+def test_a_clone_without_the_passphrase_is_sent_to_recover_state(
+    checkout: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As after an interrupted first run, whose servers are up and in no state."""
-    assert begun(known=("prod",), answer=3) == []
+    def ask(_stack: EngineStack, *words: str) -> str:
+        if words[1] == "ls":
+            return '[{"name": "known"}]'
+        message = "incorrect passphrase"
+        raise ToolError(message)
 
-
-@pytest.mark.parametrize(
-    ("answer", "message"),
-    [
-        (3, r"s3://bucket knows no stack prod, but its servers exist, so its state is in another backend"),
-        (1, r"s3://bucket knows no stack prod, and the account cannot be checked for its servers"),
-        (-9, r"cannot be checked"),
-    ],
-)
-def test_no_second_state_begins_beside_servers_that_may_be_up(
-    begun: Callable[..., list[str]], answer: int, message: str
-) -> None:
-    with pytest.raises(ToolError, match=message) as refused:
-        begun(answer=answer)
-    assert f"{NEW_STATE}=prod galera-swarm up --stack prod" in str(refused.value)
-
-
-def test_after_a_logout_the_checkout_gets_no_second_state(
-    checkout: Path, begun: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("PULUMI_BACKEND_URL")
-    monkeypatch.delenv("PULUMI_ACCESS_TOKEN", raising=False)
-    monkeypatch.setenv("PULUMI_CREDENTIALS_PATH", str(checkout))
-    with pytest.raises(
-        ToolError, match=r"file://.*\.pulumi-state.* knows no stack prod, but its servers exist"
-    ):
-        begun(answer=3)
-    assert begun() == [f"{ASKED} --config-file {checkout}/copy.prod.yaml", "stack init prod"]
-
-
-@pytest.mark.parametrize(("stack", "is_asked"), [("prod", False), ("other", True), ("", True)])
-def test_a_lost_state_is_recreated_only_for_the_named_stack(
-    begun: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch, stack: str, is_asked: bool
-) -> None:
-    monkeypatch.setenv(NEW_STATE, stack)
-    assert begun() == ([ASKED] if is_asked else []) + ["stack init prod"]
-
-
-def test_the_sandbox_is_not_checked_for_servers(checkout: Path, begun: Callable[..., list[str]]) -> None:
-    (checkout / "Pulumi.mine.yaml").write_text("config: {cloud: {endpoint: 'http://127.0.0.1:8088/x'}}")
-    assert begun("mine", answer=3) == ["stack init mine"]
+    monkeypatch.setattr(EngineStack, "ask", ask)
+    EngineStack.open("known").ensure()
+    with pytest.raises(ToolError, match=r"(?s)incorrect passphrase.*recover-state --stack prod"):
+        EngineStack.open("prod").ensure()
 
 
 @pytest.mark.parametrize(
