@@ -79,7 +79,7 @@ def _order(
     host_key = HostKey(
         f"{name}-host-key",
         HostKeyArgs(server_id=guest.id, host=address, port=22, user="root", private_key=pair.private),
-        pulumi.ResourceOptions(parent=opts.parent),
+        pulumi.ResourceOptions(parent=opts.parent, protect=False),  # `--replace` records a changed key
     ).host_key
     return Machine(
         server_id=guest.id,

@@ -1,7 +1,10 @@
 """What makes plain Pulumi as safe as our commands: the lock, and refusals of replacements and destroys."""
 
 import os
+import secrets
+import tempfile
 from collections.abc import Sequence
+from pathlib import Path
 
 import pulumi
 from pydantic import SecretStr
@@ -15,6 +18,8 @@ from providers.lock.servers import servers_of, stack_outputs
 from settings import Settings
 from settings.changes import RECORD, differences, recorded
 
+_USER_PASSWORD = ":SqlObjects$pulumi-python:dynamic/secrets:RandomPassword::"  # noqa: S105 - a part of a URN
+
 
 class Safeguards:
     """Create it before the stack's resources, and call `finish` after them. Raises RunError."""
@@ -22,10 +27,12 @@ class Safeguards:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self._deployed = {one["urn"].split("::", 2)[2] for one in settings.deployed}
+        #: Our deployed resources that have not been declared yet.
+        self._removed = {one for one in self._deployed if one.startswith(("galera-swarm:", "pulumi-python:"))}
         #: The declared resources, each with the types in its URN.
         self._types: dict[pulumi.Resource, str] = {}
         self._run = run = _lock(settings)
-        self._hooks, self._is_finished = None, False
+        self._hooks, self._hides_diffs = None, False
         if run and run.copies:
             hook = pulumi.ResourceHook("outdate-state-copy", lambda _: run.outdate_copies())
             self._hooks = pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook])
@@ -33,55 +40,60 @@ class Safeguards:
             lines := differences(recorded(settings.deployed), settings.given)
         ):
             pulumi.log.info("\n  ".join(["settings that change:", *lines]))
+            self._hides_diffs = True  # the digests, logins and scripts that follow from these settings
         pulumi.runtime.register_stack_transformation(self._declared)
 
     def _declared(self, args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
         above = args.opts.parent and self._types.get(args.opts.parent)
         types = self._types[args.resource] = f"{above}${args.type_}" if above else args.type_
         props, opts, name = args.props, args.opts, f"{types}::{args.name}"
+        self._removed.discard(name)
         if name in self._deployed and type(args.resource).__module__.startswith("providers."):
             props = {**props, DEPLOYED_AS: name}
         if self._hooks and isinstance(args.resource, pulumi.CustomResource):
             opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=self._hooks))
-        if pulumi.runtime.is_dry_run() and not self._is_finished and (hidden := _hidden_in_diffs(args)):
-            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hide_diffs=hidden))
+        if self._hides_diffs:
+            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hide_diffs=["*"]))
         return pulumi.ResourceTransformationResult(props, opts)
 
     def finish(self, servers: Sequence[Server], key_file: str | None, monitor: pulumi.Output[str]) -> None:
         """Declare the destroy guard, and record the settings once everything has them."""
-        settings, self._is_finished = self._settings, True
+        settings, self._hides_diffs = self._settings, False
+        common = {"keyFile": key_file, "owner": settings.first_name}
         logins = [
             pulumi.Output.all(one.hostname, one.machine.access).apply(
-                lambda known: {"hostname": known[0], "keyFile": key_file, **known[1]}
+                lambda known: {"hostname": known[0], **common, **known[1]}
             )
             for one in servers
         ]
         needed = pulumi.Output.unsecret(monitor.apply(lambda password: _needed_passwords(settings, password)))
         record = pulumi.ComponentResource(RECORD, "destroy-guard")
+        receipt = Path(tempfile.gettempdir(), f"galera-swarm-{secrets.token_hex(8)}")
         guard = DestroyGuard(
             "destroy-guard",
-            DestroyGuardArgs(stack=settings.stack, servers=logins, needed=needed),
+            DestroyGuardArgs(stack=settings.stack, servers=logins, needed=needed, receipt=str(receipt)),
             pulumi.ResourceOptions(
                 parent=record,  # a refused destroy may still delete what the guard does not depend on
                 depends_on=[one for one in self._types if isinstance(one, pulumi.CustomResource)],
                 protect=any(one.protect for one in settings.servers) or None,
             ),
         )
-        record.register_outputs({"given": pulumi.Output.secret(guard.urn.apply(lambda _: self._reached()))})
+        given = guard.urn.apply(lambda _: self._reached(receipt))
+        record.register_outputs({"given": pulumi.Output.secret(given)})
 
-    def _reached(self) -> str:
-        before = recorded(self._settings.deployed)
+    def _reached(self, receipt: Path) -> str:
+        """The settings to record. Pulumi keeps all that a skipped guard depends on, even a target."""
+        before, is_complete = recorded(self._settings.deployed), receipt.exists()
+        receipt.unlink(missing_ok=True)
+        if self._removed and not is_complete:
+            names = ", ".join(sorted({one.rpartition("::")[2] for one in self._removed}))
+            message = f"this run cannot delete {names}; run without --target, --exclude and --run-program"
+            raise pulumi.RunError(message)
+        for name in sorted(one.rpartition("::")[2] for one in self._removed if _USER_PASSWORD in one):
+            pulumi.log.warn(f"{name} is deleted; a user whose name or host changes gets a new password")
         if self._run and before != self._settings.given:
             self._run.outdate_copies()  # deletions come next, and call no hook
-        return before if pulumi.runtime.is_dry_run() else self._settings.given
-
-
-def _hidden_in_diffs(args: pulumi.ResourceTransformationArgs) -> list[str]:
-    """Digests, logins and scripts that only follow from a change which the diff shows elsewhere."""
-    if args.type_ == "docker:index/service:Service":
-        return [f"taskSpec.containerSpec.{name}" for name in ("configs", "secrets")]
-    is_derived = args.type_.endswith((":Revisions", ":TriedConfiguration", ":TopologySettled"))
-    return ["*"] if is_derived or "triggers" in args.props else []
+        return self._settings.given if is_complete and not pulumi.runtime.is_dry_run() else before
 
 
 def _lock(settings: Settings) -> PlainRun | None:

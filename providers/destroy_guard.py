@@ -1,8 +1,10 @@
 """The resource that depends on all others, so that a destroy deletes it first, and stops there if it must.
 
-A destroy does not run the program, so everything that decides it is recorded here.
+A destroy does not run the program, so everything that decides it is recorded here. A failed or targeted
+`up` does not get this far, but has stored its configuration with the provider, where `configure` finds it.
 """
 
+import json
 import os
 from collections.abc import Sequence
 from contextlib import suppress
@@ -11,9 +13,9 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource
+from pulumi.dynamic import CheckResult, ConfigureRequest, CreateResult, Resource
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import props_of
 from providers.lock.plain_run import SUPERVISED, PlainRun
 from providers.lock.server_lock import LockedError, operator
 from providers.lock.servers import Server
@@ -24,23 +26,48 @@ PASSWORDS_STORED = "GALERA_SWARM_PASSWORDS_STORED"
 
 
 class DestroyRefusedError(Exception):
-    """A destroy would discard the only passwords of data that it leaves behind."""
+    """A destroy would delete what is protected, or the only passwords of data that it leaves behind."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class DestroyGuardArgs:
-    """servers: where the lock is. needed: the outputs with generated passwords of what a destroy leaves."""
+    """servers: where the lock is. needed: the outputs with generated passwords of what a destroy leaves.
+
+    receipt: a file that `check` creates. Nothing else tells the program that no `--target` skipped the guard.
+    """
 
     stack: str
     servers: Sequence[pulumi.Input[Server]]
     needed: pulumi.Input[Sequence[str]]
+    receipt: str
 
 
 class DestroyGuardProvider(StatelessProvider):
-    """Only `delete` does anything."""
+    """Changes nothing on the servers."""
 
-    INPUTS: ClassVar = inputs_of(DestroyGuardArgs)
+    INPUTS: ClassVar = ("stack", "servers", "needed", "guards")
     COMPARED: ClassVar = INPUTS
+    _to_guard: Sequence[str] = ()
+
+    def configure(self, req: ConfigureRequest) -> None:
+        """Note what the configuration asks to guard."""
+        servers, database, backup = (
+            json.loads(req.config.get(f"galera-swarm:{name}") or "{}") or {}
+            for name in ("servers", "database", "backup")
+        )
+        stays, is_bucket = servers.get("existing"), (backup.get("to") or {}).get("kind") == "s3"
+        is_known = backup.get("password") or backup.get("passwordStored")
+        wanted = {
+            "servers.protect": '"protect": true' in json.dumps(servers),  # also of single servers
+            "a generated root password": stays and not database.get("rootPassword"),
+            "a generated backup password": backup.get("enabled") and (stays or is_bucket) and not is_known,
+        }
+        self._to_guard = [name for name, is_wanted in wanted.items() if is_wanted]
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        inputs = {**news, "guards": list(self._to_guard)}
+        Path(inputs.pop("receipt")).touch()
+        return CheckResult(inputs, [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         return CreateResult("destroy-guard", outs=without_provider(props))
@@ -50,6 +77,12 @@ class DestroyGuardProvider(StatelessProvider):
         if os.environ.get(SUPERVISED):
             return
         stack = _props["stack"]
+        if added := [one for one in self._to_guard if one not in _props.get("guards", ())]:
+            message = (
+                f"a failed or targeted `up` gave stack {stack} {' and '.join(added)}; nothing was deleted."
+                " Run `up` again, with or without that change"
+            )
+            raise DestroyRefusedError(message)
         if _props.get("needed") and os.environ.get(PASSWORDS_STORED) != stack:
             message = (
                 f"data or backups of stack {stack} would stay, but their only passwords would be destroyed;"

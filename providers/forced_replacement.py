@@ -9,15 +9,22 @@ diff that replaces a dependent of something deleted, and a read that finds a res
 """
 
 import functools
+import os
+import sys
 from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from pulumi.dynamic import CheckFailure, CheckResult, DiffResult, ReadResult
 
 #: An input that the program gives to each resource in the state: its types and name. It is not stored.
 DEPLOYED_AS = "__deployed_as"
-#: The resources that may be created again in this run. `diff` and `read` get no name, and add their class.
+#: The resources that may be created again in this run. `diff` gets no name, and adds its class.
 _expected: set[str | type] = set()
+#: `read` notes its class in a file, since a changed setting restarts the plugin after the refresh.
+_GONE = Path(".pulumi-home/gone")
+_THIS_RUN = f"{os.getsid(0)} {sys.argv[1:]}"  # the arguments hold the engine's port
 
 
 def watch(provider: type) -> None:
@@ -32,14 +39,18 @@ def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: di
     name = inputs.pop(DEPLOYED_AS, None)
     if name and olds:
         _expected.add(name)
-    elif name and not provider.REPLACEABLE and _expected.isdisjoint({name, type(provider)}):
+    elif name and not provider.REPLACEABLE and not _is_expected(name, type(provider)):
         reason = (
             "a forced replacement could lose data or access, and is refused; change the stack's settings"
             " instead, or to repair the resource, run `galera-swarm refresh` and then `up` without --replace"
-            " or --refresh"
         )
         return CheckResult(inputs, [CheckFailure("", reason)])
     return check(provider, olds, inputs)
+
+
+def _is_expected(name: str, provider: type) -> bool:
+    note = _GONE / provider.__name__
+    return bool(_expected & {name, provider}) or (note.exists() and note.read_text() == _THIS_RUN)
 
 
 def _diff(provider: Any, diff: Callable[..., DiffResult], *arguments: Any) -> DiffResult:
@@ -52,5 +63,7 @@ def _diff(provider: Any, diff: Callable[..., DiffResult], *arguments: Any) -> Di
 def _read(provider: Any, read: Callable[..., ReadResult], *arguments: Any) -> ReadResult:
     result = read(provider, *arguments)
     if not result.id:
-        _expected.add(type(provider))
+        with suppress(OSError):  # a refresh also works in a read-only project
+            _GONE.mkdir(parents=True, exist_ok=True)
+            (_GONE / type(provider).__name__).write_text(_THIS_RUN)
     return result

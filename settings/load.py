@@ -19,7 +19,7 @@ from settings.parse import parse
 from settings.pin import refuse_outdated
 from settings.problems import NAMESPACE, report
 from settings.renamed import renamed_keyword
-from settings.stack_file import StackFileError, encrypted_keys, section
+from settings.stack_file import StackFileError, encrypted_keys, holds, section
 
 #: The keys of an existing server that may be outputs of other resources.
 _MAY_BE_PENDING = ("host", "privateIp", "hostKey")
@@ -40,6 +40,7 @@ def load(
     """
     refuse_outdated(root)
     raw = _read_all()
+    _refuse_another_file(raw, stack, root)
     pending = _add_existing(raw, existing) if existing else {}
     try:
         secret_keys = _secret_keys(raw, stack, root)
@@ -70,6 +71,14 @@ def load(
     return replace(
         outcome, pending=pending, server_id=server_id, deployed=deployed, renamed_from=first_name(deployed)
     )
+
+
+def _refuse_another_file(raw: dict[str, Any], stack: str, root: Path) -> None:
+    """Pulumi does not tell the program about `--config-file`, so the file is recognised by its content."""
+    if raw and not any(holds(file, raw) for file in root.glob(f"Pulumi.{stack}.y*ml")):
+        for other in (file for file in sorted(root.glob("Pulumi.*.y*ml")) if holds(file, raw)):
+            message = f"{other.name} is not applied to stack {stack}; correct --stack or --config-file"
+            raise pulumi.RunError(message)
 
 
 def _add_existing(raw: dict[str, Any], servers: Sequence[Mapping[str, Any]]) -> dict[str, dict[str, Any]]:

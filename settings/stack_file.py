@@ -121,6 +121,24 @@ def section(text: str) -> Any:
         return text
 
 
+def holds(path: Path, sections: Mapping[str, Any]) -> bool:
+    """Whether a file has exactly these sections. An encrypted value may be anything."""
+    try:
+        return _matches(read(path), sections)
+    except StackFileError:
+        return False
+
+
+def _matches(written: Any, value: Any) -> bool:
+    if isinstance(written, dict) and set(written) == {"secure"}:
+        return value is not None
+    if isinstance(written, dict) and isinstance(value, dict):
+        return all(_matches(written.get(key), value.get(key)) for key in {*written, *value})
+    if isinstance(written, list) and isinstance(value, list):
+        return len(written) == len(value) and all(map(_matches, written, value))
+    return written == value or (written, value) == (None, "")
+
+
 def encrypted_keys(path: Path) -> frozenset[str]:
     """The keys that are encrypted in a stack file; empty if there is no such file.
 

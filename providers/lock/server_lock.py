@@ -78,7 +78,7 @@ class Session:
     def connect(self) -> None:
         """Connect with the recorded key, and then with the others, since `keyFile` may have changed."""
         script = Path(__file__).with_name("lock.sh").read_text("utf-8")
-        lock = f"/run/galera-swarm-{self._stack.rpartition('/')[2]}.lock"
+        lock = f"/run/galera-swarm-{self._server.get('owner') or self._stack.rpartition('/')[2]}.lock"
         command = ["bash", "-c", script, "galera-swarm-lock", lock, COPY_DIRECTORY, str(EXPIRY_SECONDS)]
         for keys in (None, self._other_keys):
             self.release()

@@ -10,10 +10,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
 
-#: An entry in the form of the output `access.hosts`.
+#: An entry in the form of the output `access.hosts`. `owner` is the stack's first name, and names its lock.
 Server: TypeAlias = Mapping[str, Any]
 
 EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
+_GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
 _HOST_KEY = "pulumi-python:dynamic/ssh:HostKey"
 _DEFAULT_KEYS = ("~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa")
 _OPTIONS = (
@@ -37,18 +38,20 @@ def stack_outputs(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
 def servers_of(deployment: Mapping[str, Any]) -> list[Server]:
     """The servers, read from the resources, since the outputs lack what an interrupted run has done."""
     key_file = (stack_outputs(deployment).get("access") or {}).get("keyFile")
-    found: list[Server] = []
+    found, owner = list[Server](), ""
     for one in deployment.get("resources") or ():
         outputs = one.get("outputs") or {}
         if one.get("delete") or one.get("pendingReplacement"):
             continue
+        if one["type"] in (_GUEST, EXISTING):
+            owner = (outputs.get("mark") or outputs.get("stack", "")).rpartition(":")[2]
         if one["type"] == EXISTING and "record" in outputs:
             found.append({"hostname": outputs["name"], **outputs["record"]["login"]})
         elif one["type"] == _HOST_KEY:
             name = one["urn"].rpartition("::")[2].removesuffix("-host-key")
             login = {"address": outputs["host"], "hostKey": outputs["host_key"], "keyFile": key_file}
             found.append({"hostname": name, "guestId": one.get("id"), **login})
-    return found
+    return [{**one, "owner": owner} for one in found]
 
 
 def ssh_command(

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 FAKE_PROVIDERS = """
 import os
 from pulumi.dynamic import CreateResult
-from providers.stateless import StatelessProvider
+from providers.stateless import StatelessProvider, gone
 
 class FakeServer(StatelessProvider):
     INPUTS = IDENTITY = ("of",)
@@ -25,6 +25,9 @@ class FakeServer(StatelessProvider):
 
 class FakeNode(FakeServer):
     GOES_WITH = ("of",)
+
+    def read(self, id_, props):
+        return gone()
 """
 PROGRAM = """
 import pulumi
@@ -62,6 +65,7 @@ def test_only_forced_replacements_are_refused(tmp_path: Path) -> None:
     pulumi("up -y -c of=b")
     pulumi("up -yf -c of=c", "out of stock", fail="1")
     pulumi("up -y -c of=b")  # both were deleted, and come back as they were
+    pulumi("up -y --refresh -c other=setting")  # which restarts the plugin
     pulumi("up -yf --replace **::node", "forced replacement")
     pulumi("state taint -y urn:pulumi:one::small::pulumi-python:dynamic:Resource::server")
     pulumi("up -yf", "forced replacement")

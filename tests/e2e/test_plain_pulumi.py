@@ -87,7 +87,7 @@ def empty_backend(directory: Path) -> dict[str, Any]:
 def environments(running_sandbox: None) -> Iterator[None]:
     config = dev_config()
     config["servers"] |= {"count": 1, "hostnamePrefix": "plainly"}
-    Stack(PROD, file_of(PROD), config).set("servers.protect", True)
+    Stack(PROD, file_of(PROD), config).set("servers.protect", False)
     try:
         pulumi(PROD, "stack", "init", "--no-select")
         pulumi(PROD, "up", *NOW)
@@ -102,6 +102,24 @@ def environments(running_sandbox: None) -> Iterator[None]:
             (ROOT / ".pulumi-state" / "config" / file_of(name).name).unlink(missing_ok=True)
             shutil.rmtree(ROOT / ".secrets" / name, ignore_errors=True)
         sandbox("plain", "remove", STAGING)
+
+
+def test_a_targeted_run_refuses_a_removal_and_its_protection_holds() -> None:
+    configure(PROD, "servers.protect", "true")
+    before, original = objects(PROD), file_of(PROD).read_text()
+    pulumi(PROD, "config", "rm", "--path", "database.users")
+    targets = ("--target=**DatabaseUser::*", "--target=**VirtualGuest::*")
+    assert "cannot delete sql-demo-any" in pulumi(PROD, "up", *NOW, *targets, fails=True)
+    file_of(PROD).write_text(original)
+    assert "servers.protect; nothing was deleted" in pulumi(PROD, "destroy", *NOW, fails=True)
+    assert objects(PROD) == before
+
+
+def test_a_user_that_is_gone_is_created_again_by_a_run_that_refreshes_and_changes_a_setting() -> None:
+    sql(PROD, "DROP USER demo")
+    configure(PROD, "database.users[0].maxConnections", "50")
+    pulumi(PROD, "up", "--yes", "--refresh")
+    assert has_user(PROD)
 
 
 def test_a_protected_stack_refuses_a_destroy_before_anything_is_deleted(
@@ -127,9 +145,13 @@ def test_a_forced_replacement_is_refused() -> None:
     assert has_user(PROD)
 
 
-def test_a_user_that_is_gone_is_created_again_by_a_run_that_refreshes() -> None:
-    sql(PROD, "DROP USER demo")
-    pulumi(PROD, "up", "--yes", "--refresh")
+def test_a_protected_server_gets_its_new_host_key_recorded() -> None:
+    with ExitStack() as sessions:
+        (server,) = enter_all(servers_of(state(PROD)), [], sessions)[0].values()
+        renew = "rm /etc/ssh/ssh_host_*; ssh-keygen -A; kill -HUP $(cat /run/sshd.pid); cat /etc/ssh/*.pub"
+        keys = server.must(renew, doing="changing the host keys")
+    pulumi(PROD, "up", *NOW, *(f"--replace=**:{one}::*" for one in ("HostKey", "PinnedImage", "Certificate")))
+    assert servers_of(state(PROD))[0]["hostKey"] in keys
     assert has_user(PROD)
 
 
@@ -137,6 +159,7 @@ def test_a_second_empty_state_adopts_nothing(tmp_path: Path) -> None:
     other = empty_backend(tmp_path)
     pulumi(PROD, "stack", "init", "--no-select", **other)
     assert "is empty, but its servers exist" in pulumi(PROD, "up", *NOW, fails=True, **other)
+    assert "recover-state" in run("tools/cli", "up", f"--stack={PROD}", fails=True, **other)
     assert "softlayer:" not in pulumi(PROD, "stack", "export", **other)
 
 
@@ -148,6 +171,8 @@ def test_a_copied_file_reaches_neither_the_state_nor_the_servers_of_the_original
     refusal = run("tools/run", "pulumi", "up", *NOW, fails=True, STACK=COPY)
     assert (f"Updating ({COPY})" in refusal, "ownership tag" in refusal) == (True, True), refusal
     assert f"({PROD})" in run("tools/run", "pulumi", "preview", "--expect-no-changes", STACK="")
+    configure(COPY, "database.users[0].name", "other")
+    assert "is not applied" in pulumi(PROD, "up", *NOW, f"--config-file={file_of(COPY)}", fails=True)
     assert objects(PROD) == before
 
 
@@ -166,7 +191,7 @@ def test_the_diff_begins_with_what_changes_and_hides_secrets() -> None:
     diff = pulumi(LIVE, "preview", "--diff")
     file_of(LIVE).write_text(original)
     assert "database.bufferPoolMb: 128 → 160" in "\n".join(diff.splitlines()[:15]), diff
-    for line in ("users[0].password: (not set) → [secret]", "galera-1 restarts", "RandomPassword: (delete)"):
+    for line in ("users[0].password: (not set) → [secret]", "galera-1 restarts", "any-password is deleted"):
         assert line in diff
     assert "not-to-be-shown" not in diff
     assert len(diff.splitlines()) <= 100, diff
@@ -174,6 +199,7 @@ def test_the_diff_begins_with_what_changes_and_hides_secrets() -> None:
 
 def test_the_copy_lacks_a_personal_key_and_a_plain_change_outdates_it(tmp_path: Path) -> None:
     key = Path(shutil.copy(ROOT / ".secrets" / PROD / "ssh_ed25519", tmp_path))
+    run("ssh-keygen", "-c", "-C", "alice@laptop", "-f", str(key))
     configure(LIVE, "cloud.sshKeyFile", str(key), "--plaintext")
     configure(LIVE, "cloud.apiKey", "sandbox-key", "--secret")
     pulumi(LIVE, "up", *NOW)
@@ -199,11 +225,6 @@ def test_the_copy_lacks_a_personal_key_and_a_plain_change_outdates_it(tmp_path: 
     configure(LIVE, "servers.protect", "false")  # the stack file was recovered too
 
 
-def test_the_types_that_allow_it_are_replaced() -> None:
-    pulumi(LIVE, "up", *NOW, *(f"--replace=**:{one}::*" for one in ("HostKey", "PinnedImage", "Certificate")))
-    assert has_user(LIVE)
-
-
 def test_a_killed_run_leaves_no_lock() -> None:
     command = ["tools/run", "pulumi", "up", *NOW, "--stack", LIVE]
     killed = EngineRun(command, environment())
@@ -212,9 +233,9 @@ def test_a_killed_run_leaves_no_lock() -> None:
     assert "without the lock" not in run(*command)
 
 
-def test_up_and_destroy_respect_the_lock() -> None:
+def test_up_and_destroy_respect_the_lock_under_any_name() -> None:
     before = objects(LIVE)
-    with ServerLock(LIVE, "patch", servers_of(state(LIVE)), [], ROOT):
+    with ServerLock(PROD, "patch", servers_of(state(LIVE)), [], ROOT):
         for verb in ("up", "destroy"):
             assert f"(process {os.getpid()}) for `galera-swarm patch`" in pulumi(LIVE, verb, *NOW, fails=True)
     assert objects(LIVE) == before

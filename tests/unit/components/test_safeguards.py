@@ -1,18 +1,23 @@
 """What the program gives plain Pulumi, so that it refuses what would lose data."""
 
 import importlib
+import json
+from contextlib import nullcontext
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pulumi
 import pytest
+from pulumi.dynamic import Config, ConfigureRequest
 
 from components.stack import deploy
 from providers import forced_replacement
 from providers.destroy_guard import PASSWORDS_STORED, DestroyGuardProvider, DestroyRefusedError
 from providers.forced_replacement import DEPLOYED_AS
+from settings.changes import RECORD
 from settings.deployed import deployed_resources, first_name
-from tests.unit.components.fake_engine import FakeEngine, run
+from tests.unit.components.fake_engine import FakeEngine, opened, run
 from tests.unit.components.stacks import GUEST, ROOT, Stacks, touched
 from tests.unit.docs.test_outputs import EVERYTHING
 
@@ -32,14 +37,17 @@ BUCKET = {"backup.enabled": True, "backup.to": S3}
 @pytest.fixture(autouse=True)
 def _new_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(forced_replacement, "_expected", set())
+    monkeypatch.setattr(forced_replacement, "_THIS_RUN", "another")
 
 
-def again(stacks: Stacks, before: FakeEngine, changes: dict[str, Any], name: str = "dev") -> FakeEngine:
+def again(
+    stacks: Stacks, before: FakeEngine, changes: dict[str, Any], name: str = "dev", **how: Any
+) -> FakeEngine:
     def program() -> None:
         found = deployed_resources()
         deploy(replace(stacks.settings(changes), stack=name, deployed=found, renamed_from=first_name(found)))
 
-    return run(program, previous=before, stack=name)
+    return run(program, previous=before, stack=name, **how)
 
 
 @pytest.mark.parametrize("path", [one for one in PROVIDERS if not one.endswith(REPLACEABLE)])
@@ -91,6 +99,44 @@ def test_only_a_confirmation_for_this_stack_discards_passwords(monkeypatch: pyte
 def test_a_targeted_run_removes_no_server_past_the_quorum_guard(stacks: Stacks) -> None:
     with pytest.raises(pulumi.RunError, match="removal of db-2, db-3"):
         stacks.deployed({"servers.count": 1}, previous=stacks.first(3), targets=frozenset({GUEST}))
+
+
+def test_a_run_that_targets_any_one_type_refuses_a_removal(stacks: Stacks) -> None:
+    before = stacks.first(1)
+    for kind in {one.type for one in before.registered.values() if one.provider_instance} - {GUARD[0]}:
+        with pytest.raises(pulumi.RunError, match="cannot delete sql-demo-any, sql-demo-any-password;"):
+            again(stacks, before, {"servers.count": 1, "database.users": []}, targets=frozenset({kind}))
+
+
+def test_only_a_complete_run_records_its_settings(stacks: Stacks) -> None:
+    for targets in (None, frozenset({GUEST})):
+        engine = again(stacks, stacks.first(), {"database.port": 3307}, targets=targets)
+        record = opened(engine.shown[engine[RECORD, "destroy-guard"].urn])
+        assert ("3307" in record["given"]) == (targets is None)
+
+
+@pytest.mark.parametrize(
+    ("config", "refusal"),
+    [
+        ({"servers": {"protect": True}}, "servers.protect"),
+        ({"servers": {"overrides": {"db-1": {"protect": True}}}}, "servers.protect"),
+        ({"servers": {"existing": [{"name": "a"}]}}, "root password"),
+        ({"backup": {"enabled": True, "to": S3}}, "backup password"),
+        ({"backup": {"enabled": True, "to": S3, "password": "ours"}}, ""),
+        ({"backup": {"enabled": True}, "servers": {"protect": False}}, ""),
+    ],
+)
+def test_a_destroy_minds_the_settings_of_an_incomplete_run(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, config: dict[str, Any], refusal: str
+) -> None:
+    monkeypatch.setattr("providers.lock.plain_run.PlainRun._end_with", lambda run, _: run.lock.__exit__())
+    guard, inputs = DestroyGuardProvider(), {"stack": "prod", "servers": [], "receipt": str(tmp_path / "r")}
+    earlier = guard.check({}, inputs).inputs
+    sections = {f"galera-swarm:{name}": json.dumps(value) for name, value in config.items()}
+    guard.configure(ConfigureRequest(Config(sections, "galera-swarm")))
+    with pytest.raises(DestroyRefusedError, match=refusal) if refusal else nullcontext():
+        guard.delete("", earlier)
+    guard.delete("", guard.check(earlier, inputs).inputs)
 
 
 def test_a_renamed_stack_keeps_everything(stacks: Stacks) -> None:

@@ -160,3 +160,21 @@ def test_what_the_stack_runs_is_its_default(
     hand_over(SOUND)
     assert load("dev", root=tmp_path).database.effective_image == "mariadb:10.11"
     assert len(logged) == preview, "logged only in a preview"
+
+
+@pytest.mark.parametrize("own", [None, {"servers.count": 5}, {"database.port": 3307}])
+def test_the_file_of_another_stack_is_refused(tmp_path: Path, own: dict[str, Any] | None) -> None:
+    def write(stack: str, changes: dict[str, Any]) -> None:
+        config = spoil(changes | {"cloud.apiKey": {"secure": "v1:x"}})
+        (tmp_path / f"Pulumi.{stack}.yaml").write_text(json.dumps({"config": config}))
+
+    hand_over(SOUND)
+    (tmp_path / "Pulumi.broken.yaml").write_text("{")
+    if own:
+        write("prod", own)
+    load("prod", root=tmp_path)  # from a file elsewhere, or an environment
+    write("stg", {})
+    with pytest.raises(pulumi.RunError, match=r"Pulumi\.stg\.yaml is not applied to stack prod"):
+        load("prod", root=tmp_path)
+    write("prod", {})
+    load("prod", root=tmp_path)
