@@ -32,15 +32,13 @@ class Safeguards:
         #: The declared resources, each with the types in its URN.
         self._types: dict[pulumi.Resource, str] = {}
         self._run = run = _lock(settings)
-        self._hooks, self._hides_diffs = None, False
+        self._hooks, self._is_finished = None, False
         if run and run.copies:
             hook = pulumi.ResourceHook("outdate-state-copy", lambda _: run.outdate_copies())
             self._hooks = pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook])
-        if pulumi.runtime.is_dry_run() and (
-            lines := differences(recorded(settings.deployed), settings.given)
-        ):
-            pulumi.log.info("\n  ".join(["settings that change:", *lines]))
-            self._hides_diffs = True  # the digests, logins and scripts that follow from these settings
+        self._changes = differences(recorded(settings.deployed), settings.given)
+        if pulumi.runtime.is_dry_run() and self._changes:
+            pulumi.log.info("\n  ".join(["settings that change:", *self._changes]))
         pulumi.runtime.register_stack_transformation(self._declared)
 
     def _declared(self, args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
@@ -52,13 +50,21 @@ class Safeguards:
             props = {**props, DEPLOYED_AS: name}
         if self._hooks and isinstance(args.resource, pulumi.CustomResource):
             opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=self._hooks))
-        if self._hides_diffs:
-            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hide_diffs=["*"]))
+        if pulumi.runtime.is_dry_run() and not self._is_finished and (hidden := self._hidden(args)):
+            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hide_diffs=hidden))
         return pulumi.ResourceTransformationResult(props, opts)
+
+    def _hidden(self, args: pulumi.ResourceTransformationArgs) -> list[str]:
+        """Digests, logins and scripts that only follow from a change which the preview shows elsewhere."""
+        if args.type_ == "docker:index/service:Service":
+            return [f"taskSpec.containerSpec.{name}" for name in ("configs", "secrets")]
+        is_derived = self._changes or args.type_.endswith(":Revisions") or "triggers" in args.props
+        # If all changes of another plugin's resource are hidden, Pulumi prints all its old inputs.
+        return ["*"] if is_derived and args.type_.startswith("pulumi-python:") else []
 
     def finish(self, servers: Sequence[Server], key_file: str | None, monitor: pulumi.Output[str]) -> None:
         """Declare the destroy guard, and record the settings once everything has them."""
-        settings, self._hides_diffs = self._settings, False
+        settings, self._is_finished = self._settings, True
         common = {"keyFile": key_file, "owner": settings.first_name}
         logins = [
             pulumi.Output.all(one.hostname, one.machine.access).apply(
