@@ -1,14 +1,12 @@
-"""The servers that a state knows, and the `ssh` command for each.
-
-This package runs without the project's packages, and starting them would cost every `up` a second. So this
-repeats the options of providers/ssh/login.py and tunnel.py.
-"""
+"""The servers that a state knows, and the `ssh` command for each."""
 
 import shlex
-import zlib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeAlias
+
+from providers.ssh.login import Login, identity_option
 
 #: An entry in the form of the output `access.hosts`. `owner` is the stack's first name, and names its lock.
 Server: TypeAlias = Mapping[str, Any]
@@ -16,17 +14,6 @@ Server: TypeAlias = Mapping[str, Any]
 EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
 _HOST_KEY = "pulumi-python:dynamic/ssh:HostKey"
-_DEFAULT_KEYS = ("~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa")
-_OPTIONS = (
-    *("BatchMode=yes", "ConnectTimeout=8", "LogLevel=ERROR", "PreferredAuthentications=publickey"),
-    *("ServerAliveInterval=15", "UserKnownHostsFile=/dev/null", "GlobalKnownHostsFile=/dev/null"),
-)
-_STARTER = (
-    'cd "$0" && mkdir -p -m 700 "${1%/*}" && [ -w "${1%/*}" ] && s=$1 && shift || exit;'
-    ' until [ -S "$s" ] || mkdir "$s.$(($(date +%s) / 12))" 2>/dev/null; do sleep 1; done;'
-    ' [ -S "$s" ] || find "${s%/*}" -name "*.*[0-9]" -type d -mmin +1 -delete 2>/dev/null;'
-    ' exec ssh -oControlMaster=auto -oControlPersist=60 -oControlPath="$s" "$@"'
-)
 
 
 def stack_outputs(deployment: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -59,40 +46,14 @@ def ssh_command(
 ) -> list[str]:
     """Runs `command` as root. With `other_keys`, these, the agent's and the default keys replace its own."""
     remote = shlex.join([*(["sudo", "-n"] if server.get("user", "root") != "root" else []), *command])
-    return [*_ssh(server, other_keys, root), "-T", "--", server["address"], remote]
+    login = Login.from_output(server)
+    if other_keys is not None:
+        jump = login.jump and replace(login.jump, key_file=None)
+        login = replace(login, key_file=None, tunnel=None, jump=jump)
 
+    def overrides(hop: Login) -> list[str]:
+        first_contact = () if hop.host_key else ("StrictHostKeyChecking=no", "KnownHostsCommand=none")
+        return ["ConnectTimeout=8", *first_contact, *(identity_option(one, root) for one in other_keys or ())]
 
-def _ssh(server: Server, other_keys: Sequence[str] | None, root: Path) -> list[str]:
-    options, files = list(_OPTIONS), [*(other_keys or ()), *_DEFAULT_KEYS]
-    if other_keys is None and server.get("keyFile"):
-        options, files = [*options, "IdentitiesOnly=yes"], [server["keyFile"]]
-    options += [f'IdentityFile="{root / Path(file).expanduser()}"'.replace("%", "%%") for file in files]
-    if server.get("hostKey"):
-        options += ["StrictHostKeyChecking=yes", f"KnownHostsCommand=/bin/echo * {server['hostKey']}"]
-    else:  # before the first contact
-        options += ["StrictHostKeyChecking=no"]
-    port = str(int(server.get("port") or 22))
-    if server.get("tunnel") and other_keys is None:
-        hops = (one for one in (server, server.get("jumpHost")) if one)
-        identity = " ".join(f"{one['user']}@{one['address']}:{int(one['port'])}" for one in hops)
-        socket = f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
-        shared = [
-            *_ssh({**server, "tunnel": None}, None, root)[1:],
-            "-W",
-            server["tunnel"],
-            "--",
-            server["address"],
-        ]
-        through = ["sh", "-c", _STARTER, str(root), socket, *shared]
-        options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
-    elif jump := server.get("jumpHost"):
-        through = [
-            *_ssh(jump, other_keys, root),
-            "-W",
-            f"[{server['address']}]:{port}",
-            "--",
-            jump["address"],
-        ]
-        options += [f"ProxyCommand={shlex.join(through)}".replace("%", "%%")]
-    words = [word for option in options for word in ("-o", option)]
-    return ["ssh", "-F", "/dev/null", *words, "-p", port, "-l", server.get("user") or "root"]
+    *user, address = login.destination
+    return ["ssh", *login.openssh_options(root, overrides), *user, "-T", "--", address, remote]

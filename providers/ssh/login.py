@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -97,11 +97,13 @@ class Login:
             " ".join(f"{one.user}@{one.address}:{one.port}" for one in (self, self.jump) if one)
         )
 
-    def openssh_options(self, root: Path | None) -> list[str]:
+    def openssh_options(
+        self, root: Path | None, overrides: Callable[["Login"], list[str]] = lambda _: []
+    ) -> list[str]:
         """Options with which OpenSSH 8.5 or newer logs in like this, whatever the user's SSH config says.
 
         User, address and port are not among them. Without `root` they hold no path of this workstation, and
-        work in the project's directory.
+        work in the project's directory. `overrides` gives each hop options that take precedence.
         """
         options = {
             **({"IdentitiesOnly": "yes"} if self.key_file else {}),
@@ -118,17 +120,12 @@ class Login:
         if self.tunnel:
             options["ProxyCommand"] = shlex.join(self.tunnel_command(root)).replace("%", "%%")
         elif self.jump:
-            jump = ["ssh", *self.jump.openssh_options(root), *self.jump.destination]
+            jump = ["ssh", *self.jump.openssh_options(root, overrides), *self.jump.destination]
             through = [*jump[:-1], "-W", f"[{self.address}]:{self.port}", jump[-1]]
             options["ProxyCommand"] = shlex.join(through).replace("%", "%%")
-        words = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
-        files = [self.key_file] if self.key_file else DEFAULT_KEYS
-        return [
-            "-F",
-            "/dev/null",
-            *(word for file in files for word in ("-o", _identity(file, root))),
-            *words,
-        ]
+        keys = [identity_option(file, root) for file in ([self.key_file] if self.key_file else DEFAULT_KEYS)]
+        given = [*overrides(self), *keys, *(f"{name}={value}" for name, value in options.items())]
+        return ["-F", "/dev/null", *(word for one in given for word in ("-o", one))]
 
     @property
     def destination(self) -> list[str]:
@@ -146,7 +143,7 @@ class Login:
         return f"{self.user}@{self.address}{port}"
 
 
-def _identity(file: str, root: Path | None) -> str:
+def identity_option(file: str, root: Path | None) -> str:
     """OpenSSH takes `~` from the user database, and Python from HOME."""
     path = str(root / Path(file).expanduser()) if root else re.sub("^~/", "${HOME}/", file)
     return 'IdentityFile="{}"'.format(path.replace("%", "%%"))

@@ -41,7 +41,7 @@ class TunnelRefusedError(SshError):
 
 
 def socket_path(identity: str) -> str:
-    """The shared connection's socket, relative to the project. Must match providers/lock/servers.py."""
+    """The shared connection's socket, relative to the project."""
     return f".pulumi-home/tunnels/{zlib.crc32(identity.encode()):08x}"
 
 
