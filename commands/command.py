@@ -36,7 +36,7 @@ class Command:
 
     run: returns the exit status, None for 0. Raises ToolError or OperationError.
     summary: one line for the list of commands. details: further text for its `--help`.
-    in_project: whether it runs in the project's virtual environment, with the stack's backend selected.
+    in_project: whether its process gets the stack's environment, which selects the backend.
     is_target: whether it has a make target, and so also accepts that target's `NAME=value` words.
     uses_ssh: whether it logs in to servers, and so may have to ask for the passphrase of a key.
     """

@@ -98,8 +98,7 @@ def _sandbox(options: Namespace) -> NoReturn:
     from tools.install.steps import perform
     from tools.setup import chosen
 
-    needed = ("venv", "docker") if options.words[:1] == ["up"] else ("venv",)
-    perform(step for name in needed for step in chosen(name, options.stack))
+    perform(chosen("docker", options.stack) if options.words[:1] == ["up"] else ())
     command = python("sandbox", *(options.words or ["--help"]))
     os.execve(command[0], command, for_the_sandbox(stack_environment("dev")))  # noqa: S606
 

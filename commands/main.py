@@ -4,7 +4,7 @@ import os
 import sys
 from argparse import Namespace
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext, redirect_stdout
+from contextlib import AbstractContextManager, nullcontext
 
 from commands.command import Command
 from commands.tree import COMMANDS, overview, parse
@@ -13,8 +13,8 @@ from tools.errors import ToolError, of_another_user
 FAILED, INTERRUPTED = 1, 130
 #: The hidden command with which the installed `galera-swarm` completes a command line.
 COMPLETE = "complete-words"
-#: The first word after this process has replaced itself with the project's Python.
-_ENTERED = "--in-project"
+#: The commands that also update the packages. All others must work without the package index.
+_UPDATING = frozenset({"up", "preview", "refresh", "sandbox"})
 #: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
 LOCKING = frozenset(
     {"restore", "cutover", "recopy", "rotate-key", "rotate-authority", "etcd-restore", "etcd-defrag"}
@@ -24,8 +24,6 @@ LOCKING = frozenset(
 
 def main(words: Sequence[str], *, enter: bool = True) -> int:
     """Run a command line; returns the exit status. Without `enter` it runs in the caller's environment."""
-    if words and words[0] == _ENTERED:
-        return main(words[1:], enter=False)
     if not words or words[0] in ("-h", "--help", "help"):
         print(overview())
         return 0
@@ -36,8 +34,8 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
     try:
         command, options = parse(words)
         who = f"galera-swarm {command.name}"
-        if enter and command.in_project:
-            _enter(options.stack, words)
+        if enter and command.name != "setup":
+            _enter(command, options.stack)
         if not command.uses_ssh:
             return _run(command, options)
         from operations.deploy.ssh_agent import unlocked_keys
@@ -56,19 +54,15 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
         return FAILED
 
 
-def _enter(stack: str, words: Sequence[str]) -> None:
-    """Replace this process with the project's Python, in the stack's environment."""
-    from operations.deploy.engine_run import EngineStack
-    from operations.deploy.processes import python
-    from tools.install import python_packages
-    from tools.install.steps import perform
+def _enter(command: Command, stack: str) -> None:
+    """Continue in the project's Python, and in the stack's environment if the command needs it."""
+    from tools.install.python_packages import install_and_enter
 
-    command = python("commands", _ENTERED, *words)
-    if not os.path.exists(command[0]):
-        with redirect_stdout(sys.stderr):
-            perform([python_packages.step()])
-    sys.stdout.flush()
-    os.execve(command[0], command, {**os.environ, **EngineStack.open(stack).environment})  # noqa: S606
+    install_and_enter(update=command.name in _UPDATING)
+    if command.in_project:
+        from operations.deploy.engine_run import EngineStack
+
+        os.environ.update(EngineStack.open(stack).environment)
 
 
 def _lock(command: Command, options: Namespace) -> AbstractContextManager[object]:

@@ -12,6 +12,7 @@ import secrets
 import socket
 import subprocess
 from collections.abc import Mapping
+from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -192,12 +193,12 @@ def checkout_backend() -> str:
 def is_local(stack: str, config_file: Path | None = None) -> bool:
     """Whether the stack's cloud is this machine's sandbox, that is, its endpoint is a loopback address."""
     file = config_file or stack_config(stack)
-    if not file.exists():
+    if not file.exists() or not find_spec("yaml"):  # `tools/env` and `setup --check` answer before setup
         return stack == DEV_STACK
     if "/" in stack or lists_servers(file):  # only a login knows organizations
         return False
     try:
-        host = urlsplit(endpoint_of(file) or "").hostname or ""
+        host = urlsplit(endpoint_of(file)).hostname or ""
     except ValueError:
         return False
     try:

@@ -21,9 +21,13 @@ from tools.progress import duration, say
 def main(arguments: list[str] | None = None) -> int:
     """Run the steps that are asked for; returns the exit status."""
     options = _parser().parse_args(arguments)
-    steps = [step for name in options.only or [None] for step in chosen(name, options.stack)]
     begun = time.monotonic()
     try:
+        if options.check:
+            python_packages.enter()
+        elif not options.only:  # the stack file decides which steps there are
+            python_packages.install_and_enter(update=True)
+        steps = [step for name in options.only or [None] for step in chosen(name, options.stack)]
         if options.check:
             return _check(steps)
         if options.only:
@@ -51,7 +55,6 @@ def chosen(only: str | None, stack: str) -> list[Step]:
     The browser is for tests, which request it by name.
     """
     steps = {
-        # First, since the background build needs it next, and two apt-get cannot run at once.
         "venv": python_packages.step(),
         "ssh": programs_step("ssh", "SSH client", 10, ["ssh"]),
         "engine": engine_install.step(),

@@ -11,7 +11,7 @@ from operations.deploy.exclusive import changing
 from operations.deploy.recovery import stacks_with_resources
 from operations.deploy.sandbox import has_plain_servers, sandbox
 from operations.deploy.stack_config import DIRECTORY
-from tools.checkout import ROOT, VENV
+from tools.checkout import ROOT
 from tools.environment import checkout_backend, is_local
 from tools.errors import ToolError
 from tools.progress import say
@@ -37,12 +37,6 @@ def take_down(
     keep the stack's volumes unless `delete_data`.
     """
     stack = EngineStack.open(name)
-    if not (VENV / "bin" / "python").exists():
-        if not stack.local:
-            message = f"this project was never set up, and cannot tell whether servers of stack {name} are up"
-            raise ToolError(message, f"galera-swarm setup --stack {name}, then run down again")
-        say("nothing is up: this project was never set up")
-        return
     if not _is_known(stack):
         say(f"stack {name} was not up")
     elif stack.local and force:

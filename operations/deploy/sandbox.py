@@ -54,7 +54,7 @@ def _situation(stack: str) -> str:
 
 def _api_listens(stack: str) -> bool:
     try:
-        address = urlsplit(endpoint_of(stack_config(stack)) or "")
+        address = urlsplit(endpoint_of(stack_config(stack)))
         socket.create_connection((address.hostname or "localhost", address.port or 80), timeout=1).close()
     except (OSError, ValueError):
         return False

@@ -1,15 +1,17 @@
 """The virtual environment: the program's packages, and the developers' or those of a thin project."""
 
+import os
 import re
 import shutil
 import subprocess
 import sys
+from contextlib import redirect_stdout
 from importlib.util import find_spec
 
 from tools.checkout import CONSTRAINTS, IS_THIN, REQUIREMENTS, ROOT, VENV
 from tools.errors import ToolError
 from tools.install.packages import can_install
-from tools.install.steps import Step, fingerprint, logged
+from tools.install.steps import Step, fingerprint, logged, perform
 from tools.progress import say
 
 
@@ -23,6 +25,27 @@ def step() -> Step:
         present=lambda: all((VENV / "bin" / name).exists() for name in _programs()) and _fits_its_python(),
         run=_install,
     )
+
+
+def enter() -> None:
+    """Start this program again in `.venv`, unless it runs there or the packages are missing."""
+    python = str(VENV / "bin" / "python")
+    if _is_installed() and sys.executable != python and not VENV.samefile(sys.prefix):
+        os.environ.pop("PYTHONHOME", None)
+        sys.stdout.flush()
+        os.execv(python, [python, *sys.orig_argv[1:]])  # noqa: S606
+
+
+def install_and_enter(*, update: bool) -> None:
+    """Install the packages if they are missing or, with `update`, outdated. Raises ToolError."""
+    if update or not _is_installed():
+        with redirect_stdout(sys.stderr):
+            perform([step()])
+    enter()
+
+
+def _is_installed() -> bool:
+    return all((VENV / "bin" / name).exists() for name in ("python", "slcli")) and _fits_its_python()
 
 
 def _programs() -> tuple[str, ...]:

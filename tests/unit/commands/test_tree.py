@@ -139,8 +139,8 @@ def test_every_command_has_help(capsys, name):
     assert capsys.readouterr().out.startswith(f"usage: galera-swarm {name} ")
 
 
-def test_the_tree_and_up_need_only_the_standard_library():
-    code = "import commands.main, operations.deploy.up, operations.deploy.down"
+def test_the_tree_and_the_tools_need_only_the_standard_library():
+    code = "import commands.main, tools.setup, tools.run_command, tools.print_environment"
     subprocess.run([sys.executable, "-S", "-c", code], cwd=ROOT, check=True)
 
 

@@ -97,13 +97,15 @@ def test_the_forms_of_a_jump_host(given: str, parts: tuple[str, str, int]) -> No
             "      - name: b\n        keyFile: 'b c'\n",
             ["~/.ssh/a", "b c"],
         ),
-        ("\n    domain: x.test\n    existing:\n    - name: a\n      keyFile: k\n", ["k"]),
+        ("\n    domain: x.test\n    existing:\n    - name: a\n      keyFile: My Keys/k\n", ["My Keys/k"]),
         (" {existing: [{name: a, host: b}]}\n", []),
         (""" '{"existing": [{"name": "a", "keyFile": "k"}]}'\n""", ["k"]),
         ("\n    count: 3\n    # existing: [{keyFile: k}]\n    notes: 'existing: yes'\n", None),
     ],
 )
-def test_the_list_is_found_before_setup(tmp_path: Path, servers: str, key_files: list[str] | None) -> None:
+def test_the_list_is_found_without_validation(
+    tmp_path: Path, servers: str, key_files: list[str] | None
+) -> None:
     file = tmp_path / "Pulumi.prod.yaml"
     file.write_text(f"config:\n  galera-swarm:servers:{servers}  galera-swarm:host:\n    firewall: true\n")
     assert (lists_servers(file), key_files_of(file)) == (key_files is not None, key_files or [])

@@ -1,13 +1,14 @@
 """`cloud.endpoint` is found in a stack file however the YAML is laid out, and no other endpoint is."""
 
 import json
+from types import SimpleNamespace
 
 import pytest
 import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tools.stack_endpoint import endpoint_in
+from tools.stack_endpoint import endpoint_of
 
 URL = "http://127.0.0.1:18080/xmlrpc/v3.1"
 OTHERS = {
@@ -16,6 +17,10 @@ OTHERS = {
     "galera-swarm:servers": {"disks": [25, 10], "existing": [{"endpoint": "http://z"}]},
     "other:cloud": {"endpoint": "http://w"},
 }
+
+
+def endpoint_in(text):
+    return endpoint_of(SimpleNamespace(read_bytes=text.encode, is_file=lambda: True)) or None
 
 
 @pytest.mark.parametrize(
@@ -38,6 +43,8 @@ OTHERS = {
         ),
         (f"config:\n  galera-swarm:backup:\n    to:\n      endpoint: {URL}\n", None),
         ("config:\n  galera-swarm:cloud:\n    endpoints: 3", None),
+        (f"config:\n  cloud:\n    endpoint:\t{URL}\n", URL),
+        (f"config:\n  cloud:\n    endpoint: {URL}\n  servers: {{\n", URL),
         ("", None),
     ],
 )

@@ -108,12 +108,10 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
     monkeypatch.setattr(down, "has_plain_servers", lambda: facts.get("plain", False))
     monkeypatch.setattr(down, "ROOT", tmp_path)
-    monkeypatch.setattr(down, "VENV", tmp_path / ".venv")
+    monkeypatch.setattr("commands.main._enter", lambda *_: None)
     monkeypatch.setattr(down, "DIRECTORY", tmp_path)
     monkeypatch.setattr(down, "checkout_backend", lambda: f"file://{tmp_path}/state?metadata=skip")
     monkeypatch.setattr(down, "is_local", lambda stack: stack != "prod")
     monkeypatch.setattr(down.shutil, "which", lambda _name, path: "/x/pulumi")
-    (tmp_path / ".venv" / "bin").mkdir(parents=True)
-    (tmp_path / ".venv" / "bin" / "python").touch()
     (tmp_path / ".sandbox").mkdir()
     yield log

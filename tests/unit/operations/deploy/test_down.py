@@ -165,10 +165,10 @@ def test_down_on_a_fresh_checkout_says_so(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with playing(monkeypatch, tmp_path) as log:
-        (tmp_path / ".venv" / "bin" / "python").unlink()
+        monkeypatch.setattr("shutil.which", lambda _name, path: None)
         assert main(["down"]) == 0
-    assert log == []
-    assert "nothing is up" in capsys.readouterr().out
+    assert log == ["sandbox down"]
+    assert "was not up" in capsys.readouterr().out
 
 
 def test_down_never_claims_that_nothing_is_up_if_billed_servers_may_exist(
@@ -177,9 +177,9 @@ def test_down_never_claims_that_nothing_is_up_if_billed_servers_may_exist(
     with playing(monkeypatch, tmp_path, local=False, known=False) as log:
         assert main(["down", "--stack", "prod"]) == 1
         assert "knows no stack" in capsys.readouterr().err
-        (tmp_path / ".venv" / "bin" / "python").unlink()
+        monkeypatch.setattr("shutil.which", lambda _name, path: None)
         assert main(["down", "--stack", "prod"]) == 1
-        assert "never set up, and cannot tell" in capsys.readouterr().err
+        assert "knows no stack" in capsys.readouterr().err
     assert log == []
 
 
