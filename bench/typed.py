@@ -6,8 +6,8 @@ from functools import partial
 
 from bench.stage import Stage, run_command, timed
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.exclusive import changing
 from operations.deploy.stack_config import effective_config
+from operations.lifecycle.exclusive import changing
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import ROOT, Stack, dev_config
 

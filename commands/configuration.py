@@ -16,7 +16,8 @@ def _config(options: Namespace) -> None:
     from operations.stack_file.edit import get_value, set_value
 
     if options.action == "set":
-        set_value(options.stack, options.key, options.value, secret=options.secret)
+        outcome = set_value(options.stack, options.key, options.value, secret=options.secret)
+        print(f"{options.key} is {outcome}; to see the effect: galera-swarm preview --stack {options.stack}")
     elif options.value is None:
         print(get_value(options.stack, options.key, decrypt=options.secret))
     else:

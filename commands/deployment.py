@@ -11,7 +11,7 @@ from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
 
 
 def _up(options: Namespace) -> None:
-    from operations.deploy.up import bring_up
+    from operations.lifecycle.up import bring_up
 
     confirm = partial(confirm_outside_sandbox, options) if would_ask(options) else None
     bring_up(options.stack, verbose=options.verbose, confirm=confirm)
@@ -20,26 +20,26 @@ def _up(options: Namespace) -> None:
 def _review(options: Namespace) -> None:
     """A rotation deploys the stack file, with whatever else has changed in it."""
     from operations.deploy.engine_run import EngineStack
-    from operations.deploy.up import review
+    from operations.lifecycle.up import review
 
     if would_ask(options) and (stack := EngineStack.open(options.stack)).exists():
         review(stack, partial(confirm_outside_sandbox, options))
 
 
 def _preview(options: Namespace) -> None:
-    from operations.deploy.up import preview
+    from operations.lifecycle.up import preview
 
     preview(options.stack, raw=options.raw or options.verbose)
 
 
 def _refresh(options: Namespace) -> None:
-    from operations.deploy.up import refresh
+    from operations.lifecycle.up import refresh
 
     refresh(options.stack, verbose=options.verbose)
 
 
 def _down(options: Namespace) -> None:
-    from operations.deploy.down import take_down
+    from operations.lifecycle.down import take_down
     from tools.checkout import stack_config
     from tools.stack_endpoint import lists_servers
 

@@ -69,7 +69,7 @@ def _lock(command: Command, options: Namespace) -> AbstractContextManager[object
     if command.name not in LOCKING:
         return nullcontext()
     from operations.deploy.engine_run import EngineStack
-    from operations.deploy.exclusive import locked
+    from operations.lifecycle.exclusive import locked
 
     return locked(EngineStack.open(options.stack), command.name)
 

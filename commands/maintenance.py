@@ -12,7 +12,7 @@ def _patch(options: Namespace) -> None:
     from client.readiness import fragile
     from client.stack import DeployedStack
     from operations.deploy.engine_run import EngineStack
-    from operations.deploy.exclusive import locked
+    from operations.lifecycle.exclusive import locked
     from operations.patch.rolling import Patching
     from operations.patch.server import Server
     from operations.patch.swarm import Swarm

@@ -1,10 +1,11 @@
 """Runs Pulumi on a stack: its backend, its config file, and the long-running commands."""
 
+import io
 import json
 import os
-import subprocess
 import sys
 from collections.abc import Callable, Mapping
+from contextlib import redirect_stderr
 from dataclasses import dataclass
 from typing import Any
 
@@ -12,7 +13,7 @@ from client.pulumi import pulumi
 from client.state_file import checkpoint_file, latest, state_directory
 from operations.deploy.display import failure, run_verbosely, run_with_progress
 from operations.deploy.events import RunEvents
-from operations.deploy.processes import python, supervise
+from operations.deploy.processes import supervise
 from operations.deploy.recovery import (
     recover,
     stacks_with_resources,
@@ -109,18 +110,14 @@ class EngineStack:
 
         Raises ToolError when its configuration has problems.
         """
-        done = subprocess.run(
-            python("settings", "needs", "--stack", self.name, "--running", "-"),
-            cwd=ROOT,
-            env=dict(self.environment),
-            input=self.state(),
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        if done.returncode != 0:
-            raise ToolError(done.stderr.strip())
-        return ["--{}={}".format(*line.split()) for line in done.stdout.splitlines()]
+        from settings.validation import checked
+
+        with redirect_stderr(io.StringIO()) as problems:  # Pulumi's run prints the warnings
+            settings = checked(self.name, ROOT, io.StringIO(self.state()))
+        if settings is None:
+            raise ToolError(problems.getvalue().strip())
+        systems = dict.fromkeys(f"--os={one.os}" for one in settings.servers if one.os)
+        return [*(f"--image={one}" for one in settings.images), *systems]
 
     def recover(self) -> None:
         """Clear what a killed run left behind."""
@@ -129,16 +126,6 @@ class EngineStack:
     def take_back(self) -> None:
         """Prepare the state so that the next `up` can revert an unfinished change."""
         take_back(self.name, self.environment, self.config_options(), self.deployment())
-
-    def refuse_leftovers(self) -> None:
-        """Check the account for servers that have the stack's ownership tag but are not in its state.
-
-        Raises ToolError after listing any, and if the account cannot be checked.
-        """
-        command = python("operations.guests", "left", "--stack", self.name, *self.config_options())
-        if supervise(command, self.environment) != 0:
-            message = f"the state of stack {self.name} is empty, but some of its servers may still exist"
-            raise ToolError(message)
 
     def change(
         self, verb: str, *options: str, verbose: bool = False, on_change: Callable[[], None] = lambda: None

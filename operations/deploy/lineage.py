@@ -7,6 +7,7 @@ through plain Pulumi or a killed run. A state in a shared backend is up to date 
 
 import hashlib
 import json
+import os
 import re
 import time
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,11 +17,13 @@ from pathlib import Path
 from typing import Any
 
 from client.state_file import state_directory
+from operations.deploy.engine_run import NEW_STATE, EngineStack
 from providers.lock.plain_run import PLAINLY
 from providers.lock.servers import stack_outputs
 from tools.checkout import PROJECT, stack_config
 from tools.environment import backend_in_use
 from tools.errors import ToolError
+from tools.stack_endpoint import key_files_of, ssh_key_file_of
 
 FORMAT = 1
 REMEMBERED = 50
@@ -188,3 +191,31 @@ class LocalState:
 
 def _digest(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()[:16]
+
+
+def local_state(stack: EngineStack) -> LocalState:
+    """The stack's state as it is now. Raises ToolError."""
+    return LocalState(stack.name, stack.deployment(), stack.environment)
+
+
+def other_keys(name: str) -> list[str]:
+    """The key files that the stack file names or implies."""
+    file, generated = stack_config(name), f".secrets/{name.rpartition('/')[2]}"
+    named = [*key_files_of(file), ssh_key_file_of(file), f"{generated}/ssh_ed25519", f"{generated}/ssh_rsa"]
+    return list(dict.fromkeys(filter(None, named)))
+
+
+def refuse_outdated(state: LocalState, latest: Version | None) -> None:
+    """Raises ToolError if the servers have a copy with changes that the state lacks."""
+    if latest is None or not state.is_outdated_by(latest) or os.environ.get(NEW_STATE) == state.stack:
+        return
+    message = f"this state of stack {state.stack} is outdated: the stack was changed by {latest}"
+    remedy = f"galera-swarm recover-state --stack {state.stack}"
+    if latest.is_plain:
+        remedy = f"run `galera-swarm up` there, which renews the copy; then here: {remedy}"
+    elif latest.at != latest.copied:
+        message += ", in a run that was interrupted"
+        remedy = f"run it again there; if that workstation is lost: {remedy}"
+    elif latest.backend:
+        remedy = f"export GALERA_SWARM_BACKEND={latest.backend}, with your options for it; or {remedy}"
+    raise ToolError(message, remedy)

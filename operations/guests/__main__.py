@@ -10,18 +10,11 @@ import sys
 from pathlib import Path
 
 from operations.errors import OperationError
-from operations.guests.left import before_a_state, left
+from operations.guests.left import WHAT_TO_DO, before_a_state, left
 from tools.checkout import ROOT
 from tools.errors import ToolError
 
 LEFT = 3
-_WHAT_TO_DO = (
-    "\nIf a run was interrupted while ordering them, `galera-swarm up` adopts them, and `galera-swarm down`"
-    " then cancels them; or use `slcli vs cancel ID`, for an order once its server is listed (`slcli account"
-    " orders`). Another stack with the same name in this account has the same ownership tag, and one with"
-    " the same prefix and domain has the same host names: leave its servers alone. With an empty state, `up`"
-    " needs GALERA_SWARM_NEW_STATE set to the stack's name."
-)
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -36,7 +29,7 @@ def main(arguments: list[str] | None = None) -> int:
     if not found:
         return 0
     lines = "\n  ".join(found)
-    print(f"of stack {options.stack}, and not in its state:\n  {lines}{'' if begins else _WHAT_TO_DO}")
+    print(f"of stack {options.stack}, and not in its state:\n  {lines}{'' if begins else WHAT_TO_DO}")
     return LEFT
 
 

@@ -4,6 +4,7 @@ The state records a guest only once it is ready. A run that was killed before th
 an order that will still deliver one, which `pulumi destroy` does not know.
 """
 
+import os
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -21,15 +22,22 @@ from settings.stack_file import StackFileError, plain_sections
 GUEST_TYPE = "pulumi-python:dynamic/softlayer:VirtualGuest"
 #: The prefix of host names if the configuration sets none.
 DEFAULT_PREFIX = Servers().hostname_prefix
+WHAT_TO_DO = (
+    "\nIf a run was interrupted while ordering them, `galera-swarm up` adopts them, and `galera-swarm down`"
+    " then cancels them; or use `slcli vs cancel ID`, for an order once its server is listed (`slcli account"
+    " orders`). Another stack with the same name in this account has the same ownership tag, and one with"
+    " the same prefix and domain has the same host names: leave its servers alone. With an empty state, `up`"
+    " needs GALERA_SWARM_NEW_STATE set to the stack's name."
+)
 
 
-def left(stack: str, config: Sequence[str] = ()) -> list[str]:
+def left(stack: str, config: Sequence[str] = (), environment: Mapping[str, str] = os.environ) -> list[str]:
     """One line for each such server or order.
 
     config: Pulumi options that locate the stack's configuration. Raises ToolError when Pulumi fails,
     OperationError when the API does.
     """
-    deployed = DeployedStack(stack)
+    deployed = DeployedStack(stack, environment)
     known = {str(one.get("id")) for one in deployed.resources() if one.get("type") == GUEST_TYPE}
     return _found(stack, deployed.config(config), known)
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 
 from client.stack import DeployedStack
-from operations.deploy.up import NotSyncedError, bring_up
+from operations.lifecycle.up import NotSyncedError, bring_up
 from tools.errors import ToolError
 from tools.progress import say
 

@@ -17,7 +17,7 @@ from typing import Protocol
 from client.hosts import Host, hosts
 from client.stack import DeployedStack
 from components.ssh_key import GENERATED, generate
-from operations.deploy.up import bring_up
+from operations.lifecycle.up import bring_up
 from tools.checkout import ROOT
 from tools.errors import ToolError
 from tools.progress import say

@@ -50,8 +50,8 @@ def get_value(stack: str, key: str, *, decrypt: bool) -> str:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> None:
-    """Set the key; without `text` it is read from stdin. Raises OperationError, and then changes nothing."""
+def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> str:
+    """Set the key, without `text` from stdin, and say how. Raises OperationError, and changes nothing."""
     path = _path(key)
     if text is None:
         text = getpass(f"{key}: ") if sys.stdin.isatty() else _piped(key).removesuffix("\n")
@@ -71,8 +71,7 @@ def set_value(stack: str, key: str, text: str | None, *, secret: bool) -> None:
             message = "\n".join([*map(str, wrong), "the stack file was not changed"])
             raise OperationError(message)
         save(stack, without_unused_encryption(draft.read_text("utf-8"), stack))
-    outcome = "set and encrypted" if secrets else "set"
-    print(f"{key} is {outcome}; to see the effect: galera-swarm preview --stack {stack}")
+    return "set and encrypted" if secrets else "set"
 
 
 def _piped(key: str) -> str:

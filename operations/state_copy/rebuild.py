@@ -6,8 +6,7 @@ from pathlib import Path
 
 from client.pulumi import pulumi
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.exclusive import local_state
-from operations.deploy.lineage import LocalState
+from operations.deploy.lineage import LocalState, local_state
 from operations.deploy.stack_config import DIRECTORY, encryption_of, save, text_of, with_encryption_of
 from operations.errors import OperationError
 from operations.state_copy.bundle import API_KEY, NO_API_KEY, Bundle

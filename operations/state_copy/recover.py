@@ -9,8 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.exclusive import local_state, other_keys
-from operations.deploy.lineage import LocalState, Version, newest
+from operations.deploy.lineage import LocalState, Version, local_state, newest, other_keys
 from operations.errors import OperationError
 from operations.state_copy.bundle import Bundle, parse_bundle, read_bundle, read_version
 from operations.state_copy.first_contact import candidates

@@ -9,8 +9,15 @@ from pathlib import Path
 
 from client.stack import DeployedStack
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.exclusive import other_keys, refuse_outdated
-from operations.deploy.lineage import REMEMBERED, LocalState, Version, after, newest
+from operations.deploy.lineage import (
+    REMEMBERED,
+    LocalState,
+    Version,
+    after,
+    newest,
+    other_keys,
+    refuse_outdated,
+)
 from operations.deploy.stack_config import effective_config, encryption_of, text_of
 from operations.errors import OperationError
 from operations.state_copy import account
@@ -73,7 +80,7 @@ def store(name: str, *, everywhere: bool, keep_stack_file: bool) -> None:
             for session in servers.values():
                 with suppress(SshError):  # the next `up` stores the copy again
                     write_version(session, replace(bundle.version, stack_file=digest))
-    print(f"the state is copied to {', '.join(sorted(servers))}")
+    print(f"the state is copied to {', '.join(sorted(servers))}", flush=True)
 
 
 def _next_version(state: LocalState, latest: Version | None) -> Version:

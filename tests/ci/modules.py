@@ -110,7 +110,9 @@ _FIRST_USE = (
     " components/host/shell/packages.sh components/host/shell/existing.sh"
     " components/host/shell/firewall_ports.sh tests/e2e/owner.sh"
 )
-_STATE_COPY = "operations/state_copy/ operations/deploy/exclusive operations/deploy/lineage providers/lock/"
+_STATE_COPY = (
+    "operations/state_copy/ operations/lifecycle/exclusive operations/deploy/lineage providers/lock/"
+)
 _SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
 _CONSISTENCY = _members("consistency", "flavor", "voted_out", "write-set")
 _RECOVERY = _members(
@@ -257,5 +259,11 @@ MODULES = (
     Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("soak", 9, 30, "tests/faults/soak/", daily=True),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
-    Module("make", 12, 16, "Makefile tools/ operations/deploy/ commands/ sandbox/cli/", alone=True),
+    Module(
+        "make",
+        12,
+        16,
+        "Makefile tools/ operations/deploy/ operations/lifecycle/ commands/ sandbox/cli/",
+        alone=True,
+    ),
 )

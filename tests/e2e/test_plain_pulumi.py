@@ -202,8 +202,7 @@ def test_the_copy_lacks_a_personal_key_and_a_plain_change_outdates_it(tmp_path: 
     run("ssh-keygen", "-c", "-C", "alice@laptop", "-f", str(key))
     configure(LIVE, "cloud.sshKeyFile", str(key), "--plaintext")
     configure(LIVE, "cloud.apiKey", "sandbox-key", "--secret")
-    pulumi(LIVE, "up", *NOW)
-    run("python", "-m", "operations.state_copy", "store", LIVE)
+    assert "counts as a personal key" in run("tools/cli", "up", f"--stack={LIVE}")
     with ExitStack() as sessions:
         (server,) = enter_all(servers_of(state(LIVE)), [], sessions)[0].values()
         bundle = read_bundle(server)

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from commands.main import main
-from operations.deploy.up import NotSyncedError
+from operations.lifecycle.up import NotSyncedError
 from operations.rotation import authority as rotate_authority
 from operations.rotation.authority import STEP_VARIABLE, steps_left
 

@@ -14,9 +14,9 @@ import yaml
 
 from components.ssh_key import key_pair
 from operations.deploy.deployment import renew_logins
-from operations.deploy.exclusive import _holds_a_personal_key, refuse_outdated
 from operations.deploy.lineage import LocalState, Version, parse_version
 from operations.errors import OperationError
+from operations.lifecycle.exclusive import _holds_a_personal_key, refuse_outdated
 from operations.state_copy import bundle as bundles
 from operations.state_copy import first_contact, personal_key, rebuild, recover
 from operations.state_copy.bundle import Bundle, without_api_key

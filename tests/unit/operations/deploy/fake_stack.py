@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from operations.deploy import down, exclusive, kept_data, up
+from operations.lifecycle import down, exclusive, kept_data, up
 from tools import environment
 from tools.errors import ToolError
 
@@ -57,11 +57,12 @@ class FakeStack:
         protected = [{"urn": f"urn::{name}", "type": "a:b:C", "protect": True} for name in self.kept]
         return [root, *protected, *self.further] if self.number else []
 
-    def refuse_leftovers(self) -> None:
+    def config_options(self) -> list[str]:
+        return []
+
+    def left(self, *_: object) -> list[str]:
         self.log.append("look for leftovers")
-        if self.failing == "leftovers":
-            message = "not all is known to be gone"
-            raise ToolError(message)
+        return ["db-1: running and billed"] * (self.failing == "leftovers")
 
     def change(self, verb: str, *, verbose: bool = False, on_change: object = None) -> dict[str, int]:
         self.log.append(verb)
@@ -103,7 +104,8 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
     monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
     monkeypatch.delenv("STACK", raising=False)
-    monkeypatch.setattr(up, "supervise", lambda *_: 0)
+    monkeypatch.setattr(up, "repair", lambda _stack: [])
+    monkeypatch.setattr(down, "left", stack.left)
     monkeypatch.setattr(up, "chosen", lambda *_: [])
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
     monkeypatch.setattr(down, "has_plain_servers", lambda: facts.get("plain", False))

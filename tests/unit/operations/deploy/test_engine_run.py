@@ -2,8 +2,8 @@
 
 import errno
 import json
-import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -113,21 +113,18 @@ def test_what_a_stack_needs_follows_from_what_it_runs(
     checkout: Path, monkeypatch: pytest.MonkeyPatch, known: tuple[str, ...], exported: str, state: str
 ) -> None:
     """The configuration is read with the state, and the state is where the backend has it."""
-    calls: list[tuple[list[str], str]] = []
 
-    def run(command: list[str], **how: Any) -> subprocess.CompletedProcess[str]:
-        calls.append((command[1:], how["input"]))
-        return subprocess.CompletedProcess(command, 0, stdout="image mariadb:10.11\nos DEBIAN_12_64\n")
+    def checked(stack: str, _root: Path, given: Any) -> Any:
+        assert (stack, given.read()) == ("prod", state)
+        return SimpleNamespace(images=["mariadb:10.11"], servers=[SimpleNamespace(os="DEBIAN_12_64")] * 2)
 
     def ask(_stack: EngineStack, *words: str) -> str:
         listed = json.dumps([{"name": one} for one in known])
         return listed if words[:2] == ("stack", "ls") else exported
 
     monkeypatch.setattr(EngineStack, "ask", ask)
-    monkeypatch.setattr(engine_run.subprocess, "run", run)
+    monkeypatch.setattr("settings.validation.checked", checked)
     assert EngineStack.open("prod").needs() == ["--image=mariadb:10.11", "--os=DEBIAN_12_64"]
-    command = ["-m", "settings", "needs", "--stack", "prod", "--running", "-"]
-    assert calls == [(command, state)]
 
 
 def test_a_state_of_the_checkout_is_read_from_its_file(

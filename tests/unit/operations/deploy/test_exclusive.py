@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from operations.deploy import exclusive
+from operations.lifecycle import exclusive
 from providers.lock import server_lock
 from tests.unit.operations.deploy.test_server_lock import FakeServers
 from tests.unit.operations.test_state_copy import state, stored
@@ -29,7 +29,7 @@ def rig(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNames
     monkeypatch.setattr(server_lock, "ssh_command", servers)
     monkeypatch.setattr(exclusive, "local_state", lambda _stack: made.state)
     monkeypatch.setattr(exclusive, "other_keys", lambda _name: [])
-    monkeypatch.setattr(exclusive, "supervise", lambda command, _: made.copier.extend(command) or 0)
+    monkeypatch.setattr("operations.state_copy.store.store", lambda _, **how: made.copier.append(how))
     before = signal.signal(signal.SIGTERM, lambda number, _: made.signals.append(number))
     yield made
     signal.signal(signal.SIGTERM, before)
@@ -51,7 +51,7 @@ def test_only_a_deployed_stack_file_is_copied(rig, purpose, day, fails, is_kept)
         rig.state = state(rig.backend, day)
         if fails:
             raise ToolError(purpose)
-    assert ("store" in rig.copier, "--keep-stack-file" in rig.copier) == (True, is_kept)
+    assert [one["keep_stack_file"] for one in rig.copier] == [is_kept]
 
 
 @pytest.mark.parametrize("is_outdated", [False, True])

@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from commands.main import main
-from operations.deploy import kept_data, swarm_runs
+from operations.deploy import swarm_runs
+from operations.lifecycle import kept_data
 from tests.unit.operations.deploy.fake_stack import FakeStack, playing
 
 PROVIDER = {"urn": "urn::docker", "type": "pulumi:providers:docker", "inputs": {"host": "ssh://root@db-1"}}
@@ -78,7 +79,9 @@ def test_generated_passwords_outlive_the_stack_where_its_data_does(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, words: list[str], stored: dict[str, str]
 ) -> None:
     found: dict[str, str] = {}
-    monkeypatch.setattr(kept_data, "_store", lambda _stack, key, password: found.update({key: password}))
+    monkeypatch.setattr(
+        kept_data, "set_value", lambda _stack, key, password, secret: found.update({key: password})
+    )
 
     def generated(parent: str, name: str, text: str) -> dict[str, Any]:
         type_ = "pulumi-python:dynamic/secrets:RandomPassword"

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from commands.main import main
-from operations.deploy import up
+from operations.lifecycle import up
 from tests.unit.operations.deploy.fake_stack import playing
 
 

@@ -1,15 +1,11 @@
-"""`python -m operations.repair STACK`, with which `up` begins.
-
-Repairs our own accounts, and prints a line for each. Also prints the URNs of the declared services and users
-that were removed or have lost a grant, for `up` to refresh. What cannot be reached is left to Pulumi.
-"""
+"""The repairs with which `up` begins. What cannot be reached is left to Pulumi."""
 
 import functools
 import json
-import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from itertools import chain
 
 from client.accounts import has_inventory, take_inventory
 from client.declared import Declared, read_declared
@@ -19,24 +15,22 @@ from client.stack import DeployedStack
 from operations.repair.accounts import repair_accounts
 from operations.repair.managers import revive_managers
 from providers.ssh import SshError, connect
-from tools.errors import ToolError
 
 _SECONDS = 5
 
 
-def main(name: str) -> None:
-    """Raises ToolError."""
-    stack = DeployedStack(name)
+def repair(stack: DeployedStack, *, revive: bool = True) -> Iterator[str]:
+    """Yields a line for each repair, and the URNs of drifted services and users. Raises ToolError."""
     servers, declared = hosts(stack.outputs()).values(), read_declared(stack)
     root = functools.cache(lambda: _root_password(stack))
     sees_leader: dict[str, bool] = {}
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
         found = pool.map(lambda host: _on_server(host, declared, root, sees_leader), servers)
-        for line in dict.fromkeys(line for lines in found for line in lines):
-            print(line)
-    if not any(sees_leader.values()):
-        for line in revive_managers(host for host in servers if host.name in sees_leader):
-            print(line)
+        yield from dict.fromkeys(line for lines in found for line in lines)
+    if revive and not any(sees_leader.values()):
+        progress = revive_managers(host for host in servers if host.name in sees_leader)
+        if first := next(progress, ""):
+            yield from chain([first], progress, repair(stack, revive=False))
 
 
 def _root_password(stack: DeployedStack) -> str:
@@ -62,8 +56,3 @@ def _on_server(
                 users = () if has.failure else declared.users.items()
                 drifted += [name for name, grants in users if has.lacks(name, grants)]
     return [*lines, *(declared.urns[name] for name in drifted if name in declared.urns)]
-
-
-if __name__ == "__main__":
-    with suppress(ToolError):
-        main(sys.argv[1])

@@ -1,16 +1,16 @@
 """`up`, `preview` and `refresh`: setup and the sandbox where they are needed, then Pulumi."""
 
-import signal
 import time
 from collections.abc import Callable, Mapping
 
+from client.stack import DeployedStack
 from operations.deploy import copied_state, sandbox, swarm_runs
 from operations.deploy.changes import losses, screen
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.exclusive import changing
-from operations.deploy.processes import python, supervise
 from operations.deploy.silence import Silence
 from operations.deploy.status_check import StatusCheck
+from operations.lifecycle.exclusive import changing
+from operations.repair.drift import repair
 from tools.errors import ToolError
 from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
@@ -64,13 +64,18 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
 
 def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> bool:
     """Repair our accounts, and let Pulumi see what was removed by hand. Returns whether there was any."""
-    lines: list[str] = []
-    if supervise(python("operations.repair", stack.name), stack.environment, lines.append) == -signal.SIGINT:
-        raise KeyboardInterrupt
-    for line in map(str.strip, lines):
-        say(f"{line.rpartition('::')[2]} was removed or changed by hand" if line.startswith("urn:") else line)
-    if urns := [line.strip() for line in lines if line.startswith("urn:")]:
-        begin()
+    lines = []
+    try:
+        for line in repair(DeployedStack(stack.name, stack.environment)):
+            begin()
+            lines.append(line)
+            name = line.rpartition("::")[2]
+            say(f"{name} was removed or changed by hand" if line.startswith("urn:") else line)
+    except ToolError:  # nothing is deployed yet
+        pass
+    except Exception as exc:  # noqa: BLE001 - a damaged stack needs its `up` all the more
+        say(f"warning: accounts and services were not checked: {exc!r}")
+    if urns := [line for line in lines if line.startswith("urn:")]:
         swarm_runs.refresh(stack, verbose=verbose, targets=urns)
     return bool(lines)
 

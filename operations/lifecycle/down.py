@@ -5,12 +5,15 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from client.state_file import state_directory
-from operations.deploy import kept_data, swarm_runs
+from operations.deploy import swarm_runs
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.exclusive import changing
 from operations.deploy.recovery import stacks_with_resources
 from operations.deploy.sandbox import has_plain_servers, sandbox
 from operations.deploy.stack_config import DIRECTORY
+from operations.errors import OperationError
+from operations.guests.left import WHAT_TO_DO, left
+from operations.lifecycle import kept_data
+from operations.lifecycle.exclusive import changing
 from tools.checkout import ROOT
 from tools.environment import checkout_backend, is_local
 from tools.errors import ToolError
@@ -153,7 +156,18 @@ def _destroy(
     if stack.local and stack.in_checkout:
         _remove(stack)
     elif not stack.local and not stack.has_existing_servers:
-        stack.refuse_leftovers()
+        _refuse_leftovers(stack)
+
+
+def _refuse_leftovers(stack: EngineStack) -> None:
+    """Raises ToolError if the account still has servers of the stack, or cannot be checked."""
+    message = f"the state of stack {stack.name} is empty, but some of its servers may still exist:"
+    try:
+        found = left(stack.name, stack.config_options(), stack.environment)
+    except (OperationError, ToolError) as exc:
+        found = [str(exc)]
+    if found:
+        raise ToolError("\n  ".join([message, *found]) + WHAT_TO_DO)
 
 
 def _refresh_and_destroy(

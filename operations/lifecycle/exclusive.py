@@ -4,7 +4,6 @@ import json
 import os
 import re
 import secrets
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -12,18 +11,24 @@ from dataclasses import dataclass, replace
 
 from client.pulumi import pulumi
 from operations.deploy.deployment import renew_logins
-from operations.deploy.engine_run import NEW_STATE, EngineStack
-from operations.deploy.lineage import LocalState, Version, after, newest, parse_version
-from operations.deploy.processes import python, supervise
+from operations.deploy.engine_run import EngineStack
+from operations.deploy.lineage import (
+    LocalState,
+    Version,
+    after,
+    local_state,
+    newest,
+    other_keys,
+    parse_version,
+    refuse_outdated,
+)
 from operations.deploy.recovery import recover_shared
+from operations.errors import OperationError
 from providers.lock.server_lock import LockedError, ServerLock, operator
 from providers.lock.servers import EXISTING, Server, servers_of
-from tools.checkout import ROOT, stack_config
+from tools.checkout import ROOT
 from tools.environment import TAKING_ALL_AWAY
 from tools.errors import ToolError
-from tools.stack_endpoint import key_files_of, ssh_key_file_of
-
-_COPIER = "operations.state_copy"
 
 
 @dataclass
@@ -38,18 +43,6 @@ class Locked:
 
 #: A rotation holds the lock, and runs `up` under it.
 _locked: dict[str, Locked] = {}
-
-
-def local_state(stack: EngineStack) -> LocalState:
-    """The stack's state as it is now. Raises ToolError."""
-    return LocalState(stack.name, stack.deployment(), stack.environment)
-
-
-def other_keys(name: str) -> list[str]:
-    """The key files that the stack file names or implies."""
-    file, generated = stack_config(name), f".secrets/{name.rpartition('/')[2]}"
-    named = [*key_files_of(file), ssh_key_file_of(file), f"{generated}/ssh_ed25519", f"{generated}/ssh_rsa"]
-    return list(dict.fromkeys(filter(None, named)))
 
 
 @contextmanager
@@ -81,22 +74,6 @@ def locked(stack: EngineStack, purpose: str) -> Iterator[Locked]:
             yield _locked[stack.name]
         finally:
             del _locked[stack.name]
-
-
-def refuse_outdated(state: LocalState, latest: Version | None) -> None:
-    """Raises ToolError if the servers have a copy with changes that the state lacks."""
-    if latest is None or not state.is_outdated_by(latest) or os.environ.get(NEW_STATE) == state.stack:
-        return
-    message = f"this state of stack {state.stack} is outdated: the stack was changed by {latest}"
-    remedy = f"galera-swarm recover-state --stack {state.stack}"
-    if latest.is_plain:
-        remedy = f"run `galera-swarm up` there, which renews the copy; then here: {remedy}"
-    elif latest.at != latest.copied:
-        message += ", in a run that was interrupted"
-        remedy = f"run it again there; if that workstation is lost: {remedy}"
-    elif latest.backend:
-        remedy = f"export GALERA_SWARM_BACKEND={latest.backend}, with your options for it; or {remedy}"
-    raise ToolError(message, remedy)
 
 
 @contextmanager
@@ -152,13 +129,16 @@ def _finish(stack: EngineStack, held: Locked, purpose: str, *, succeeded: bool) 
         return
     # A stack file that was refused, or not used, must not replace the deployed one.
     is_file_used = is_deployed or (purpose == "up" and has_moved)
-    options = ["--everywhere"] * succeeded + ["--keep-stack-file"] * (not is_file_used)
     held.lock.late_check = None  # the copier checks for itself, and its version is no colleague's
-    status = supervise(python(_COPIER, "store", stack.name, *options), stack.environment)
     held.state, held.versions = state, []  # for the next `up` of a rotation
-    if status != 0 and succeeded:
+    from operations.state_copy.store import store
+
+    try:
+        store(stack.name, everywhere=succeeded, keep_stack_file=not is_file_used)
+    except (OperationError, ToolError) as exc:
+        print(f"warning: the state was not copied to the servers: {exc}", file=sys.stderr)
         message = f"`{purpose}` has finished, but no server has a copy of the new state; the reason is above"
-        raise ToolError(message, f"galera-swarm up --stack {stack.name}")
+        raise ToolError(message, f"galera-swarm up --stack {stack.name}") from exc
 
 
 def _holds_a_personal_key(state: LocalState) -> bool:
@@ -185,6 +165,8 @@ def _refuse_without_access(name: str, lock: ServerLock) -> None:
 
 def _listed(stack: EngineStack) -> list[Server]:
     """The existing servers of the stack file, for the first `up`. Its problems are reported later."""
-    command = python(_COPIER, "listed", stack.name)
-    done = subprocess.run(command, cwd=ROOT, env=stack.environment, capture_output=True, check=False)
-    return list(json.loads(done.stdout)) if done.returncode == 0 else []
+    from operations.state_copy.first_contact import listed
+
+    with suppress(OperationError, TypeError):
+        return [{"hostname": name, **one.as_output()} for name, one in listed(stack.name).items()]
+    return []

@@ -2,14 +2,11 @@
 
 import json
 import re
-import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from operations.deploy.engine_run import EngineStack
-from operations.deploy.processes import python
-from tools.checkout import ROOT
-from tools.errors import ToolError
+from operations.stack_file.edit import set_value
 from tools.progress import say
 
 #: Read by the provider that cleans up an existing server (providers/existing).
@@ -56,11 +53,11 @@ def can_start_again(resources: Resources) -> bool:
 def keep_passwords(stack: EngineStack) -> None:
     """Move generated passwords into the stack file, encrypted, before the state forgets them.
 
-    The next `up` then starts from the data as it is. Raises ToolError.
+    The next `up` then starts from the data as it is. Raises OperationError or ToolError.
     """
     exported = json.loads(stack.ask("stack", "export", "--show-secrets", "--stack", stack.name))
     for key, password in generated_passwords(exported["deployment"]["resources"]).items():
-        _store(stack, key, password)
+        set_value(stack.name, key, password, secret=True)
         say(f"stored {key} in Pulumi.{stack.name}.yaml, encrypted: the kept data needs it")
 
 
@@ -74,13 +71,3 @@ def generated_passwords(resources: Resources) -> dict[str, str]:
         elif of_members := _MEMBERS_PASSWORD.search(one["urn"]):
             found[f"database.{of_members[1]}Password"] = outputs["result"]
     return {key: json.loads(secret["plaintext"]) for key, secret in found.items()}
-
-
-def _store(stack: EngineStack, key: str, password: str) -> None:
-    command = python("commands", "config", "set", key, "--secret", "--stack", stack.name)
-    done = subprocess.run(
-        command, cwd=ROOT, env=stack.environment, input=password, capture_output=True, text=True, check=False
-    )
-    if done.returncode != 0:
-        message = f"{key} could not be stored, so nothing was destroyed: {done.stderr.strip()}"
-        raise ToolError(message)

@@ -1,0 +1,1 @@
+"""`up`, `preview`, `refresh` and `down`."""
