@@ -64,7 +64,7 @@ class Safeguards:
 
     def finish(self, servers: Sequence[Server], key_file: str | None, monitor: pulumi.Output[str]) -> None:
         """Declare the destroy guard, and record the settings once everything has them."""
-        settings, self._is_finished = self._settings, True
+        settings = self._settings
         common = {"keyFile": key_file, "owner": settings.first_name}
         logins = [
             pulumi.Output.all(one.hostname, one.machine.access).apply(
@@ -84,6 +84,7 @@ class Safeguards:
                 protect=any(one.protect for one in settings.servers) or None,
             ),
         )
+        self._is_finished = True
         given = guard.urn.apply(lambda _: self._reached(receipt))
         record.register_outputs({"given": pulumi.Output.secret(given)})
 

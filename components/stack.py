@@ -96,7 +96,9 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infra
         clients.append(declare_monitoring(infra, trial, galera, balancer, consul).asks_members)
     demands = demand_tls(infra, [galera, sql, *clients, *filter(None, (backup, replication, checks))])
     services = [one for one in (anchor, etcd, aerospike, consul, backup, replication, checks) if one]
-    _settle(infra, topology, guard, galera, [galera, sql, *swarm.nodes, *other_engines, *services, *demands])
+    everything = [galera, sql, *swarm.nodes, *other_engines, *services, *demands]
+    record = _settle(infra, topology, guard, galera, everything)  # a diff would print all of it
+    pulumi.export("topology", deployed.get_output("topology") if pulumi.runtime.is_dry_run() else record)
     export(settings, servers, swarm, galera, sql, trusted_by_clients(infra), fleet.key_file)
     if etcd:
         export_etcd(infra, etcd)
@@ -164,7 +166,7 @@ def _settle(
     guard: TopologyGuard,
     galera: Cluster,
     after: list[pulumi.Resource],
-) -> None:
+) -> pulumi.Output[dict[str, object]]:
     """Record the topology once all of it is deployed. The next run's guard compares against this record."""
     settled = TopologySettled(
         "topology-settled",
@@ -177,7 +179,7 @@ def _settle(
         ),
         pulumi.ResourceOptions(depends_on=after),
     )
-    pulumi.export("topology", settled.record)
+    return settled.record
 
 
 def _servers(settings: Settings, fleet: Fleet, guard: TopologyGuard) -> list[Server]:

@@ -66,7 +66,8 @@ class DestroyGuardProvider(StatelessProvider):
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         inputs = {**news, "guards": list(self._to_guard)}
-        Path(inputs.pop("receipt")).touch()
+        if receipt := inputs.pop("receipt", None):
+            Path(receipt).touch()
         return CheckResult(inputs, [])
 
     def create(self, props: dict[str, Any]) -> CreateResult:

@@ -48,7 +48,7 @@ class StatelessProvider(ResourceProvider):
         return CheckResult(news, [])
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Replacement for a changed identity, update for a changed compared input, unknown stays unknown."""
+        """Replacement for a changed identity, update for a changed compared input or an unknown one."""
         replaces = [key for key in self.IDENTITY if self._replaced(key, _olds.get(key), _news.get(key))]
         if replaces:
             return DiffResult(changes=True, replaces=replaces, delete_before_replace=self.DELETE_FIRST)
@@ -57,7 +57,7 @@ class StatelessProvider(ResourceProvider):
         if is_due or any(changed(_olds.get(key), _news.get(key)) for key in self.COMPARED):
             return DiffResult(changes=True, replaces=[])
         if any(holds_unknown(_news.get(key)) for key in watched):
-            return DiffResult(changes=None, replaces=[])
+            return DiffResult(changes=True, replaces=[])  # Pulumi would agree, and print all inputs
         return DiffResult(changes=False, replaces=[])
 
     def _replaced(self, key: str, old: Any, new: Any) -> bool:

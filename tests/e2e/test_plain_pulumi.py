@@ -187,6 +187,7 @@ def test_a_rename_changes_no_key_and_no_service() -> None:
 def test_the_diff_begins_with_what_changes_and_hides_secrets() -> None:
     original = file_of(LIVE).read_text()
     configure(LIVE, "database.bufferPoolMb", "160")
+    configure(LIVE, "host.registryMirrors[1]", "http://127.0.0.1:5001", "--plaintext")
     configure(LIVE, "database.users[0].password", "not-to-be-shown-1", "--secret")
     diff = pulumi(LIVE, "preview", "--diff")
     file_of(LIVE).write_text(original)
@@ -194,6 +195,7 @@ def test_the_diff_begins_with_what_changes_and_hides_secrets() -> None:
     for line in ("users[0].password: (not set) → [secret]", "galera-1 restarts", "any-password is deleted"):
         assert line in diff
     assert "not-to-be-shown" not in diff
+    assert "hostKey" not in diff, "unchanged inputs are printed"
     assert len(diff.splitlines()) <= 100, diff
 
 

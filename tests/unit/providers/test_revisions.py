@@ -37,4 +37,4 @@ def test_an_unknown_value_gives_no_revision() -> None:
     known = checked({}, {"spec": "a"})
     later = checked(known, {"spec": UNKNOWN})
     assert later.get("revisions") is None
-    assert PROVIDER.diff("id", known, later).changes is None
+    assert PROVIDER.diff("id", known, later).changes is True

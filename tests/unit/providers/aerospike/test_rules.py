@@ -21,7 +21,7 @@ DIFFS: dict[str, tuple[dict[str, Any], bool | None]] = {
     "one node more": ({"names": ["a-1", "a-2", "a-3"]}, True),
     "another port": ({"port": 3100.0}, True),
     "something restarted": ({"triggers": ["u"]}, True),
-    "something may restart": ({"triggers": [UNKNOWN]}, None),
+    "something may restart": ({"triggers": [UNKNOWN]}, True),
 }
 
 

@@ -153,7 +153,7 @@ class TestReplaced:
         ({"settings": "{}"}, True, []),
         ({"peer_url": "https://10.141.0.1:2390"}, True, []),
         ({"ssh": {"host": "10.141.0.1", "privateKey": "another"}}, True, []),
-        ({"settings": UNKNOWN}, None, []),
+        ({"settings": UNKNOWN}, True, []),
     ],
 )
 def test_which_changes_add_a_member_again(

@@ -214,8 +214,8 @@ def test_refresh_of_a_member_that_is_down_is_no_error(member: FakeMember, troubl
         ({}, False),
         ({"timeout_seconds": 1.0}, False),
         ({"triggers": ["b"]}, True),
-        ({"triggers": [UNKNOWN]}, None),
-        ({"cluster_uuid": UNKNOWN}, None),
+        ({"triggers": [UNKNOWN]}, True),
+        ({"cluster_uuid": UNKNOWN}, True),
         ({"password": "other"}, True),
     ],
 )

@@ -337,7 +337,7 @@ def test_the_servers_warnings_are_shown(network: FakeNetwork, capsys: pytest.Cap
         ({"settings": {"GALERA_MAX_CONNECTIONS": "10"}}, True),
         ({"scripts": "others\n"}, True),
         ({"tls": {"clients": "optional", "members": "none"}}, True),
-        ({"image": UNKNOWN}, None),
+        ({"image": UNKNOWN}, True),
     ],
 )
 def test_only_a_change_that_affects_the_configuration_is_validated(

@@ -124,7 +124,7 @@ def test_refresh_survives_a_server_that_is_down(
         ({"private_key": "other"}, True, []),
         ({"server_id": "78"}, True, ["server_id"]),
         ({"host": "127.0.0.2"}, True, ["host"]),
-        ({"server_id": UNKNOWN, "host": UNKNOWN}, None, []),
+        ({"server_id": UNKNOWN, "host": UNKNOWN}, True, []),
     ],
 )
 def test_diff(props: dict[str, Any], news: dict[str, Any], changes: bool | None, replaces: list[str]) -> None:

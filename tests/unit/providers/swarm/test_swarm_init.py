@@ -140,7 +140,7 @@ def test_managers_of_two_swarms_are_refused(cloud: FakeCloud) -> None:
         ({}, False),
         ({"data_path_port": 4790.0}, False),
         ({"server_id": "2"}, True),
-        ({"server_id": UNKNOWN, "ssh": UNKNOWN, "advertise_address": UNKNOWN}, None),
+        ({"server_id": UNKNOWN, "ssh": UNKNOWN, "advertise_address": UNKNOWN}, True),
         ({"managers": []}, True),
     ],
 )

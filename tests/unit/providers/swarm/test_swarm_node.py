@@ -295,7 +295,7 @@ def test_refresh_without_any_manager_believes_the_server_itself(cloud: FakeCloud
         ({}, False, []),
         ({"join_token": "x", "join_address": "x", "drain_timeout_seconds": 1.0}, False, []),
         ({"labels": {"a": "b"}}, True, []),
-        ({"ssh": UNKNOWN, "advertise_address": UNKNOWN}, None, []),
+        ({"ssh": UNKNOWN, "advertise_address": UNKNOWN}, True, []),
         ({"server_id": "10"}, True, ["server_id"]),
         ({"server_id": UNKNOWN, "ssh": UNKNOWN}, True, ["server_id"]),
         ({"advertise_address": "10.141.0.10"}, True, ["advertise_address"]),
