@@ -175,7 +175,7 @@ def backend_url(stack: str, config_file: Path | None = None) -> str | None:
         return checkout_backend()
     if override not in {"", "login"}:
         return override
-    if override == "" and (is_local(stack, config_file) or not _logged_in()):
+    if override == "" and (is_local(stack, config_file) or not logged_in()):
         return checkout_backend()
     return os.environ.get("PULUMI_BACKEND_URL")
 
@@ -234,7 +234,8 @@ def _user_home() -> Path:
     return Path(home) if home and Path(home) != PULUMI_HOME else Path.home() / ".pulumi"
 
 
-def _logged_in() -> bool:
+def logged_in() -> bool:
+    """Whether the user has chosen a backend."""
     return bool(os.environ.get("PULUMI_BACKEND_URL") or os.environ.get("PULUMI_ACCESS_TOKEN") or _login())
 
 

@@ -4,9 +4,10 @@ import os
 import shlex
 import sys
 from collections.abc import Sequence
+from importlib.util import find_spec
 
 from tools.checkout import DEV_STACK
-from tools.environment import stack_environment
+from tools.environment import OVERRIDE, logged_in, stack_environment
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -16,6 +17,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f"usage: tools/env [STACK]\n\n{__doc__}")
         return 0
     stack = words[0] if words else os.environ.get("STACK") or DEV_STACK
+    if not find_spec("yaml") and logged_in() and not os.environ.get(OVERRIDE):
+        sys.exit("tools/env: the stack's backend is not known before `galera-swarm setup`")
     wanted = stack_environment(stack)
     for name in sorted(os.environ.keys() - wanted.keys()):
         print(f"unset {name}")

@@ -45,7 +45,8 @@ def install_and_enter(*, update: bool) -> None:
 
 
 def _is_installed() -> bool:
-    return all((VENV / "bin" / name).exists() for name in ("python", "slcli")) and _fits_its_python()
+    is_complete = any(VENV.glob("lib/*/site-packages/pulumi_command-*"))  # pip installs it last
+    return is_complete and (VENV / "bin" / "python").exists() and _fits_its_python()
 
 
 def _programs() -> tuple[str, ...]:
