@@ -96,7 +96,11 @@ def _holds(file: Path) -> bool:
     except json.JSONDecodeError:
         # It may have held resources.
         return True
-    return bool(latest(checkpoint).get("resources") or pending_operations(checkpoint))
+    # A refused first run leaves Pulumi's own resources and some components.
+    kinds = (one.get("type", "") for one in latest(checkpoint).get("resources") or ())
+    return any(not kind.startswith(("pulumi:", "galera-swarm:")) for kind in kinds) or bool(
+        pending_operations(checkpoint)
+    )
 
 
 def release_lock(directory: Path, stack: str) -> None:

@@ -46,7 +46,10 @@ class Traces:
 
 def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Traces:
     """The stack's traces, except the guests with `known` ids. Raises CloudError."""
-    live = _live_guests(api)
+    guests = api.listing(
+        "looking for servers of this stack", "Account", "getVirtualGuests", mask=GUEST_MASK, filters=None
+    )
+    live = [guest for guest in guests if not is_cancelled(guest)]
     unknown = [guest for guest in live if str(guest["id"]) not in known]
     held = {fqdn_of(guest) for guest in live}
     return Traces(
@@ -67,27 +70,24 @@ def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Trac
 
 def second_state(cloud: Any, orders: Sequence[Mapping[str, Any]]) -> str:
     """Why an empty state must not place these orders: it would adopt running servers. Empty if it may."""
-    mark, names = orders[0]["mark"], set(map(fqdn_of, orders))
+    mark, wanted = orders[0]["mark"], set(map(fqdn_of, orders))
+    names = Names(prefix=orders[0]["hostname"].rpartition("-")[0], domain=orders[0]["domain"])
     stack, variable = mark.partition(":")[2], "GALERA_SWARM_NEW_STATE"
     if mark_of(os.environ.get(variable, "")) == mark:
         return ""
     try:
-        live = _live_guests(connect(orders[0]["endpoint"], from_config(cloud), f"stack {stack}"))
+        seen = traces_of(
+            connect(orders[0]["endpoint"], from_config(cloud), f"stack {stack}"), mark, names, ()
+        )
     except CloudError as exc:
         return str(exc)
-    found = ", ".join(sorted(names & {fqdn_of(one) for one in live if carries(one, mark)}))
+    taken = {*map(fqdn_of, (*seen.marked, *seen.unborn)), *(one.fqdn for one in seen.orders)}
+    found = ", ".join(sorted(wanted & taken))
     return found and (
         f"this state of stack {stack} is empty, but its servers exist ({found}); log in to the backend with"
         f" their state, or run `galera-swarm recover-state --stack {stack}`; to adopt them without it, set"
         f" {variable}={stack}"
     )
-
-
-def _live_guests(api: Api) -> list[Mapping[str, Any]]:
-    guests = api.listing(
-        "looking for servers of this stack", "Account", "getVirtualGuests", mask=GUEST_MASK, filters=None
-    )
-    return [guest for guest in guests if not is_cancelled(guest)]
 
 
 def fqdn_of(guest: Mapping[str, Any]) -> str:

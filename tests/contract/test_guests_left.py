@@ -12,6 +12,7 @@ from operations.errors import OperationError
 from operations.guests import __main__ as command
 from operations.guests.left import GUEST_TYPE, left
 from providers.softlayer.errors import CloudError, OrderDoubtError
+from providers.softlayer.traces import second_state
 from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
 from tests.contract.softlayer.harness import MARK, guest_props, guests
 
@@ -78,6 +79,18 @@ def test_a_server_that_is_being_made_is_left_once(cloud: RunningCloud, state: li
     with pytest.raises(CloudError):
         guests().create(guest_props(cloud, provision_timeout_minutes=0.0))
     assert [line.partition(" (")[0] for line in left(STACK)] == ["db-1.example.com"]
+
+
+@pytest.mark.parametrize("fault", [{"kind": "hide", "seconds": 3600.0}, {"kind": "provision-hold"}])
+def test_an_empty_state_adopts_no_server_that_is_on_its_way(cloud: RunningCloud, fault: Any) -> None:
+    account, order = {"username": USERNAME, "apiKey": API_KEY}, guest_props(cloud)
+    made = guests().create(order)
+    guests().delete(made.id, dict(made.outs or {}))
+    assert second_state(account, [order]) == ""
+    cloud.fault(method="placeOrder", **fault)
+    with pytest.raises(CloudError):
+        guests(orderDoubtSeconds=0.5).create(guest_props(cloud, provision_timeout_minutes=0.0))
+    assert "its servers exist (db-1.example.com)" in second_state(account, [order])
 
 
 def test_an_order_of_other_names_is_not_ours(cloud: RunningCloud, state: list[str]) -> None:

@@ -28,7 +28,8 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def state(checkout: Path, resources: list[str]) -> None:
+def state(checkout: Path, types: list[str]) -> None:
+    resources = [{"type": one} for one in types]
     directory = checkout / ".pulumi-state" / ".pulumi" / "stacks" / "galera-swarm"
     directory.mkdir(parents=True)
     (directory / "prod.json").write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
@@ -38,6 +39,11 @@ def test_a_later_login_does_not_start_a_second_state(checkout: Path) -> None:
     state(checkout, ["a server"])
     with pytest.raises(ToolError, match=r"state of stack prod is in this checkout .* s3://bucket"):
         EngineStack.open("prod")
+
+
+def test_a_refused_first_run_does_not_block_the_login(checkout: Path) -> None:
+    state(checkout, ["pulumi:pulumi:Stack", "pulumi:providers:pulumi-python", "galera-swarm:swarm:Swarm"])
+    assert not EngineStack.open("prod").in_checkout
 
 
 @pytest.mark.parametrize(("override", "in_checkout"), [("file", True), ("login", False)])
