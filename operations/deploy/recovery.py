@@ -9,6 +9,7 @@ the state and refreshed; a deleted one is removed by a refresh, since deleting i
 
 import json
 import os
+import re
 import signal
 import socket
 import sys
@@ -96,11 +97,10 @@ def _holds(file: Path) -> bool:
     except json.JSONDecodeError:
         # It may have held resources.
         return True
-    # A refused first run leaves Pulumi's own resources and some components.
+    # What a refused first run leaves exists only in the state.
+    state_only = r"pulumi:|galera-swarm:|pulumi-python:dynamic/(pki|secrets|changes):"
     kinds = (one.get("type", "") for one in latest(checkpoint).get("resources") or ())
-    return any(not kind.startswith(("pulumi:", "galera-swarm:")) for kind in kinds) or bool(
-        pending_operations(checkpoint)
-    )
+    return any(not re.match(state_only, kind) for kind in kinds) or bool(pending_operations(checkpoint))
 
 
 def release_lock(directory: Path, stack: str) -> None:

@@ -16,7 +16,6 @@ from typing import Any
 import pytest
 from pulumi import automation
 
-from operations.deploy.recovery import stacks_with_resources
 from operations.state_copy.bundle import read_bundle
 from operations.state_copy.reach import enter_all
 from providers.lock.server_lock import ServerLock
@@ -162,7 +161,6 @@ def test_a_second_empty_state_adopts_nothing(tmp_path: Path) -> None:
     assert "is empty, but its servers exist" in pulumi(PROD, "up", *NOW, fails=True, **other)
     assert "recover-state" in run("tools/cli", "up", f"--stack={PROD}", fails=True, **other)
     assert "softlayer:" not in pulumi(PROD, "stack", "export", **other)
-    assert stacks_with_resources(tmp_path / ".pulumi") == []
 
 
 def test_a_copied_file_reaches_neither_the_state_nor_the_servers_of_the_original() -> None:

@@ -11,6 +11,8 @@ import pytest
 from operations.deploy import engine_run
 from operations.deploy.engine_run import EngineStack
 from providers.swarm import silence
+from tests.unit.components.stacks import GUARD, Stacks
+from tests.unit.docs.test_outputs import EVERYTHING
 from tools import environment, run_command
 from tools.errors import ToolError
 
@@ -42,7 +44,10 @@ def test_a_later_login_does_not_start_a_second_state(checkout: Path) -> None:
 
 
 def test_a_refused_first_run_does_not_block_the_login(checkout: Path) -> None:
-    state(checkout, ["pulumi:pulumi:Stack", "pulumi:providers:pulumi-python", "galera-swarm:swarm:Swarm"])
+    engine = Stacks(checkout).deployed(EVERYTHING)
+    guard = engine[GUARD, "topology"].urn
+    early = [one.type for one in engine.registered.values() if guard not in {one.urn, *engine.before(one)}]
+    state(checkout, ["pulumi:pulumi:Stack", *early])
     assert not EngineStack.open("prod").in_checkout
 
 
