@@ -11,6 +11,7 @@ from datetime import datetime
 from typing import Any
 
 from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
+from services.backup.backup_agent.owner import seen_by
 from services.backup.backup_agent.retention import expired
 
 #: An element of `restic snapshots --json`.
@@ -86,7 +87,7 @@ def to_forget(copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int) -> s
 
     Backups that were taken under another policy, as by a stack that was taken over, stay as long as it says.
     """
-    catalogue = catalogue_of(copy, cluster)
+    catalogue = seen_by(catalogue_of(copy, cluster), "")  # another stack's stay, and displace none of ours
     now = min(now, max((one.at for one in [*catalogue.backups, *catalogue.logs]), default=0))
     cutoff = now - max(keep.daily, 1) * _DAY
     since = max((one.at + 1 for one in catalogue.backups if one.keep not in (None, keep)), default=0)

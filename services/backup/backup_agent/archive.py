@@ -109,7 +109,7 @@ class Archiver:
             raise BackupError(advice)
         catalogue = None if self._files else agent.repository.open()
         if len(members) == 1:
-            skips.recent_ddl(agent, begins_round=True)
+            skips.recent_ddl(agent, begins_round=True, is_retry=bool(self._faults))
         if not is_idle:
             seqno = int(agent.cluster.own.status("wsrep_last_committed"))
             self._seqno, self._marker = -1, None

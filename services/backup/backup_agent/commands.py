@@ -110,7 +110,7 @@ def _state(agent: Agent) -> list[str]:
 
 
 def _plan(agent: Agent, wanted: str, target: str) -> list[str]:
-    catalogue = agent.repository.catalogue()
+    catalogue = agent.repository.catalogue(wanted)
     try:
         return described(catalogue, plan(catalogue, wanted, parse_target(target)), parse_target(target))
     except PlanError as exc:

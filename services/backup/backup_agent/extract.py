@@ -60,7 +60,7 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
         return
     _refuse_existing(request.into, comment, present)
     with agent.reading():
-        catalogue = agent.repository.catalogue()
+        catalogue = agent.repository.catalogue(wanted)
         route = plan(catalogue, wanted, target)
         _check_request(agent, request, catalogue.rows_of(route.backup), present)
         rebuilt = rebuild(agent, catalogue, route, data, spare=space.SPARE_BYTES)

@@ -3,7 +3,7 @@
 import functools
 import re
 from bisect import bisect_left
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -64,6 +64,7 @@ class MemberLog:
         self._directory = log_directory(agent)
         rows = agent.cluster.own.query(peers.ROTATE, 60)
         self.names = [row[0] for row in rows]
+        self._is_ddl: Callable[[], bool] | None = None
 
     def read(self, name: str) -> LogFile:
         """Describes a file by its first events."""
@@ -124,7 +125,12 @@ class MemberLog:
     def _checked(self, one: LogFile, checks: Checks) -> skips.Checked:
         if one.name not in checks.files:
             path, domain = self._directory / one.name, self._line.domain
-            found = skips.check(self._agent, path, domain, checks.floor, checks.directory)
+            if not self._is_ddl:  # decided once, for all new files together
+                new = [self._directory / name for name in self.names[self.names.index(one.name) : -1]]
+                self._is_ddl = functools.cache(
+                    lambda: skips.is_only_ddl(self._agent, new, domain, checks.floor)
+                )
+            found = skips.check(self._agent, path, domain, checks.floor, checks.directory, self._is_ddl)
             if hidden := self._hidden_after(one.before or 0):
                 found = found._replace(unknown=hidden._replace(until=(found.unknown or hidden).until))
             checks.files[one.name] = found

@@ -18,7 +18,8 @@ def other_stacks(catalogue: Catalogue, switch: str) -> set[str]:
 
     The `owner` snapshot records them, since the backups that show the overlap expire.
     """
-    own = [one for one in catalogue.backups if one.line.endswith(f".{switch}")]
+    is_recorded = catalogue.owner and catalogue.owner.switch == switch
+    own = [one for one in catalogue.backups if one.line.endswith(f".{switch}") and not is_recorded]
     later = (one.line for one in [*catalogue.backups, *catalogue.logs] if own and one.at > own[0].at)
     identities = tuple(f"{one.line.partition('.')[0]}." for one in own)
     found = {line.rpartition(".")[2] for line in later if not line.startswith(identities)}
@@ -46,9 +47,7 @@ def require_own(catalogue: Catalogue, own: Owner, notes: Notes, place: str) -> N
         lines = [one.line.split(".") for one in catalogue.backups]
         is_known = any(line[0] == notes["line"].text or line[-1] == own.switch for line in lines)
         is_ours = not (lines or catalogue.is_shared) or is_known or "" != place == notes["place"].text
-        switches = [line[-1] for line in lines]
-        if own.switch in switches and set(switches[switches.index(own.switch) :]) != {own.switch}:
-            is_ours = switches[0] == own.switch  # two stacks share it, and the earlier one keeps it
+        is_ours &= not other_stacks(catalogue, own.switch)  # only the operator knows which is production
     if not is_ours:
         message = (
             "the backup repository belongs to another cluster, so this one only reads it. Give this stack its"

@@ -84,7 +84,9 @@ class Replay:
                 if self._fetched(log):
                     self._apply(log)
                 else:
-                    pending = list(walk(self._agent.repository.catalogue(), self._backup, target).logs)
+                    pending = list(
+                        walk(self._agent.repository.catalogue(self._backup.id), self._backup, target).logs
+                    )
         finally:
             remove(self._work)
         promised = selection.reached._replace(number=logs[-1].last if logs else 0)
@@ -105,7 +107,7 @@ class Replay:
         try:
             self._agent.repository.read("restore", log.id, f"--target={self._work}/logs")
         except BackupError as exc:
-            if log not in self._agent.repository.catalogue().logs:
+            if log not in self._agent.repository.catalogue(self._backup.id).logs:
                 return False
             message = f"the archived binary log {log.short} cannot be read: {exc}"
             raise UnreadableError(message) from exc

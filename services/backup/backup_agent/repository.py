@@ -32,6 +32,8 @@ _AGENT_HOST = re.compile(r"backup-\d+")
 #: Agents of earlier releases lock without the claim. In an upgrade they are gone after this many seconds.
 _UNCLAIMED_SECONDS = 45
 _LOCK_SECONDS = 600
+#: In a shared repository, locks must expire: the other stack's agents have the same host names.
+_EXPIRY_SECONDS = 1800
 
 
 class Repository:
@@ -51,9 +53,9 @@ class Repository:
                 raise
         return self.restic.run(*words, "--no-lock", "--quiet", seconds=seconds)[0]
 
-    def catalogue(self) -> Catalogue:
-        """This cluster's snapshots."""
-        return seen_by(self._listed(), self._config.switch)
+    def catalogue(self, wanted: str = "-") -> Catalogue:
+        """This cluster's snapshots. wanted: a backup's ID, which may be another stack's."""
+        return seen_by(self._listed(), self._config.switch) if wanted == "-" else self._listed()
 
     def _listed(self) -> Catalogue:
         return read_catalogue(self.read("snapshots", "--json", seconds=60), self._config.cluster)
@@ -225,7 +227,6 @@ class Repository:
 
     def remove_own_locks(self) -> None:
         """Removes the locks of killed restics of this host name. No other host can tell that they ended."""
-        # Another stack's agents have the same host names.
         if self.read("list", "locks", seconds=60).strip() and not self.owned().is_shared:
             self.restic.run("unlock", seconds=60)
 
@@ -234,13 +235,16 @@ class Repository:
 
         No live lock can exist beside an exclusive one, so all locks are then removed.
         """
-        self.restic.run("unlock", seconds=60)
-        exclusive = []
+        if not (is_shared := self.catalogue().is_shared):
+            self.restic.run("unlock", seconds=60)
+        locks = []
         for name in self.read("list", "locks", seconds=60).split():
             with suppress(ResticError):  # it is gone by now
-                lock = json.loads(self.read("cat", "lock", name, seconds=60))
-                exclusive += [lock] if lock.get("exclusive") else []
-        if not exclusive or not all(map(_is_dead, exclusive)):
+                locks.append(json.loads(self.read("cat", "lock", name, seconds=60)))
+        if is_shared and all(_age(one) > _EXPIRY_SECONDS for one in locks):
+            self.restic.run("unlock", seconds=60)
+        exclusive = [one for one in locks if one.get("exclusive")]
+        if is_shared or not exclusive or not all(map(_is_dead, exclusive)):
             return False
         say(f"removes the repository lock of a restic that was killed on {exclusive[0]['hostname']}")
         self.restic.run("unlock", "--remove-all", seconds=60)
@@ -255,7 +259,7 @@ class SourceRepository(Repository):
         message = "the repository of backup.restoreFrom is read-only"
         raise ForeignError(message)
 
-    def catalogue(self) -> Catalogue:
+    def _listed(self) -> Catalogue:
         """The snapshots of `backup.restoreFrom.clusterName`, or of the only cluster there."""
         listed, wanted = self.read("snapshots", "--json", seconds=60), self._config.source_cluster
         names = sorted({one["hostname"] for one in json.loads(listed) if "full" in (one.get("tags") or ())})
@@ -267,12 +271,16 @@ class SourceRepository(Repository):
                 f"set backup.restoreFrom.clusterName to a cluster in that repository: {', '.join(names)}"
             )
             raise BackupError(message)
-        return seen_by(read_catalogue(listed, wanted or names[0]), self._config.switch)
+        return read_catalogue(listed, wanted or names[0])
+
+
+def _age(lock: dict[str, Any]) -> float:
+    return time.time() - datetime.fromisoformat(lock["time"]).timestamp()
 
 
 def _is_dead(lock: dict[str, Any]) -> bool:
     """Whether the lock is an agent's and stale. An operator's own restic is left alone."""
-    host, age = lock.get("hostname", ""), time.time() - datetime.fromisoformat(lock["time"]).timestamp()
+    host, age = lock.get("hostname", ""), _age(lock)
     return host == socket.gethostname() or (bool(_AGENT_HOST.fullmatch(host)) and age > _UNCLAIMED_SECONDS)
 
 

@@ -46,7 +46,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
     """
     config, target, place = agent.config, parse_target(to), agent.config.keep_dir / "restore"
     with prover.volume_for_restore(config), agent.reading():
-        catalogue = agent.repository.catalogue()
+        catalogue = agent.repository.catalogue(wanted)
         route = plan(catalogue, wanted, target)
         origin = f"{uuid} {route.backup.short} {route.reached if target == NEWEST else to} {events}".strip()
         if (place / "data").is_dir() and text_of(place / "from") == _with_role(origin, is_read_only(agent)):

@@ -8,7 +8,8 @@ tells the two apart. What it has goes into a copy of the file, which is archived
 import os
 import tempfile
 from bisect import bisect_left
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from math import inf
 from pathlib import Path
 from typing import IO, NamedTuple
 
@@ -23,7 +24,6 @@ from .system import note, now, say, text_of
 
 _DDL = """SELECT SUM(IF(variable_name = 'WSREP_REPLICATED', 1, -1) * variable_value) FROM
     information_schema.global_status WHERE variable_name IN ('WSREP_REPLICATED', 'WSREP_LOCAL_COMMITS');"""
-#: Seconds after a file was closed in which members that did not answer are asked again.
 _ASK_SECONDS = 45
 
 
@@ -59,7 +59,9 @@ class Borrowed:
         """skips: in order. spool: a temporary file for the transactions."""
         self.unknown, self._skips, self._spool, self._domain = set(skips), skips, spool, domain
         self.found: dict[Skip, dict[int, binlog.Span]] = {}
-        agreement, self.has_asked_all = peers.agreement(agent), True
+        self.patience = 0.0
+        """Seconds after the file was closed in which asking again may explain more."""
+        agreement = peers.agreement(agent)
         for other in agent.cluster.others():
             if not self.unknown or agreement.get(other.name) is False:
                 continue
@@ -69,10 +71,10 @@ class Borrowed:
                     self._read(data)
             except (BackupError, OSError) as exc:
                 say(f"the binary log of {other.name} cannot be read: {exc}")
-                self.has_asked_all = False
+                self.patience = max(self.patience, _ASK_SECONDS)
             if other.name not in agreement:  # as during long DDL: it can only confirm that nothing is missing
+                self.patience = max(self.patience, inf if wanted & set(self.found) else _ASK_SECONDS)
                 self.unknown, self.found = self.unknown | (wanted & set(self.found)), known
-                self.has_asked_all = False
             self.found = {skip: spans for skip, spans in self.found.items() if skip not in self.unknown}
 
     def _read(self, data: binlog.Bytes) -> None:
@@ -95,23 +97,33 @@ class Borrowed:
                 file.write(self._spool.read(min(binlog.CHUNK, end - at)))
 
 
-def recent_ddl(agent: Agent, *, begins_round: bool = False) -> int:
+def recent_ddl(agent: Agent, *, begins_round: bool = False, is_retry: bool = False) -> int:
     """How many DDL statements the member has taken since the previous round of archiving began."""
     count = min(int(row[0]) for row in agent.cluster.own.query(_DDL * 9))  # a running commit raises it
     rounds = text_of(path := agent.config.spool / "ddl").split() or [str(count)]
     if begins_round:
-        note(path, f"{rounds[-1]} {count}")
+        note(path, f"{rounds[0 if is_retry else -1]} {count}")
     return count - int(rounds[0])
 
 
-def _is_only_ddl(agent: Agent, data: binlog.Bytes, domain: int, floor: int, skipped: int) -> bool:
-    """Whether a lone member has taken enough DDL to explain that many skipped numbers."""
-    heads = (binlog.gtid_at(data, start) for kind, start, _ in binlog.events(data) if kind == GTID)
-    logged = (gtid.domain == domain and gtid.number > floor for gtid, _, flags in heads if flags & STANDALONE)
-    return not agent.cluster.others() and skipped + sum(logged) <= recent_ddl(agent)
+def is_only_ddl(agent: Agent, paths: Sequence[Path], domain: int, floor: int) -> bool:
+    """Whether a lone member has taken enough DDL to explain all numbers that a round's files skip."""
+    if agent.cluster.others():
+        return False
+    count = 0
+    for path in paths:
+        with binlog.opened(path) as data:
+            skips = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
+            count += sum(one.until - max(one.after, floor) for one in skips if one.until > floor)
+            heads = (binlog.gtid_at(data, start) for kind, start, _ in binlog.events(data) if kind == GTID)
+            logged = (gtid for gtid, _, flags in heads if flags & STANDALONE)
+            count += sum(gtid.domain == domain and gtid.number > floor for gtid in logged)
+    return count <= recent_ddl(agent)
 
 
-def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path) -> Checked:
+def check(
+    agent: Agent, path: Path, domain: int, floor: int, directory: Path, is_ddl: Callable[[], bool]
+) -> Checked:
     """Checks a closed file after the transaction `floor`. directory: for its copy, if it needs one."""
     with binlog.opened(path) as data:
         every = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
@@ -119,16 +131,12 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path) ->
         skips = {
             one._replace(after=max(one.after, floor)): at for one, at in every.items() if one.until > floor
         }
-        if not skips or _is_only_ddl(agent, data, domain, floor, sum(one.until - one.after for one in skips)):
+        if not skips or is_ddl():
             return Checked(path, start)
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         with tempfile.TemporaryFile(dir=directory) as spool:
             borrowed = Borrowed(agent, domain, list(skips), spool)
-            if (
-                borrowed.unknown
-                and not borrowed.has_asked_all
-                and now() < path.stat().st_mtime + _ASK_SECONDS
-            ):
+            if borrowed.unknown and max(0, now() - path.stat().st_mtime) < borrowed.patience:
                 message = "the log skips transactions, and not all members could be asked for them"
                 raise UndecidedError(message)
             if count := sum(map(len, borrowed.found.values())):

@@ -105,7 +105,10 @@ def gap_of(catalogue: Catalogue, backup: Backup) -> str:
         return gap_after(catalogue, route)
     if not route.logs or (skip.at if skip else route.until) >= later[0].at:
         return ""
-    if later[0].line.startswith(RESTORED):  # the operator has ended this timeline
+    # A restore ends a timeline on purpose. Releases without markers did not record that.
+    identity = later[0].line.partition(".")[0]
+    is_restored = identity.startswith(RESTORED) and not backup.line.startswith(identity)
+    if is_restored or not any(one.marker for one in route.logs):
         catalogue = Catalogue(logs=[one for one in catalogue.logs if one.line == backup.line])
     gap = gap_after(catalogue, route)
     return gap and f"{gap}; moments from {when(later[0].at)} on can be restored"

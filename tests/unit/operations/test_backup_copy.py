@@ -147,3 +147,12 @@ def test_a_copy_that_has_vanished_is_not_started_again(tmp_path: Path) -> None:
     restic.chmod(0o755)
     with pytest.raises(OperationError, match="is its disk mounted"):
         Copier(str(restic), Source(repository="/a"), "password", "/b", tmp_path)._target(may_create=False)
+
+
+def test_another_stacks_backup_displaces_none_of_ours() -> None:
+    owner = snapshot("owner", "owner turn=1 uuid=u switch=s others=t")
+    theirs = snapshot("theirs", f"full name=t line=y.1.t at={5 * DAY + 60}")
+    assert (
+        to_forget([owner, theirs, *backup("a", 5 * DAY), *backup("b", NOW)], "galera", KEEP, NOW + DAY)
+        == set()
+    )

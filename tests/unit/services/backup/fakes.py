@@ -51,6 +51,7 @@ class FakeMember:
     """The last transaction of each domain and server in its files, the newest last."""
     contents: dict[str, bytes] = field(default_factory=dict)
     seqno: int = 100
+    ddl: int = 0
 
     @property
     def volume(self) -> Path:
@@ -135,7 +136,7 @@ class FakeMember:
             return [[name, "1"] for name, _, _ in self.files]
         if "REPLACE" in statements or "UPDATE" in statements:
             self.world.replicate(self, statements)
-        return []
+        return [[str(self.ddl)]] if "WSREP_REPLICATED" in statements else []
 
 
 @dataclass
@@ -199,7 +200,7 @@ class FakeRepository:
         self.snapshots.append(made.snapshot(identity, *tags))
         return identity
 
-    def catalogue(self) -> Catalogue:
+    def catalogue(self, wanted: str = "-") -> Catalogue:
         return read_catalogue(json.dumps(self.snapshots))
 
     def open(self) -> Catalogue:

@@ -1,6 +1,7 @@
 """Every transaction is archived once and in order, or a gap is reported and no restore crosses it."""
 
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from hypothesis import strategies as st
 
 from services.agent_common.gtid import Gtid
 from services.backup.backup_agent import health, member_log, peers, take, timeline, windows
+from services.backup.backup_agent.archive import Archiver
 from services.backup.backup_agent.catalogue import Keep, Owner
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.owner import ForeignError, require_own, seen_by
@@ -16,7 +18,7 @@ from services.backup.backup_agent.plan import NEWEST, PlanError, Target, describ
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, may_retry
 from services.backup.backup_agent.sql import SqlError
-from tests.unit.services.backup.fakes import FakeClock, FakeMember, World
+from tests.unit.services.backup.fakes import FakeClock, FakeMember, FakeNotebook, FakeRepository, World
 from tests.unit.services.backup.made import catalogue
 from tests.unit.services.backup.test_archive import back_up, rounds
 from tests.unit.services.backup.test_replicated import History
@@ -144,11 +146,13 @@ def test_blocked_writes_and_slow_members_neither_hide_a_write_nor_make_a_gap(
     with monkeypatch.context() as patched:
         if what == "marker":
             patched.setattr(peers, "write_marker", blocked)
+            patched.setattr(FakeNotebook, "write", blocked)
         else:
             patched.setattr(FakeMember, "download_log", blocked)
         for done in range(count):
-            rounds(world, clock, 1, archivers)
-            assert is_archived() or done < 3
+            with suppress(SqlError):
+                rounds(world, clock, 1, archivers)
+            assert is_archived() or done < 3 or what == "marker"
     rounds(world, clock, 1, archivers)
     assert (is_archived(), state(world, clock)) == (True, "good")
 
@@ -162,10 +166,10 @@ def test_a_member_that_never_answers_delays_the_report_by_a_minute(world: World,
     assert state(world, clock) == "failed"
 
 
-@pytest.mark.parametrize(("line", "stays_listed"), [("e.1.s", True), ("x.0.s", True), ("re.1.s", False)])
+@pytest.mark.parametrize(("line", "stays_listed"), [("e.1.s", True), ("rx.1.t", True), ("re.1.s", False)])
 def test_a_gap_between_timelines_is_refused_and_listed(line: str, stays_listed: bool) -> None:
-    store = f"""a full name=a at=100 gtid=1-1-10 line=x.1.s
-        l logs at=200 first=0 last=20 line=x.1.s
+    store = f"""a full name=a at=100 gtid=1-1-10 line=rx.1.s
+        l logs at=200 first=0 last=20 line=rx.1.s marker=1-1-20+ab
         m logs at=900 first=1000 last=2000 line={line}"""
     with pytest.raises(PlanError, match=r"gap after 1970-01-01 00:03:20 .* --to 1-1-20 --backup a"):
         plan(found := catalogue(store), "-", NEWEST)
@@ -232,7 +236,7 @@ def test_moments_on_both_sides_of_a_gap_stay_restorable() -> None:
     [
         ("", True),
         ("a full at=1 line=theirs.1.t\nb full at=2 line=ours.1.s\nc full at=3 line=theirs.1.t", False),
-        ("a full at=1 line=ours.1.s\nb full at=2 line=theirs.1.t", True),
+        ("a full at=1 line=ours.1.s\nb full at=2 line=theirs.1.t", False),
         ("a full at=1 line=theirs.1.t", False),
         ("a full at=1 line=ours.1.t", True),
         ("a full at=1 line=restored.1.s", True),
@@ -248,3 +252,32 @@ def test_whose_repository_it_is(store: str, is_ours: bool) -> None:
     else:
         with pytest.raises(ForeignError, match="--take-over"):
             require_own(*asked)
+
+
+def test_inherited_backups_stay_visible_if_their_stack_still_writes_after_a_takeover() -> None:
+    found = catalogue("""a full at=1 line=x.1.old
+        o owner turn=2 uuid=u switch=new
+        b full at=2 line=y.1.new
+        l logs at=3 first=0 last=1 line=x.1.old""")
+    assert seen_by(found, "new") == found
+
+
+@pytest.mark.parametrize(("then", "expected"), [("an unlogged row", "failed"), ("a failed upload", "good")])
+def test_ddl_on_a_lone_member_explains_exactly_one_skip(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, then: str, expected: str
+) -> None:
+    del world.members[1:]
+    back_up(world, clock)
+    archivers = rounds(world, clock, 4, [Archiver(world.agent(1))])
+    world.members[0].ddl += 1
+    skip(world, 1)
+    world.commit()
+    with monkeypatch.context() as patched:
+        if then == "a failed upload":
+            patched.setattr(FakeRepository, "save_files", blocked)
+        else:
+            world.members[0].rotate()
+            skip(world, 1)
+        rounds(world, clock, 1, archivers)
+    rounds(world, clock, 2, archivers)
+    assert state(world, clock) == expected

@@ -55,7 +55,7 @@ def agent(tmp_path: Path) -> Agent:
     )
 
 
-def locked_by(program: Program, host: str, age: int) -> None:
+def locked_by(program: Program, host: str, age: int, snapshots: str = "[]") -> None:
     """Fakes a lock. As in restic 0.18, `unlock` leaves a recent lock of another host."""
     lock = {
         "exclusive": True,
@@ -66,10 +66,10 @@ def locked_by(program: Program, host: str, age: int) -> None:
         "restic",
         f"""case "$*" in
         *"unlock --remove-all"*) touch removed ;;
-        *unlock*) ;;
+        *" unlock") touch unlocked ;;
         *"list locks --no-lock"*) echo 0123 ;;
         *"cat lock 0123 --no-lock"*) echo '{json.dumps(lock)}' ;;
-        *snapshots*--no-lock*) echo '[]' ;;
+        *snapshots*--no-lock*) echo '{snapshots}' ;;
         *) [ -e removed ] || {{ echo 'repository is already locked exclusively' >&2; exit 11; }} ;;
         esac""",
     )
@@ -291,3 +291,13 @@ def test_a_cluster_of_another_name_shares_a_repository_only_if_it_did_before(
         agent.repository.open()
     agent.notebook.write("place", "s3 bucket")
     assert agent.repository.open().is_shared
+
+
+@pytest.mark.parametrize("age", [60, 1900])
+def test_a_lock_in_a_shared_repository_must_expire(
+    agent: Agent, program: Program, tmp_path: Path, age: int
+) -> None:
+    locked_by(program, socket.gethostname(), age, '[{"hostname": "other", "tags": ["line=x.1.t"]}]')
+    with pytest.raises(BackupError, match="is locked"):
+        agent.repository.exclusively("prune", seconds=0)
+    assert [(tmp_path / name).exists() for name in ("unlocked", "removed")] == [age > 1800, False]
