@@ -8,6 +8,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from itertools import pairwise
 from pathlib import Path
 
 from bench.database import sysbench
@@ -18,6 +19,7 @@ from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
+from tests.e2e.galera_service.random_sql import rows
 
 #: The numbers of tables at which to measure. Memory must not grow with them.
 TABLES = (1, 10)
@@ -30,6 +32,25 @@ SETTINGS = ("BACKUP_ARCHIVE_SECONDS=20",)
 #: Ten minutes of writes, in runs of sysbench.
 WRITE_SECONDS = (200, 200, 200)
 TURN_SECONDS = 25
+CHECK_ROUNDS = 7
+#: The archiver's checks without its uploads, with a line before and after each round. Members are compared
+#: once, which is twice as often as in a stack.
+_CHECKS = """
+import os, sys, time
+from backup_agent import agent, config, member_log, peers, skips, timeline
+own = agent.connect(config.read_config(os.environ))
+line = timeline.present(own, own.notebook.read())
+member_log.MemberLog(own, line)
+print()
+for turn in range(int(sys.argv[1])):
+    time.sleep(20)
+    path = member_log.log_directory(own) / member_log.MemberLog(own, line).names[-2]
+    print()
+    assert turn or list(peers.agreement(own).values()) == [True, True]
+    peers.write_marker(own)
+    skips.check(own, path, line.domain, 0, own.config.spool / "bench", lambda: False)
+    print()
+"""
 
 _LOGIN = '--defaults-file=/dev/shm/galera-swarm/root.cnf --host="$BACKUP_MEMBER_HOST" --port=3306'
 _PLAIN = "/var/lib/mysql/.galera-swarm/plain"
@@ -141,6 +162,31 @@ def restore_test(stage: Stage) -> None:
     stage.note(
         "restore-test", "throughput lost to a restore test", 100 - 100 * beside / alone, unit="%", target=10.0
     )
+
+
+def continuity(stage: Stage) -> None:
+    """Throughput over a whole run against that between the checks. Separate runs vary by more than 2 %."""
+    sysbench.build()
+    with (
+        _backed_up() as (members, agents, _),
+        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as access,
+    ):
+        agents.remove(1, 2)
+        agents.start(3, more=["BACKUP_ARCHIVE_SECONDS=3600"])
+        sysbench.prepare(access)
+        python = ["docker", "exec", "-w", "/opt/galera-swarm-backup", agents.name(3), "/opt/restic/python"]
+        with (
+            sysbench.writing(access),
+            members.connection(1, 60) as session,
+            subprocess.Popen([*python, "-Suc", _CHECKS, str(CHECK_ROUNDS)], stdout=subprocess.PIPE) as checks,
+        ):
+            commits = "SHOW GLOBAL STATUS LIKE 'wsrep_local_commits'"
+            marks = [(time.monotonic(), int(str(rows(session, commits)[0][1]))) for _ in checks.stdout or ()]
+    assert checks.returncode == 0, "the checks failed"
+    seconds, counts = ([b - a for a, b in pairwise(column)] for column in zip(*marks, strict=True))
+    lost = 100 - 100 * (sum(counts) / sum(seconds)) / (sum(counts[::2]) / sum(seconds[::2]))
+    note = f"they run {sum(seconds[1::2]) / sum(seconds):.1%} of the time; {sum(counts)} commits"
+    stage.note("continuity", "throughput lost to the archive's checks", lost, unit="%", target=2.0, note=note)
 
 
 @contextmanager

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from bench import event_log, phases
-from bench.backups import backups, replay, restore_test
+from bench.backups import backups, continuity, replay, restore_test
 from bench.commands import commands
 from bench.crowd import crowd
 from bench.database.binary_log import binary_log
@@ -188,6 +188,7 @@ ALONE = (
     Step("backup", "backup and restore of 2 GiB, beside mariadb-backup, zstd and openssl", backups),
     Step("replay", "ten minutes of sysbench writes, and their replay from the archive", replay),
     Step("restore-test", "sysbench writes with and without a restore test beside them", restore_test),
+    Step("continuity", "sysbench writes during and between the archive's checks", continuity),
     Step("replication", "a copy of 2 GiB beside mariadb-dump | mariadb, and a standby's lag", replication),
 )
 UP = Step("up", "pulumi up from nothing, with its critical path", first_up)
