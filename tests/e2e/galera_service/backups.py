@@ -118,7 +118,7 @@ class Agents:
                 f"--volume={of.prefix}-tools:/opt/restic",
             ),
             *(
-                f"--volume={SERVICE.parent}/agent_common:/opt/services/agent_common:ro",
+                f"--volume={self.services}/agent_common:/opt/services/agent_common:ro",
                 "--env=PYTHONPATH=/opt",
             ),
             *(f"--volume={of.scratch}/secrets:/run/secrets:ro", f"--volume={of.scratch}/store:/store"),
@@ -280,6 +280,29 @@ def backed_up_pair(scratch: Path, request: pytest.FixtureRequest, options: str =
         finally:
             for n in (1, 2) if request.session.testsfailed else ():
                 print(docker("logs", agents.name(n), check=False))
+
+
+def survives_a_crash(agents: Agents) -> None:
+    """Asserts that after a crash of all members, writes are restorable again without a backup by hand."""
+    members, numbers = agents.members, sorted(agents.started)
+    members.sql(1, "CREATE OR REPLACE DATABASE crashed")
+    members.sql(1, "CREATE TABLE crashed.t (i INT PRIMARY KEY) SELECT 0 AS i")
+    domain, crashed = members.sql(1, "SELECT @@wsrep_gtid_domain_id"), time.time()
+    members.kill(*numbers)
+    members.start(*numbers)
+    members.synced(*numbers, seconds=300)
+    assert members.sql(1, "SELECT @@wsrep_gtid_domain_id") == domain
+    agents.until("a backup", lambda: agents.noted()["full"] > crashed, 300)
+    agents.follow_a_restore()
+    for n in numbers:
+        with members.connection(n, 60) as session, session.cursor() as cursor:
+            cursor.execute("SET sql_log_bin = 0")
+            cursor.execute(f"INSERT INTO crashed.t VALUES ({n})")
+    written = time.time()
+    agents.until("the archive", lambda: agents.reach().timestamp() > written + 1, 120)
+    with agents.fetched("-") as data, data.cursor() as cursor:
+        assert cursor.execute("SELECT * FROM crashed.t") == len(numbers) + 1
+    assert all("\tfailed\t" not in agents.do(n, "ask", "health") for n in numbers)
 
 
 def last_gtid(members: Members, n: int = 1) -> str:

@@ -31,6 +31,18 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         agents.secret("repository", f"s3:{storage.url}/shop/a/b")
         stop_while_creating_the_repository(agents)
         assert "/buckets/shop/a/b/config" in dict(storage.objects("/buckets/shop/a/b"))
+
+        # A power cut leaves only the key. With anything beside it, the key must stay.
+        key = next(storage.objects("/buckets/shop/a/b/keys"))[0]
+        kept, unfinished = (key.replace("/a/b/", place) for place in ("/a/damaged/", "/a/c/"))
+        for path in (kept, unfinished, kept.replace("/keys/", "/snapshots/")):
+            storage.write(path, storage.read(key))
+        agents.secret("repository", f"s3:{storage.url}/shop/a/damaged")
+        agents.start(3)
+        assert "bring that file back" in agents.run(3, "take")[1]
+        assert storage.read(kept)
+        agents.remove(3)
+        agents.secret("repository", f"s3:{storage.url}/shop/a/c")
         agents.start(1, 2, 3)
         with Ledger(backed_up, (1,)) as ledger:
             status, output = agents.run(3, "take")
@@ -42,7 +54,7 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         backed_up.sql(1, "DROP TABLE ledger.rows_")
         eventually("the log is in the store", lambda: agents.reach() > moment, 60)
 
-        packs = [path for path, size in storage.objects("/buckets/shop/a/b/data") if size > 50_000]
+        packs = [path for path, size in storage.objects("/buckets/shop/a/c/data") if size > 50_000]
         whole = {path: storage.read(path) for path in packs}
         assert whole
         for path, content in whole.items():
@@ -55,7 +67,7 @@ def test_a_bucket_has_all_that_a_restore_needs_and_damage_in_it_is_found(
         assert status == "0", output
 
         agents.secret("source_s3", READ_ONLY_CREDENTIALS)
-        agents.secret("source_repository", f"s3:{storage.url}/shop/a/b")
+        agents.secret("source_repository", f"s3:{storage.url}/shop/a/c")
         agents.secret("source_password", PASSWORD)
         readers = [replace(one, reads_source=True) for one in agents.named(1, 2, 3)]
         extract(readers, read_request([], ["ledger"], "as_a_clone"), to=moment.isoformat(), backup="")

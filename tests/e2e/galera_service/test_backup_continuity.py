@@ -4,9 +4,6 @@ The cluster ran without backups first. The tests share it and run in order.
 """
 
 import json
-import os
-import shutil
-import subprocess
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -14,6 +11,7 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from bench.database import sysbench
 from operations.backup.target import planned
 from operations.errors import OperationError
 from settings.model.backup import Backup
@@ -24,6 +22,7 @@ from tests.e2e.galera_service.backups import BESIDE, PASSWORD, Agents, writing
 from tests.e2e.galera_service.members import Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.galera_service.test_backup_proof import run
+from tests.e2e.galera_service.test_schema_change import TOOLKIT
 from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]
@@ -83,18 +82,19 @@ def test_writes_without_the_binary_log_are_restored_whichever_member_took_them(a
     assert "gap" not in agents.noted()
 
 
-@pytest.mark.skipif(
-    not (shutil.which("myloader") and shutil.which("pt-table-checksum")),
-    reason="needs mydumper and percona-toolkit",
-)
 def test_common_tools_are_restored_whichever_member_they_used(agents: Agents, tmp_path: Path) -> None:
     members, before, login = agents.members, agents.backups(1)[0], tmp_path / "login.cnf"
+    sysbench.build(TOOLKIT, Path(__file__).with_name("toolkit"))
     members.sql(1, "GRANT ALL ON *.* TO tools IDENTIFIED BY 'of-the-test'")
     login.write_text("[client]\nuser=tools\npassword=of-the-test\n")
 
     def tool(name: str, *words: str) -> None:
-        command = [name, f"--defaults-file={login}", f"--host={members.address(n)}", *words]
-        subprocess.run(command, check=True, timeout=300, env={**os.environ, "HOME": str(tmp_path)})
+        docker(
+            *("run", "--rm", f"--network={members.prefix}", f"--volume={tmp_path}:{tmp_path}"),
+            *(f"--entrypoint={name}", TOOLKIT, f"--defaults-file={login}", f"--host={members.address(n)}"),
+            *words,
+            timeout=300,
+        )
 
     for n in ALL:
         percona = ("--recursion-method=none", "--no-version-check")
@@ -191,6 +191,41 @@ def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agent
     restores(agents, "d.t")
     ended = agents.run(1, "prove", last)
     assert ended[0] == "0", ended
+
+
+@pytest.mark.parametrize("ending", ["stop"])
+def test_a_bootstrap_is_a_gap_only_after_an_unlogged_write(agents: Agents, ending: str) -> None:
+    members = agents.members
+    agents.succeeds(1, "take")
+    backup = agents.backups(1)[0].id
+    for logs in (1, 0):
+        agents.remove(1)
+        # Crash recovery may roll back the very last unlogged transaction.
+        run(members, INSERT, f"SET sql_log_bin = {logs}", INSERT, INSERT)
+        getattr(members, ending)(1)
+        members.start(1)
+        members.synced(1)
+        members.sql(1, f"REPLACE INTO {NOTEBOOK} VALUES ('job', 'hangs/1', UNIX_TIMESTAMP() + 3600, '')")
+        agents.start(1, more=SETTINGS)
+        if logs:
+            assert "WARNING" not in planned(agents.named(1), backup, agents.archived()).text
+    agents.until("the report", lambda: "\tfailed\ttransactions" in agents.do(1, "ask", "health"), 120)
+    with pytest.raises(OperationError, match="has a gap after"):
+        planned(agents.named(1), "-", "-")
+    members.sql(1, f"DELETE FROM {NOTEBOOK} WHERE what = 'job'")
+    agents.until("a backup", lambda: "\tfailed\t" not in agents.do(1, "ask", "health"), 300)
+
+
+def test_a_killed_agent_removes_its_shared_lock(agents: Agents) -> None:
+    locks = agents.members.scratch / "store/locks"
+    restic = "sleep 600 | /opt/restic/restic -r /store -p /run/secrets/backup_password --retry-lock=2m backup"
+    script = f"{restic} --stdin -v >/tmp/out 2>&1 & until grep -qs 'load index' /tmp/out; do sleep 0.2; done"
+    docker("exec", agents.name(1), "sh", "-c", script, timeout=180)
+    agents.remove(1)
+    left = set(locks.glob("?" * 64))
+    assert left
+    agents.start(1, more=SETTINGS)
+    agents.until("its removal", lambda: left.isdisjoint(locks.iterdir()), 120)
 
 
 def test_a_restore_that_cannot_be_replayed_marks_its_window(agents: Agents) -> None:

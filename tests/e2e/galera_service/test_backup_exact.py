@@ -20,6 +20,7 @@ from tests.e2e.galera_service.backups import BESIDE, Agents, last_gtid
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import NAMES, Dice, everything, quoted, rows
+from tests.e2e.galera_service.test_backup_proof import run
 from tests.unit.galera_swarm.repository import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1500)]
@@ -37,7 +38,12 @@ log_bin_trust_function_creators = ON
 system_versioning_alter_history = KEEP
 """
 SEED = int(os.environ.get("GALERA_SWARM_SEED", "29"))
-RELEASED = "fdc8343"
+#: The releases that have backups, with the settings of their agents.
+RELEASED = {
+    "fdc8343": ["pace_logs=2", "BACKUP_KEEP=--keep-last=3", "BACKUP_LOG_DAYS=7"],
+    "fbccfe4": [],
+    "39b5e9bc": [],
+}
 
 
 @pytest.fixture(scope="module")
@@ -244,15 +250,16 @@ def test_one_statement_of_500_mb_is_replayed_in_the_default_memory(pair: Members
 
 
 @pytest.mark.long
-def test_a_repository_of_the_last_release_is_restored_whole(
-    pair: Members, agents: Agents, tmp_path: Path
+@pytest.mark.parametrize("release", RELEASED)
+def test_a_repository_of_a_release_is_restored_whole(
+    pair: Members, agents: Agents, tmp_path: Path, release: str
 ) -> None:
     """The last test: that release's own agents write it, into a new place."""
-    source = released(RELEASED, tmp_path / "source")
+    source = released(release, tmp_path / "source")
     agents.remove(1, 2)
-    agents.secret("repository", "/store/released")
+    agents.secret("repository", f"/store/{release}")
     present, agents.services = agents.services, source / "services"
-    agents.start(1, 2, more=["pace_logs=2", "BACKUP_KEEP=--keep-last=3", "BACKUP_LOG_DAYS=7"])
+    agents.start(1, 2, more=RELEASED[release])
     seen = {}
     with pair.connection(1, 120) as connection:
         dice = Dice(connection, SEED + 1)
@@ -273,7 +280,7 @@ def test_a_repository_of_the_last_release_is_restored_whole(
     for gtid, then in seen.items():
         with agents.fetched(gtid) as restored:
             assert everything(restored) == then
-    pair.sql(1, "CREATE TABLE dice.later (i INT PRIMARY KEY)")
+    run(pair, "SET sql_log_bin = 0", "CREATE TABLE dice.later (i INT PRIMARY KEY)", n=2)
     with agents.fetched(agents.archived(), listed[0].id) as restored:
         assert rows(restored, "SHOW TABLES FROM dice LIKE 'later'")
     assert "compared" in succeeds(agents, 2, "prove", listed[0].id)

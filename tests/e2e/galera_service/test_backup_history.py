@@ -1,8 +1,10 @@
-"""Transactions that were archived, and that no member has any more after all have crashed at once."""
+"""The archive through a cluster's history: lost transactions, a restore, and an upgrade."""
 
 import pytest
 
-from tests.e2e.galera_service.backups import Agents, restored
+from settings.model.database import Database
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.backups import Agents, restored, survives_a_crash
 from tests.e2e.galera_service.members import Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
@@ -61,3 +63,37 @@ def test_no_restore_mixes_what_was_lost_with_what_came_after(
     assert orders(backed_up, 2) == there
     output = agents.do(1, "ask", "plan", "-", lost)
     assert "ended" in output or "is ambiguous" in output, "it says that this number is of another history"
+
+
+def roll(members: Members) -> None:
+    for n in (2, 1):
+        members.stop(n)
+        members.start(n)
+        members.synced(1, 2)
+
+
+@pytest.fixture(scope="module")
+def pair(backed_up: Members, agents: Agents) -> None:
+    """Two members are enough from here on."""
+    agents.follow_a_restore()
+    agents.remove(3)
+    agents.started.remove(3)
+    backed_up.stop(3)
+    agents.archived()
+
+
+@pytest.mark.usefixtures("pair")
+def test_after_a_restore(agents: Agents) -> None:
+    survives_a_crash(agents)
+
+
+@pytest.mark.usefixtures("pair")
+def test_after_an_upgrade(backed_up: Members, agents: Agents) -> None:
+    backed_up.image = Database().effective_image
+    build_image(backed_up.image)
+    roll(backed_up)
+    agents.start(1, 2)
+    series = backed_up.image.rpartition(":")[2]
+    agents.until("a backup", lambda: agents.backups(1)[0].version.startswith(series), 300)
+    agents.follow_a_restore()
+    survives_a_crash(agents)

@@ -4,6 +4,6 @@ FROM $BASE
 
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends percona-toolkit \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends mydumper percona-toolkit \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/*
