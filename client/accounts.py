@@ -1,20 +1,19 @@
 """The accounts that a stack needs on each MariaDB member: reads them, and says what is wrong with them."""
 
-import re
 import shlex
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
 from client.members import QUERY_SECONDS, Answer, failure_of, in_member
+from providers.galera.accounts import POLICIES
 from providers.galera.grants import Grants, shown
 from providers.galera.user_provider import MONITORING_USER
 from providers.ssh import Completed, Session
+from services.agent_common.login import AGENT_USER, REFUSED
 
-#: As login_refused in services/galera/writer.sh.
-REFUSED = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
 _READ = """
 SELECT 'account', CONCAT(User, '@', Host), CASE
     WHEN JSON_EXTRACT(Priv, '$.account_locked') LIKE 'true' THEN 'is locked'
@@ -27,9 +26,8 @@ SELECT 'account', CONCAT(User, '@', Host), CASE
         THEN 'has a password that expires' ELSE '' END FROM mysql.global_priv;
 SELECT 'database', IF(@@lower_case_table_names, LOWER(schema_name), schema_name), @@lower_case_table_names
     FROM information_schema.schemata;
-SELECT 'policy', plugin_name, '' FROM information_schema.plugins
-    WHERE plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE' AND @@strict_password_validation;
-DELIMITER //
+SELECT 'privilege', privilege_type, '' FROM information_schema.user_privileges
+    WHERE grantee = "'root'@'localhost'";
 """
 _GRANTS = """IF EXISTS (SELECT 1 FROM information_schema.user_privileges
     WHERE REPLACE(grantee, "'", '') = BINARY x'{}')
@@ -51,7 +49,7 @@ _SST = ("RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR", "REPLICATION SLAVE
 #: As account_statements in services/galera/flavor.sh creates them.
 OWN = (
     Account("root@localhost", "upgrades, events and `galera-swarm sql`", "root", _ALL),
-    Account("root@%", "backups, replication, the checks and `up`", "root", _ALL),
+    Account("root@%", "`up` and other commands", "root", _ALL),
     Account("galera_swarm_monitor@localhost", "health checks", "monitor", {}),
     Account("galera_swarm_monitor@127.0.0.1", "health checks", "monitor", {}),
     Account(
@@ -61,6 +59,7 @@ OWN = (
         {"*.*": frozenset(_SST), "`mysql`.*": frozenset({"CREATE TEMPORARY TABLES"})},
     ),
 )
+_AGENT = Account(f"{AGENT_USER}@%", "backups, replication and the checks", "root", _ALL)
 _MONITORING = Account(f"{MONITORING_USER}@%", "metrics", "", {})
 
 
@@ -77,12 +76,15 @@ class Inventory:
     grants: Mapping[str, list[str]] = field(default_factory=dict)
     databases: Mapping[str, str] = field(default_factory=dict)
     policies: tuple[str, ...] = ()
+    all_privileges: frozenset[str] = frozenset()
     failure: str = ""
+    declared: tuple[str, ...] = ()
 
     @property
     def own(self) -> tuple[Account, ...]:
-        """Pulumi creates the account of monitoring, as it does declared users."""
-        return (*OWN, _MONITORING) if _MONITORING.name in self.accounts else OWN
+        """Older stacks lack the agents' account. Only Pulumi can create that of monitoring."""
+        has_agent = _AGENT.name in (*self.accounts, *self.declared)
+        return (*OWN, *[_AGENT] * has_agent, *[_MONITORING] * (_MONITORING.name in self.accounts))
 
     def has_database(self, name: str) -> bool:
         """With lower_case_table_names, the case does not matter."""
@@ -96,7 +98,9 @@ class Inventory:
         has, parts = shown(lines), []
         # A read-only cluster has moved one privilege to a role, and so spells the others out.
         if any(line.startswith("GRANT `galera_swarm_writer` ") for line in lines):
-            has["*.*"] = has.get("*.*", frozenset()) | {"ALL PRIVILEGES"}
+            has["*.*"] = has.get("*.*", frozenset()) | {"READ_ONLY ADMIN"}
+            if has["*.*"] >= self.all_privileges:
+                has["*.*"] |= {"ALL PRIVILEGES"}
         for on, privileges in wanted.items():
             held = has.get(on) or has.get(on.lower(), frozenset())  # lower_case_table_names
             needed = privileges & {"GRANT OPTION"} if "ALL PRIVILEGES" in held else privileges
@@ -127,7 +131,7 @@ def literal(name: str) -> str:
 
 
 def administer(session: Session, service: str, statements: str, *, before: str = "") -> Completed:
-    """Run SQL as either of root's accounts, on this member only. Raises SshError."""
+    """Run SQL as root or the agents' account, on this member only. Raises SshError."""
     local = """SET NAMES utf8mb4; SET wsrep_sync_wait = 0; SET wsrep_on = OFF, sql_log_bin = OFF,
         slow_query_log = OFF, sql_mode = '', sql_quote_show_create = ON, sql_select_limit = 1000000000;"""
     functions = Path(__file__).with_suffix(".sh").read_text()
@@ -135,12 +139,13 @@ def administer(session: Session, service: str, statements: str, *, before: str =
     return in_member(session, service, script, seconds=QUERY_SECONDS)
 
 
-def take_inventory(session: Session, service: str, users: Iterable[str] = ()) -> Inventory:
-    """users: further accounts whose grants to read. Raises SshError."""
-    names = [*(one.name for one in OWN), *users]
+def take_inventory(session: Session, service: str, users: Collection[str] = ()) -> Inventory:
+    """users: the declared accounts, whose grants are read too. Raises SshError."""
+    own = (*OWN, _AGENT)
+    names = [*dict.fromkeys([*(one.name for one in own), *users])]
     grants = "".join(_GRANTS.format(one.encode().hex(), n, literal(one)) for n, one in enumerate(names))
-    logins = "; ".join(f"try_login {one.name.replace('@', ' ')} {one.secret}" for one in OWN)
-    done = administer(session, service, _READ + grants, before=logins)
+    logins = "; ".join(f"try_login {one.name.replace('@', ' ')} {one.secret}" for one in own)
+    done = administer(session, service, f"{_READ}{POLICIES};\nDELIMITER //\n{grants}", before=logins)
     found: dict[str, dict[str, str]] = defaultdict(dict)
     granted: dict[str, list[str]] = defaultdict(list)
     account = ""
@@ -156,6 +161,8 @@ def take_inventory(session: Session, service: str, users: Iterable[str] = ()) ->
         accounts=found["account"],
         refusals={name: error for name, error in found["login"].items() if REFUSED.match(error)},
         grants=granted,
+        all_privileges=frozenset(found["privilege"]),
+        declared=tuple(users),
         databases=found["database"],
         policies=tuple(found["policy"]),
         failure=failure_of(done).partition("\n")[0],

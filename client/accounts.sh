@@ -25,10 +25,10 @@ try_login() { # USER HOST SECRET
 
 # As the container's root, who also gets in after a switch to socket authentication.
 administer() { # STATEMENTS
-    local host errors
-    for host in localhost %; do
-        use_login root "$host" root
-        { errors=$(printf '%s\n' "$1" | timeout 8 "$client" --defaults-file="$login" -NBr 2>&1 >&3); } 3>&1 && return
+    local account errors
+    for account in root@localhost root@% galera_swarm_agent@%; do
+        use_login "${account%@*}" "${account#*@}" root
+        { errors=$(printf '%s\n' "$1" | timeout 8 "$client" --defaults-file="$login" --connect-expired-password -NBr 2>&1 >&3); } 3>&1 && return
         grep -m 1 ^ERROR <<<"$errors" >&2 || echo 'no answer over SQL' >&2
     done
     return 1

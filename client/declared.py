@@ -7,6 +7,7 @@ from typing import Any
 from client.stack import DeployedStack
 from client.state_file import stored_resources
 from providers.galera import grants
+from providers.galera.user_provider import MONITORING_USER
 from tools.errors import ToolError
 
 
@@ -14,13 +15,13 @@ from tools.errors import ToolError
 class Declared:
     """services: the number of containers of each; 0 if the swarm decides. users: by USER@HOST.
 
-    urns: of the services and users. failure: why the state could not be read.
+    urns: what to refresh if a service or user is gone. failure: why the state could not be read.
     """
 
     services: dict[str, int] = field(default_factory=dict)
     users: dict[str, grants.Grants] = field(default_factory=dict)
     databases: list[str] = field(default_factory=list)
-    urns: dict[str, str] = field(default_factory=dict)
+    urns: dict[str, list[str]] = field(default_factory=dict)
     failure: str = ""
 
 
@@ -42,21 +43,29 @@ def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
             case "docker:index/service:Service", {"name": str(name)}:
                 replicas = ((inputs.get("mode") or {}).get("replicated") or {}).get("replicas")
                 found.services[name] = int(replicas) if isinstance(replicas, int | float) else 0
-                found.urns[name] = one["urn"]
+                found.urns.setdefault(name, []).append(one["urn"])
+            case "pulumi-python:dynamic/swarm:TaskCount", {"service": str(name)}:
+                found.urns.setdefault(name, []).append(one["urn"])
             case "galera-swarm:swarm:Service", _ if one["urn"] not in parents:
                 found.services[one["urn"].rpartition("::")[2]] = 0
             case "pulumi-python:dynamic/galera:DatabaseUser", {"user": str(user), "host": host}:
                 found.users[f"{user}@{host}"] = grants.declared(inputs.get("grants") or ())
-                found.urns[f"{user}@{host}"] = one["urn"]
+                found.urns[f"{user}@{host}"] = [one["urn"]]
             case "pulumi-python:dynamic/galera:Database", {"database": str(name)}:
                 found.databases.append(name)
             case "pulumi:pulumi:Stack", _:
                 for name in (one.get("outputs") or {}).get("databaseUserPasswords") or ():
                     if "@" in name:
                         found.users.setdefault(name, {})
-    # The number in such a service's spec is stale, and recreating it would start too few members.
+                if "monitoring" in (one.get("outputs") or {}):
+                    found.users.setdefault(f"{MONITORING_USER}@%", {})
+    for kept in (one.get("outputs") or {} for one in resources if one["type"].startswith("galera-swarm:")):
+        found.users.update(
+            {name: grants.declared(has) for name, has in kept.get("declaredUsers", {}).items()}
+        )
+        found.databases.extend(sorted({*kept.get("declaredDatabases", ())} - {*found.databases}))
+    # The number in such a service's spec is stale.
     seats = [one["inputs"]["service"] for one in resources if one["type"].endswith("/galera:MemberSeat")]
     for name in seats:
         found.services[name] = seats.count(name)
-        found.urns.pop(name, None)
     return found

@@ -13,6 +13,8 @@ from components.galera.tls import trusted_by_own_clients
 from components.infrastructure import Infrastructure
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import NO_HEALTH_CHECK, ReadinessCheck, SwarmService, SwarmServiceArgs
+from providers.galera import DatabaseUser, DatabaseUserArgs
+from providers.galera.user_provider import AGENT_USER
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 
@@ -70,7 +72,7 @@ class ClusterChecks(pulumi.ComponentResource):
             ),
             child,
         )
-        self.register_outputs({})
+        self.register_outputs({"declaredUsers": {f"{AGENT_USER}@%": []}})
 
 
 def agent_bundle() -> str:
@@ -97,6 +99,22 @@ def _client_addresses(infra: Infrastructure) -> pulumi.Output[str]:
     ).apply(str.strip)
 
 
+def _agents_account(infra: Infrastructure, galera: Cluster) -> DatabaseUser:
+    """The backup and replication agents use it too. It keeps the old password while the members restart."""
+    port = infra.settings.database.port
+    args = DatabaseUserArgs(
+        members=[infra.hosts[one.server.name].ssh for one in infra.settings.members if one.port == port],
+        port=port,
+        root_password=galera.root_password,
+        user=AGENT_USER,
+        password=galera.root_password,
+        grants=[{"on": "*.*", "privileges": ["ALL PRIVILEGES", "GRANT OPTION"]}],
+    )
+    return DatabaseUser(
+        "agent-account", args, pulumi.ResourceOptions(depends_on=[galera], deleted_with=galera)
+    )
+
+
 def declare_cluster_checks(infra: Infrastructure, galera: Cluster) -> ClusterChecks | None:
     """Declare the checks agent. MariaDB only, since its SQL is specific to that."""
     settings = infra.settings
@@ -113,5 +131,5 @@ def declare_cluster_checks(infra: Infrastructure, galera: Cluster) -> ClusterChe
         addresses=_client_addresses(infra) if settings.monitoring.enabled else "",
     )
     pulumi.export("checks", {"service": NAME})
-    after = pulumi.ResourceOptions(depends_on=[galera])
+    after = pulumi.ResourceOptions(depends_on=[galera, _agents_account(infra, galera)])
     return ClusterChecks(NAME, args, pulumi.ResourceOptions.merge(infra.on_swarm, after))

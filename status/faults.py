@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from client.accounts import Inventory
 from client.declared import Declared
+from providers.galera.accounts import POLICY_ADVICE
 from services.agent_common.masking import printable
 from status.live import StackNow
 
@@ -61,13 +62,19 @@ def _accounts(now: StackNow) -> Iterator[str]:
 
 
 def _of_member(has: Inventory, declared: Declared) -> Iterator[str]:
-    fix = "See docs/explanation/security.md#hardening" if has.failure else _UP
+    fix = (
+        "See docs/explanation/security.md#hardening"
+        if has.failure and "ERROR 1820" not in has.failure
+        else _UP
+    )
     for account, wrong in has.faults():
         yield f"the account {account.name} {wrong}; {account.needed_by} need it. {fix}"
     if has.failure:
         yield f"the accounts cannot be checked: {has.failure}"
         return
     for name, grants in declared.users.items():
+        if any(name == account.name for account, _ in has.faults()):
+            continue
         if wrong := has.lacks(name, grants):
             yield f"the declared user {name} {wrong}. {_UP}"
         elif (state := has.accounts[name]) in ("is locked", "has an expired password"):
@@ -79,7 +86,4 @@ def _of_member(has: Inventory, declared: Declared) -> Iterator[str]:
                 " create it empty with `galera-swarm refresh` and `galera-swarm up`."
             )
     if has.policies:
-        yield (
-            f"{', '.join(has.policies)} refuses the hashes with which `up` sets passwords. Run SET GLOBAL"
-            " strict_password_validation=OFF there, and add that option to database.myCnf."
-        )
+        yield f"{', '.join(has.policies)} {POLICY_ADVICE}"

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 import pulumi
 
 from providers.galera import Database, DatabaseArgs, DatabaseUser, DatabaseUserArgs
+from providers.galera.user_provider import Grant
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from settings.flavors import Name as FlavorName
@@ -54,6 +55,7 @@ class SqlObjects(pulumi.ComponentResource):
             for database in args.databases
         ]
         self.passwords = {}
+        grants = {f"{user.name}@{user.host}": _grants(user) for user in args.users}
         for user in args.users:
             account = f"{name}-{user.name}-{user.host.replace('%', 'any')}"
             if user.password is not None:
@@ -73,20 +75,21 @@ class SqlObjects(pulumi.ComponentResource):
                     previous_password=previous.get_secret_value() if previous else None,
                     require_tls=user.require_tls,
                     max_connections=user.max_connections,
-                    grants=[
-                        {
-                            "on": grant.on,
-                            "privileges": [
-                                *grant.privileges,
-                                *(["GRANT OPTION"] if grant.grant_option else []),
-                            ],
-                        }
-                        for grant in user.grants
-                    ],
+                    grants=_grants(user),
                     members=list(args.servers),
                     port=args.port,
                     root_password=args.root_password,
                 ),
                 pulumi.ResourceOptions(parent=self, depends_on=databases, deleted_with=args.cluster),
             )
-        self.register_outputs({})
+        # For `status`: a refresh rewrites the resources above, but not these.
+        self.register_outputs(
+            {"declaredUsers": grants, "declaredDatabases": [one.name for one in args.databases]}
+        )
+
+
+def _grants(user: UserConfig) -> list[Grant]:
+    return [
+        {"on": one.on, "privileges": [*one.privileges, *["GRANT OPTION"] * one.grant_option]}
+        for one in user.grants
+    ]

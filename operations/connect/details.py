@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from client.outputs import Address, Outputs
+from providers.galera.user_provider import OWN_USERS
 
 _USER = "pulumi-python:dynamic/galera:DatabaseUser"
 
@@ -43,4 +44,8 @@ def declared_users(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
     for user in (one["inputs"] for one in resources if one["type"] == _USER):
         names = (grant["on"].rpartition(".")[0].strip("`") for grant in user.get("grants") or ())
         granted.setdefault(user["user"], set()).update(name for name in names if not {*name} & {*"*%\\"})
-    return {user: min(names) if len(names) == 1 else "" for user, names in sorted(granted.items())}
+    return {
+        user: min(names) if len(names) == 1 else ""
+        for user, names in sorted(granted.items())
+        if user not in OWN_USERS
+    }

@@ -55,4 +55,4 @@ def _on_server(
                 lines += [f"{member}: {text}" for text in repair_accounts(session, service, has, root)]
                 users = () if has.failure else declared.users.items()
                 drifted += [name for name, grants in users if has.lacks(name, grants)]
-    return [*lines, *(declared.urns[name] for name in drifted if name in declared.urns)]
+    return [*lines, *(urn for name in drifted for urn in declared.urns.get(name, ()))]

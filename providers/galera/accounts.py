@@ -8,6 +8,7 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from providers.galera.errors import GaleraError
 from providers.galera.sha2_password import is_form_of, stored_form
 from providers.galera.sql import rows
 
@@ -19,6 +20,13 @@ _MARIADB = "IDENTIFIED BY PASSWORD %s"
 #: The audit plugin masks only the string that follows the words in the comment.
 _TWO_ON_MARIADB = "IDENTIFIED VIA " + " OR ".join(["mysql_native_password USING /* IDENTIFIED BY */ %s"] * 2)
 _MYSQL = "IDENTIFIED WITH caching_sha2_password AS %s"
+#: Lists the password plugins that refuse hashes.
+POLICIES = """SELECT 'policy', plugin_name, '' FROM information_schema.plugins
+    WHERE plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE' AND @@strict_password_validation"""
+POLICY_ADVICE = (
+    "refuses the hashes with which `up` sets passwords. Run SET GLOBAL strict_password_validation=OFF on"
+    " each member, and add that option to database.myCnf."
+)
 
 
 def stored_password(connection: "SqlConnection", user: str, host: str) -> str | None:
@@ -77,6 +85,10 @@ def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
     """The IDENTIFIED clause and its hash. Also keeps this session out of the slow log."""
     if not is_mariadb(connection):  # MySQL masks it
         return _MYSQL, stored_form(password)
+    # The other members would apply the statement that this one refuses, and vote it out.
+    if policies := rows(connection, POLICIES):
+        message = f"{policies[0][1]} {POLICY_ADVICE}"
+        raise GaleraError(message)
     rows(connection, "SET SESSION slow_query_log = OFF")
     return _MARIADB, password_hash(password)
 

@@ -9,6 +9,7 @@ from providers.galera.sql import values
 from providers.ssh import Session
 from providers.swarm.docker_view import CLUSTER_LABEL, READ_SECONDS, nodes, wanted_tasks
 from providers.swarm.election import must_when_led
+from providers.swarm.task_count import seat_label as seat_label
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
@@ -42,11 +43,6 @@ class SqlView:
     def is_synced(self) -> bool:
         """Synced in a Primary component, and taking queries."""
         return self.state == "Synced" and self.component == "Primary" and self.is_ready
-
-
-def seat_label(service: str) -> str:
-    """The node label that marks the seats of a service: the servers that may run one of its members."""
-    return f"galera-swarm.seat.{service}"
 
 
 def seated_name(service: str, server: str) -> str:

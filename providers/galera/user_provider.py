@@ -1,5 +1,6 @@
 """The `DatabaseUser` resource: an account with exactly the declared password and grants."""
 
+import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar, TypedDict
@@ -9,6 +10,8 @@ from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, 
 
 from providers.arguments import inputs_of, props_of
 from providers.galera.accounts import (
+    POLICIES,
+    POLICY_ADVICE,
     further_hashes,
     is_password,
     password_hash,
@@ -34,7 +37,7 @@ SYSTEM_USERS = frozenset(
     }
 )
 SYSTEM_USER_PREFIX = "galera_swarm"
-MONITORING_USER = "swarm_monitoring"
+OWN_USERS = MONITORING_USER, AGENT_USER = "swarm_monitoring", "galera_swarm_agent"
 
 
 class Grant(TypedDict):
@@ -113,10 +116,15 @@ class DatabaseUserProvider(StatelessProvider):
         user, host = str(props["user"]), str(props["host"])
 
         def apply(connection: "SqlConnection") -> None:
+            if user == AGENT_USER and rows(connection, POLICIES):  # root stands in, so an update can go on
+                stored = stored_password(connection, user, host)
+                if stored is None or is_password(str(props["password"]), stored):
+                    print(f"warning: {user} is left as it is: a plugin {POLICY_ADVICE}", file=sys.stderr)
+                    return
             set_password(connection, user, host, str(props["password"]), _previous(props))
             if clauses := _restricting(olds, props):
                 rows(connection, f"ALTER USER %s@%s {clauses}", user, host)
-            if user == MONITORING_USER:
+            if user in OWN_USERS:
                 rows(connection, "ALTER USER %s@%s PASSWORD EXPIRE NEVER", user, host)
             wanted = declared(props.get("grants") or ())
             for statement in statements(_grants(connection, user, host), wanted):
@@ -164,7 +172,9 @@ def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, A
 
 
 def _is_reserved(user: str) -> bool:
-    return user.lower() in SYSTEM_USERS or user.lower().startswith(SYSTEM_USER_PREFIX)
+    return user.lower() in SYSTEM_USERS or (
+        user.lower().startswith(SYSTEM_USER_PREFIX) and user != AGENT_USER
+    )
 
 
 def _grants(connection: "SqlConnection", user: str, host: str) -> dict[str, frozenset[str]]:

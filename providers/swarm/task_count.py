@@ -15,7 +15,7 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 from providers.arguments import all_but, inputs_of, props_of
 from providers.ssh import SshInputs
 from providers.stateless import StatelessProvider, changed, without_provider
-from providers.swarm.docker_view import wanted_tasks
+from providers.swarm.docker_view import nodes, wanted_tasks
 from providers.swarm.election import must_when_led
 from providers.swarm.manager_link import any_manager
 
@@ -54,7 +54,7 @@ class TaskCountProvider(StatelessProvider):
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Raises SshError if no manager answers."""
-        return CreateResult(f"{props['service']}-tasks", outs=_counted(without_provider(props)))
+        return CreateResult(f"{props['service']}-tasks", outs=_counted(without_provider(props), is_new=True))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         """Count, if another spec is about to be rolled."""
@@ -76,7 +76,12 @@ class TaskCount(Resource, module="swarm", name="TaskCount"):
         super().__init__(TaskCountProvider(), name, props_of(args, TaskCount), opts)
 
 
-def _counted(props: dict[str, Any]) -> dict[str, Any]:
+def seat_label(service: str) -> str:
+    """The node label that marks the seats of a service: the servers that may run one of its members."""
+    return f"galera-swarm.seat.{service}"
+
+
+def _counted(props: dict[str, Any], *, is_new: bool = False) -> dict[str, Any]:
     with any_manager(props["managers"], patience_seconds=PATIENCE_SECONDS) as (manager, _):
         listing = must_when_led(
             manager,
@@ -84,6 +89,9 @@ def _counted(props: dict[str, Any]) -> dict[str, Any]:
             doing=f"counting the tasks of {props['service']}",
             timeout_seconds=PATIENCE_SECONDS,
         )
+        if not is_new and props["service"] not in listing.split():  # removed by hand: all have to return
+            seats = sum(seat_label(props["service"]) in node.labels for node in nodes(manager))
+            return {**props, "tasks": max(1, seats)}
     return {**props, "tasks": tasks_of(listing, str(props["service"]))}
 
 

@@ -112,15 +112,16 @@ account_statements() {
         printf 'DELETE FROM mysql.%s WHERE %s;\n' "$table" "$ours"
     done
     cat <<-SQL
-		DELETE FROM mysql.roles_mapping WHERE User <> 'root' AND ($ours);
+		DELETE FROM mysql.roles_mapping WHERE User NOT IN ('root', 'galera_swarm_agent') AND ($ours);
 		DELETE FROM mysql.db WHERE User = 'PUBLIC' AND Db LIKE 'test%';
 		FLUSH PRIVILEGES;
 		SET GLOBAL strict_password_validation = OFF;
 		SET @login = ' IDENTIFIED BY PASSWORD ''?'' PASSWORD EXPIRE NEVER';
 		EXECUTE IMMEDIATE CONCAT('CREATE USER root@localhost', REPLACE(@login, '?', PASSWORD($root)));
 		EXECUTE IMMEDIATE CONCAT('CREATE USER root@''%''', REPLACE(@login, '?', PASSWORD($root)));
+		EXECUTE IMMEDIATE CONCAT('CREATE USER galera_swarm_agent@''%''', REPLACE(@login, '?', PASSWORD($root)));
 		GRANT ALL PRIVILEGES ON *.* TO root@localhost WITH GRANT OPTION;
-		GRANT ALL PRIVILEGES ON *.* TO root@'%' WITH GRANT OPTION;
+		GRANT ALL PRIVILEGES ON *.* TO root@'%', galera_swarm_agent@'%' WITH GRANT OPTION;
 		INSERT INTO mysql.proxies_priv (Host, User, With_grant) VALUES ('localhost', 'root', 1);
 		EXECUTE IMMEDIATE CONCAT('CREATE USER galera_swarm_monitor@localhost', REPLACE(@login, '?', PASSWORD($monitor)));
 		EXECUTE IMMEDIATE CONCAT('CREATE USER galera_swarm_monitor@''127.0.0.1''', REPLACE(@login, '?', PASSWORD($monitor)));

@@ -4,7 +4,8 @@
 # handed over to its standby. Galera does not replicate read_only, so each member follows the table itself, from its start on.
 
 # An upgrade's account exists on one member only.
-readonly privileged="mysql.global_priv WHERE User NOT LIKE 'galera\\_swarm%' AND CONCAT('''', User, '''@''', Host, '''') IN
+readonly privileged="mysql.global_priv WHERE (User NOT LIKE 'galera\\_swarm%' OR User = 'galera_swarm_agent')
+    AND CONCAT('''', User, '''@''', Host, '''') IN
     (SELECT grantee FROM information_schema.user_privileges WHERE privilege_type = 'READ_ONLY ADMIN')"
 readonly demoted="mysql.roles_mapping WHERE Role = 'galera_swarm_writer' AND Host <> ''"
 

@@ -110,8 +110,8 @@ keep_logs() {
 client_config() { # FILE USER PASSWORD_FILE [OPTIONS]; keeps passwords out of argument lists
     local password before="" after=""
     [[ ! -e $crowded_file ]] || case $2 in
-    root | galera_swarm_monitor) before="!include $crowded_file" ;;
-    mysql) after="!include $crowded_file" ;;
+    galera_swarm_monitor | galera_swarm_agent) before="!include $crowded_file" ;;
+    root | mysql) after="!include $crowded_file" ;;
     esac
     password=$(noted "$3")
     password=${password//\\/\\\\} password=${password//\"/\\\"}

@@ -105,7 +105,7 @@ judge() { # evaluates the array `is`
 
 # Runs apart from keep_claim, since a poll may be slow.
 keep_noting() {
-    local looker="" looks=0 asks="" hears="" synced_by="" position=- suspected="" examiner="" late=0 queued=0 ticks=""
+    local looker="" looks=0 asks="" hears="" synced_by="" position=- suspected="" examiner="" late=0 queued=0 ticks="" refused=0 served=no
     trap '' PIPE # a closed session is reopened
     while :; do
         note_service
@@ -124,10 +124,11 @@ look_at_service() { # sets is
     [[ "${!is[*]}" =~ $login_refused ]] && switch_login && begin_looks && ask_looker || :
 }
 
-# All scripts that only read the server's state share this login, which alternates between two accounts.
+# All scripts that only read the server's state share this login, which rotates through three accounts.
 switch_login() {
     local login=$run_dir/monitor.cnf user=root secret=root
-    ! grep -qsx user=root "$login" || user=galera_swarm_monitor secret=monitor
+    ! grep -qsx user=root "$login" || user=galera_swarm_agent
+    ! grep -qsx user=galera_swarm_agent "$login" || user=galera_swarm_monitor secret=monitor
     client_config "$login.new" "$user" "$secrets_dir/galera_${secret}_password" "$(monitor_options)" && mv -f "$login.new" "$login"
 }
 
@@ -189,6 +190,12 @@ note_service() {
         [[ $now == no ]] || ((${queued-0} < most_queued_polls)) || now=behind judged="far behind the other members"
         [[ $judged != Synced ]] || synced_by="${!is[*]} ${is[*]}"
     fi
+    if [[ $judged == 'login refused' ]]; then refused=$((${refused-0} + 1)); else refused=0; fi
+    # Its state is unknown, so it yields to a member that is known to serve, once the others have had to log in too.
+    ((refused != 1)) || served=$now
+    if ((refused)) && [[ $served != no ]]; then
+        if ((refused <= most_late_polls)) || is_last_resort; then now=spare; else now=no; fi
+    fi
     printf '%s\n' "${is[event_scheduler]-}" >"$run_dir/scheduler_seen"
     [[ $judged != 'local state 3' ]] || return 0 # Joined: the phase already refuses clients; do not cache it longer
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$judged" >"$serves_file"
@@ -233,9 +240,13 @@ note_crowding() { # removes its values from the array `is`
     fi
 }
 
-crowded_login() { # FILE
-    client_config "$1" root "$secrets_dir/galera_root_password" && sed -i '/^!include /d' "$1" &&
-        printf '%s\n' host=127.0.0.1 "port=$extra_port" ${GALERA_TLS_CLIENTS:+ssl} >>"$1"
+crowded_login() { # FILE; as root, unless remote root was removed
+    local user
+    for user in root galera_swarm_agent; do
+        client_config "$1" "$user" "$secrets_dir/galera_root_password" && sed -i '/^!include /d' "$1" &&
+            printf '%s\n' host=127.0.0.1 "port=$extra_port" ${GALERA_TLS_CLIENTS:+ssl} >>"$1" || return 1
+        [[ $(timeout 1 "$(program mariadb mysql)" --defaults-file="$1" -e 'DO 0' 2>&1) =~ $login_refused ]] || return 0
+    done
 }
 
 read_service() { # MICROSECONDS; sets word and reason from the cache; 1 if it is older

@@ -7,7 +7,10 @@ import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+
+from services.agent_common.login import AGENT_USER, EXTRA_PORT, REFUSED, SESSION, WRITER_ROLE, log_in
 
 from .config import Config
 from .errors import BackupError, last_errors
@@ -16,21 +19,15 @@ from .system import as_member, output_of, text_of
 
 Rows = list[list[str]]
 
-#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
-EXTRA_PORT = 3316
-
-#: Session settings that make our statements independent of the server's defaults.
 _SESSION = (
-    "SET SESSION sql_mode = '', autocommit = 1, max_statement_time = 0, sql_safe_updates = 0,"
-    " sql_big_selects = 1,"
-    " sql_select_limit = 18446744073709551615, completion_type = 0, time_zone = '+00:00', NAMES utf8mb4;\n"
-    # While the cluster is read-only, root writes only through this role (services/galera/read_only.sh).
+    f"{SESSION}, autocommit = 1, max_statement_time = 0, NAMES utf8mb4;\n"
     # Without dirty reads, a member that is not Synced would refuse the block.
     "SET SESSION wsrep_dirty_reads = ON;\nDELIMITER //\n"
     "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;"
-    " SET ROLE galera_swarm_writer; END//\n"
+    f" SET ROLE {WRITER_ROLE}; END//\n"
     "DELIMITER ;\nSET SESSION wsrep_dirty_reads = OFF;\n"
 )
+_BATCH = ("--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB")
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
 _STANDING = """SELECT @@wsrep_node_name, MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
@@ -42,9 +39,17 @@ class SqlError(BackupError):
     """A server did not answer, or refused a statement."""
 
 
+class _RefusedError(SqlError):
+    """The login was refused, so no statement has run."""
+
+
 def read_rows(output: bytes) -> Rows:
     """Parses the client's batch output, dropping a truncated last line."""
     return [_values(line) for line in output.decode(errors="replace").split("\n")[:-1]]
+
+
+def _as(user: str) -> list[str]:
+    return [f"--user={user}"] if user else []
 
 
 def _values(line: str) -> list[str]:
@@ -55,20 +60,34 @@ def _values(line: str) -> list[str]:
 
 @dataclass(frozen=True)
 class Client:
-    """A client for one server. Each call opens its own session."""
+    """A client for one server. Each call opens its own session. user: replaces that of the options."""
 
     name: str
     options: Sequence[str]
-
-    @property
-    def _command(self) -> list[str]:
-        return ["mariadb", *self.options, "--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB"]
+    user: str = ""
 
     def query(self, statements: str, seconds: float | None = 10, *, force: bool = False) -> Rows:
         """The rows of all statements. force: errors and the time limit only leave rows out."""
+        with suppress(*[_RefusedError] * force):
+            attempt = partial(self._query, statements, seconds, force)
+            return log_in(self.user, attempt, lambda exc: isinstance(exc, _RefusedError))
+        return []
+
+    def login(self) -> list[str]:
+        """The options for another client program, with a user that the server accepts now."""
+        user = self.user and self.value("SET wsrep_sync_wait = 0; SELECT USER()").partition("@")[0]
+        return [*self.options, *_as(user)]
+
+    def _query(self, statements: str, seconds: float | None, force: bool, user: str) -> Rows:
         try:
             done = subprocess.run(
-                [*self._command, *(["--force", "--unbuffered"] if force else [])],
+                [
+                    "mariadb",
+                    *self.options,
+                    *_as(user),
+                    *_BATCH,
+                    *(["--force", "--unbuffered"] if force else []),
+                ],
                 input=(_SESSION + statements).encode(errors="surrogateescape"),
                 capture_output=True,
                 timeout=seconds,
@@ -79,14 +98,17 @@ class Client:
                 return read_rows(exc.stdout or b"")
             message = f"{self.name} did not answer within {seconds} s"
             raise SqlError(message) from exc
-        if done.returncode and not force:
-            message = f"{self.name}: {last_errors(done.stderr.decode(errors='replace'))}"
-            raise SqlError(message)
+        errors = done.stderr.decode(errors="replace")
+        # Errors of statements name their line. An expired password (1820) lets none of them run.
+        is_refused = (found := REFUSED.search(errors)) and (found[1] == "1820" or " at line " not in errors)
+        if is_refused or (done.returncode and not force):
+            message = f"{self.name}: {last_errors(errors)}"
+            raise (_RefusedError if is_refused else SqlError)(message)
         return read_rows(done.stdout)
 
     def stream(self, statements: str) -> Iterator[list[str]]:
         """Yields rows one at a time, byte for byte. A failure raises SqlError after the last row."""
-        command = [*self._command, "--quick", "--max-allowed-packet=1G"]
+        command = ["mariadb", *self.login(), *_BATCH, "--quick", "--max-allowed-packet=1G"]
         with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as errors:
             given.write((_SESSION + statements).encode())
             given.seek(0)
@@ -117,7 +139,7 @@ class Client:
     def download_log(self, name: str, directory: Path, offset: int = 0) -> list[Path]:
         """Copies a binary log file into the directory; with an offset, the whole log from there on."""
         rest = [f"--start-position={offset}", "--to-last-log"] if offset else []
-        remote = ["mariadb-binlog", *self.options, "--read-from-remote-server", "--raw", *rest]
+        remote = ["mariadb-binlog", *self.login(), "--read-from-remote-server", "--raw", *rest]
         output_of("timeout", "15" if offset else "300", *remote, f"--result-file={directory}/", name)
         return sorted(directory.glob("*.[0-9]*"))
 
@@ -131,12 +153,12 @@ class Cluster:
 
     def _client(self, host: str, name: str = "") -> Client:
         where = (f"--host={host}", f"--port={EXTRA_PORT}", "--protocol=tcp")
-        return Client(name or host, (f"--defaults-file={self._config.login}", *where))
+        return Client(name or host, (f"--defaults-file={self._config.login}", *where), AGENT_USER)
 
     def write_login(self) -> None:
         """Writes the option file. Clients verify certificates by default from 11.4 on; older skip TLS."""
         config, authority = self._config, self._config.secret("authority")
-        as_member("client_config", config.login, "root", config.secrets_dir / "galera_root_password")
+        as_member("client_config", config.login, AGENT_USER, config.secrets_dir / "galera_root_password")
         lines = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else []
         with config.login.open("a") as file:
             file.write("\n".join(["ssl", *(lines or ["disable-ssl-verify-server-cert"]), ""]))

@@ -17,7 +17,6 @@ from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError, las
 from .frames import Compressor
 from .options import buffer_pool_mb
 from .restic import end
-from .sql import EXTRA_PORT
 from .system import bytes_read, killed_for_memory, remove, text_of, widen
 
 _REDO_OVERRUN = re.compile(r"overwritten|wrapped around|Was only able to copy log|innodb_log_file_size")
@@ -76,14 +75,8 @@ def save(
     words = [*agent.repository.backup_words(tags), "--quiet", "--compression=off", "--stdin"]
     words.append("--no-extra-verify")  # a quarter of restic's work; the restore test reads all of it back
     copy = [
-        *(
-            "mariadb-backup",
-            f"--defaults-file={config.login}",
-            "--backup",
-            "--stream=xbstream",
-            "--galera-info",
-        ),
-        *(f"--host={config.member_host}", f"--port={EXTRA_PORT}", f"--datadir={config.data_dir}"),
+        *("mariadb-backup", *agent.cluster.own.login()),
+        *("--backup", "--stream=xbstream", "--galera-info", f"--datadir={config.data_dir}"),
         *(f"--target-dir={spool}/target", f"--extra-lsndir={spool}/lsn"),
     ]
     with ExitStack() as stack:

@@ -15,7 +15,8 @@ _COMMITS, _STATEMENTS = 100, 400
 _LOAD = """SELECT SUM(IF(variable_name = 'WSREP_LAST_COMMITTED', variable_value, 0)),
     SUM(IF(variable_name = 'QUESTIONS', variable_value, 0)),
     (SELECT COUNT(*) FROM information_schema.processlist
-        WHERE command IN ('Query', 'Execute') AND user NOT IN ('root', 'system user') AND time_ms > 100)
+        WHERE command IN ('Query', 'Execute') AND time_ms > 100
+        AND user NOT IN ('root', 'galera_swarm_agent', 'system user'))
     FROM information_schema.global_status WHERE variable_name IN ('WSREP_LAST_COMMITTED', 'QUESTIONS')"""
 _SAMPLE_SECONDS = 3
 

@@ -52,11 +52,11 @@ SELECT kind, name, SUM(CAST(CONV(LEFT(MD5(part), 15), 16, 10) AS UNSIGNED)) FROM
         UNION ALL
         SELECT 'account', User, Host, MD5(JSON_COMPACT(JSON_REMOVE(Priv, '$.version_id', '$.password_last_changed',
             IF(JSON_VALUE(Priv, '$.plugin') IN ('parsec', 'caching_sha2_password'), '$.authentication_string', '$.version_id'))))
-        FROM mysql.global_priv WHERE User NOT IN ('root', 'mysql', 'galera_swarm_monitor', 'swarm_monitoring')
+        FROM mysql.global_priv WHERE User NOT IN ('root', 'mysql', 'galera_swarm_agent', 'galera_swarm_monitor', 'swarm_monitoring')
         UNION ALL
         SELECT 'account', User, Host, MD5(JSON_ARRAY(JSON_VALUE(Priv, '$.access'), JSON_VALUE(Priv, '$.plugin'),
             IF(JSON_VALUE(Priv, '$.plugin') = 'mysql_native_password', JSON_VALUE(Priv, '$.authentication_string'), '')))
-        FROM mysql.global_priv WHERE User IN ('root', 'mysql', 'galera_swarm_monitor', 'swarm_monitoring')
+        FROM mysql.global_priv WHERE User IN ('root', 'mysql', 'galera_swarm_agent', 'galera_swarm_monitor', 'swarm_monitoring')
         UNION ALL
         SELECT 'account', User, Host, MD5(JSON_ARRAY(Db, Select_priv, Insert_priv, Update_priv, Delete_priv, Create_priv, Drop_priv,
             Grant_priv, References_priv, Index_priv, Alter_priv, Create_tmp_table_priv, Lock_tables_priv, Create_view_priv,

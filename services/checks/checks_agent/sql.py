@@ -1,14 +1,14 @@
 """Sessions on the members, and the table in which the agent keeps its progress."""
 
-import socket
-import ssl
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import pymysql
+
+from services.agent_common.login import AGENT_USER, EXTRA_PORT
+from services.agent_common.session import open_session
 
 if TYPE_CHECKING:
     Connection = pymysql.Connection[Any]
@@ -16,9 +16,6 @@ else:
     Connection = pymysql.Connection
 
 TABLE = "mysql.galera_swarm_checks"
-#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
-_EXTRA_PORT = 3316
-_SESSION = "SET SESSION wsrep_sync_wait = 0, sql_mode = '', sql_select_limit = DEFAULT, sql_big_selects = 1"
 S = TypeVar("S")
 T = TypeVar("T")
 
@@ -32,30 +29,17 @@ class Login:
     authority: str = ""
 
     def connect(self, address: str, seconds: float) -> Connection:
-        """A session as root. seconds: the limit for each answer. Raises MySQLError."""
-        context = ssl.create_default_context(cadata=self.authority) if self.authority else None
-        # Python 3.13 leaves a broken socket's error in OpenSSL's queue; a refused cipher list empties it.
-        with suppress(ssl.SSLError):
-            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("no-such-cipher")
-        connection = pymysql.connect(
+        """seconds: the limit for each answer. Raises MySQLError."""
+        return open_session(
+            (address, EXTRA_PORT),
+            AGENT_USER,
+            self.password,
+            self.authority,
+            seconds,
             host=self.name,
-            user="root",
-            password=self.password.encode(),
-            ssl=context,
-            autocommit=True,
-            init_command=_SESSION,
+            settings="wsrep_sync_wait = 0",
             client_flag=pymysql.constants.CLIENT.MULTI_STATEMENTS,
-            defer_connect=True,
-            read_timeout=seconds,
-            write_timeout=seconds,
         )
-        try:
-            connection.connect(socket.create_connection((address, _EXTRA_PORT), timeout=3))
-        except OSError as exc:
-            raise pymysql.OperationalError(2003, f"{address}: {exc}") from exc
-        with suppress(pymysql.MySQLError):  # the role exists only on a read-only cluster
-            rows(connection, "SET ROLE galera_swarm_writer")
-        return connection
 
 
 def rows(connection: Connection, statement: str, *values: object) -> list[tuple[Any, ...]]:

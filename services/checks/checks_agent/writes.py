@@ -92,7 +92,7 @@ class WriteCheck:
         """For how long writes have been seen not to commit on this member."""
         probe, history = self._probes.get(now.name), self._history[now.name]
         waits = [now.at - probe.since] if probe and not probe.has_committed else [0.0]
-        # The probe would pass in these cases: it uses its own table, and root ignores read_only.
+        # The probe would pass in these cases: it uses its own table, and ignores read_only.
         if now.position - history[0].position <= FEW_COMMITS:
             waits += [one.seconds for one in _writers(now) if one.waits_for_lock]
         if all(one.refuses for one in (*samples.values(), *history)):

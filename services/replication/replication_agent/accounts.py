@@ -1,14 +1,18 @@
 """Keeps copies of the source's accounts on the cluster (docs/reference/replication-sources.md)."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache
+
+from services.agent_common.login import AGENT_USER, WRITER_ROLE
+from services.agent_common.quoting import identifier
 
 from .accounts_model import READ_ONLY_ADMIN, Account, changes, created, creation, is_host_name
 from .accounts_reading import Listing, known_privileges, read_mariadb, read_mysql
 from .errors import SqlError
 from .grants import Grant, Target
-from .server import WRITER_ROLE, Server, is_stack
+from .server import Login, Server, is_stack
 
 #: Authentication plugins whose hashes work on any server, with the library of each that is not built in.
 _PLUGINS = {
@@ -63,11 +67,30 @@ def sync_accounts(
             present.accounts[name] = created(managed[name])
     names = sorted(managed.keys() & present.accounts.keys())
     is_read_only = _must_use_writer_role(member)
+    grantable = member.rows(
+        "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'"
+    )
     for name in names:
         old, new = (_with_roles(one[name], names) for one in (present.accounts, managed))
         old, new = by_writer_role(old, new, present.with_writer_role.get(name), is_read_only=is_read_only)
+        if barred := [role for role, _ in old.roles ^ new.roles if (role,) not in grantable]:
+            skipped[name] = f"the agent lacks the ADMIN OPTION for the role {min(barred)}"
+            new = replace(new, roles=old.roles, default_role=old.default_role)
         run(name, changes(old, new, member.literal))
     return Accounts(sorted(names + kept), dict(sorted(skipped.items())))
+
+
+def share_roles(member: Server, login: Login, copied: Collection[str]) -> None:
+    """Lets both root and the agents' account grant the copied roles, as at first only their creator may."""
+    for giver, taker in (("root", AGENT_USER), (AGENT_USER, "root")):
+        held = "SELECT Role FROM mysql.roles_mapping WHERE User = %s AND Host = '%%' AND Admin_option = 'Y'"
+        exists = "EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = %s AND Host = '%%')"
+        found = member.rows(f"{held} AND {exists} EXCEPT {held}", giver, taker, taker)
+        if roles := [role for (role,) in found if role in copied]:
+            with suppress(SqlError), replace(login, user=giver).connect(20) as session:
+                # A GRANT that only this member refuses would get it voted out.
+                for role in roles if session.value("SELECT CURRENT_USER()") == f"{giver}@%" else ():
+                    session.rows(f"GRANT {identifier(role)} TO {taker}@'%' WITH ADMIN OPTION")
 
 
 def copyable(

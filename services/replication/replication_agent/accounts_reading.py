@@ -5,12 +5,13 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from services.agent_common.login import WRITER_ROLE
 from services.agent_common.quoting import identifier
 
 from .accounts_model import LIMITS, READ_ONLY_ADMIN, Account, Credentials, mariadb_host, shown, translated
 from .errors import SqlError
 from .grants import GLOBAL, GRANT_OPTION, Grant, Grants, Name, read_grants
-from .server import WRITER_ROLE, Server
+from .server import Server
 
 _NO_SUCH_GRANT = 1141
 _SYSTEM_USERS = ("", "mysql", "mariadb.sys", "debian-sys-maint", "rdsadmin", "PUBLIC", "swarm_monitoring")

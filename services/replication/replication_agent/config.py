@@ -5,10 +5,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from .server import Login
+from services.agent_common.login import AGENT_USER, EXTRA_PORT
 
-#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
-_EXTRA_PORT = 3316
+from .server import Login
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +35,7 @@ def read_config(environ: Mapping[str, str]) -> Config:
     host = environ.get("REPLICATION_MEMBER_HOST", name)
     return Config(
         name=name,
-        member=Login(hosts=[host], port=_EXTRA_PORT, user="root", **given["member"]),
+        member=Login(hosts=[host], port=EXTRA_PORT, user=AGENT_USER, **given["member"]),
         source=Login(**given["source"]),
         databases=given["databases"],
         declared=given["declared"],

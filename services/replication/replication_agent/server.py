@@ -1,7 +1,6 @@
 """SQL sessions on the source and on the member beside the agent."""
 
 import re
-import ssl
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -11,27 +10,12 @@ from typing import Any, Self
 import pymysql
 
 from services.agent_common.masking import presentable
+from services.agent_common.session import forget_tls_errors, open_session
 
 from .errors import SqlError
 
 #: Never replicated or copied.
 SYSTEM_DATABASES = ("mysql", "information_schema", "performance_schema", "sys")
-#: While a cluster is read-only, privileged accounts write only with this role (services/galera/read_only.sh).
-WRITER_ROLE = "galera_swarm_writer"
-#: Session settings that make our statements independent of the server's defaults.
-_SESSION = (
-    "SET SESSION sql_mode = '', time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1,"
-    " sql_select_limit = 18446744073709551615, completion_type = 0, wait_timeout = 86400"
-)
-
-
-def _forget_tls_errors() -> None:
-    """Python 3.13 leaves a broken socket's error in OpenSSL's queue, and then fails the thread's next read.
-
-    A refused cipher list empties that queue.
-    """
-    with suppress(ssl.SSLError):
-        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("no-such-cipher")
 
 
 class Server:
@@ -59,7 +43,7 @@ class Server:
         """Closes the session; safe to repeat."""
         with suppress(pymysql.Error):
             self.connection.close()
-        _forget_tls_errors()
+        forget_tls_errors()
 
     def rows(self, statement: str | bytes, *values: object) -> list[tuple[Any, ...]]:
         """Each `%s` takes a value. Without values, the statement is sent as it is."""
@@ -115,7 +99,7 @@ Connect = Callable[[], Server]
 
 def as_error(name: str, exc: Exception) -> SqlError:
     """The client's exception as the agent's."""
-    _forget_tls_errors()
+    forget_tls_errors()
     code = exc.args[0] if exc.args and isinstance(exc.args[0], int) else 0
     text = str(exc.args[-1] if exc.args else "") or "the connection is closed"
     return SqlError(f"{name}: {presentable(text)}", code, name)
@@ -145,39 +129,19 @@ class Login:
         """A session on one of the hosts."""
         name = f"{host}:{self.port}"
         try:
-            connection = pymysql.connect(
+            connection = open_session(
+                (host, self.port),
+                self.user,
+                self.password,
+                self.authority,
+                seconds,
                 host=host,
-                port=self.port,
-                user=self.user,
-                password=self.password.encode(),
-                ssl=self._context(),
-                autocommit=True,
-                init_command=_SESSION,
-                connect_timeout=3,
-                read_timeout=seconds,
-                write_timeout=seconds,
+                settings="wait_timeout = 86400",
                 max_allowed_packet=1 << 30,
             )
-        except (
-            pymysql.Error,
-            OSError,
-            RuntimeError,
-        ) as exc:  # the last: an unsupported authentication plugin
+        except (pymysql.Error, OSError, RuntimeError) as exc:  # the last: an unknown authentication plugin
             raise as_error(name, exc) from exc
-        server = Server(name, connection, lambda: self.connect_to(host, seconds))
-        with suppress(SqlError):
-            if server.value(
-                "SELECT 1 FROM information_schema.applicable_roles WHERE role_name = %s", WRITER_ROLE
-            ):
-                server.rows(f"SET ROLE {WRITER_ROLE}")
-        return server
-
-    def _context(self) -> ssl.SSLContext | None:
-        if not self.authority:
-            return None
-        context = ssl.create_default_context(cadata=self.authority)
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # MySQL's generated certificates lack extensions
-        return context
+        return Server(name, connection, lambda: self.connect_to(host, seconds))
 
 
 def user_databases(source: Server, wanted: Sequence[str]) -> list[str]:

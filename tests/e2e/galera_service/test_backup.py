@@ -13,11 +13,14 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from client.accounts import take_inventory
 from operations.backup import restore as restore_module
+from operations.repair.accounts import repair_accounts
 from providers.ssh import Session, UnreachableError
 from settings.cron import expanded
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import Agents, restored, writing
+from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -41,6 +44,20 @@ def test_a_backup_is_of_the_youngest_member_and_passes_its_restore_test(
     assert backed_up.inside(2, f"ls -A {NOTES}/backup/proof") == ""
     backup, _the_first = agents.backups(1)
     assert (backup.member, backup.gtid[:4], backup.proven is not None) == ("galera-3", "1-1-", True)
+
+
+@pytest.mark.parametrize("user", ["root", "galera_swarm_agent"])
+def test_either_remote_account_is_enough(backed_up: Members, agents: Agents, user: str) -> None:
+    """The account's repair is in the binary log, or the statement after it could not be replayed."""
+    backed_up.root_client(1, f"DROP USER {user}")
+    try:
+        agents.succeeds(3, "take")
+    finally:
+        member = FakeServer(backed_up, 1), backed_up.name(1)
+        print(*repair_accounts(*member, take_inventory(*member, [f"{user}@%"]), lambda: backed_up.password))
+    backed_up.sql(1, f"ALTER USER {user} ACCOUNT UNLOCK")
+    with agents.fetched(agents.archived()):
+        pass
 
 
 def test_an_agent_does_not_log_in_to_a_member_with_another_ca(

@@ -45,7 +45,7 @@ def exhausted(members: Members, n: int, user: str = "root") -> Iterator[None]:
                 refusals.append(str(exc))
                 stop.wait(0.02)
 
-    members.sql(n, "SET GLOBAL max_connections = 20")
+    members.root_client(n, "SET GLOBAL max_connections = 20")
     thread = threading.Thread(target=crowd)
     thread.start()
     try:
@@ -134,11 +134,15 @@ def test_a_backup_is_taken(member: Members) -> None:
 
 
 def test_it_is_the_donor_of_an_sst_and_is_compared_with_the_joiner(member: Members) -> None:
-    with exhausted(member, 1):
+    """Without remote root."""
+    member.sql(1, "CREATE USER visitor")
+    member.root_client(1, "RENAME USER root TO aside")
+    with exhausted(member, 1, "visitor"):
         member.start(2)
-        member.synced(2, size=2)
+        eventually("the SST", lambda: "Synced" in member.inside(2, "cat /dev/shm/galera-swarm/serves", False))
         with checked(member) as checks:
             assert sorted(checks.report().schemas.members) == ["galera-1", "galera-2"]
+    member.root_client(1, "RENAME USER aside TO root")
     member.stop(2)
 
 

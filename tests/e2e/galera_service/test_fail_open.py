@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 
@@ -72,6 +73,24 @@ def test_an_overloaded_writer_keeps_its_sessions(balancers: Balancers) -> None:
         one.close()
 
 
+def test_a_reader_that_is_far_behind_leaves_the_pool(balancers: Balancers) -> None:
+    members = balancers.members
+    await_writer(balancers, 1)
+    reader = replace(balancers.endpoints[0], port=6447)
+
+    def readers() -> set[str]:
+        return {str(ask(reader, members.password, "SELECT @@wsrep_node_name")[0][0]) for _ in range(6)}
+
+    eventually("galera-3 in the pool", lambda: "galera-3" in readers())
+    with members.connection(3, 60) as dump, members.connection(1, 60) as writer:
+        dump.query("FLUSH TABLES WITH READ LOCK")  # desyncs it, so that its queue has no limit
+        for _ in range(200):
+            writer.query("INSERT INTO app.t VALUES ()")
+        balancers.await_checks(3, "far behind")
+        eventually("galera-3 out of the pool", lambda: "galera-3" not in readers())
+    eventually("galera-3 back in the pool", lambda: "galera-3" in readers())
+
+
 def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancers) -> None:
     members = balancers.members
     await_writer(balancers, 1)
@@ -81,7 +100,19 @@ def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancer
         members.sql(2, "SET GLOBAL read_only = ON")
         balancers.await_checks(2, "no read only")
         members.sql(1, "ALTER USER root@localhost ACCOUNT LOCK")
-        balancers.await_checks(1, "yes login refused")
+        eventually("a third login", lambda: "agent" in members.inside(3, f"grep user= {NOTES}/monitor.cnf"))
+        members.sql(3, "SET GLOBAL read_only = ON")
+        balancers.await_checks(3, "no read only")
+        members.sql(1, "ALTER USER galera_swarm_agent ACCOUNT LOCK")
+        balancers.await_checks(1, "spare login refused")
         balancers.await_checks(2, "no login refused")
         await_writer(balancers, 1)
         assert is_alive(held)
+    with members.connection(3, 30) as session:
+        for statement in (
+            "SET wsrep_on = OFF",
+            "ALTER USER root@localhost ACCOUNT UNLOCK",
+            "SET GLOBAL read_only = OFF",
+        ):
+            session.query(statement)
+    await_writer(balancers, 3)

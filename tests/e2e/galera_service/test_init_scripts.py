@@ -102,6 +102,7 @@ SEEN: list[tuple[str, tuple[tuple[object, ...], ...]]] = [
     (
         "SELECT User, Host FROM mysql.user ORDER BY User, Host",
         (
+            ("galera_swarm_agent", "%"),
             ("galera_swarm_monitor", "127.0.0.1"),
             ("galera_swarm_monitor", "localhost"),
             ("mariadb.sys", "localhost"),

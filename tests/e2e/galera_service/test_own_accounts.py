@@ -5,6 +5,9 @@ import pytest
 from client.accounts import Inventory, take_inventory
 from operations.consistency import check
 from operations.repair.accounts import repair_accounts
+from providers.galera import GaleraError
+from providers.galera.accounts import password_hash, set_password
+from tests.e2e.galera_service.checks import checked
 from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.unit.settings.config import WAN_ENVIRONMENT
@@ -36,11 +39,12 @@ def cluster(lasting: Members) -> Members:
     (lasting.scratch / "secrets" / "galera_root_password").write_text(lasting.password)
     lasting.settings = [f"{name}={value}" for name, value in WAN_ENVIRONMENT.items()]
     lasting.bootstrap(1, 2, 3)
+    lasting.sql(1, "CREATE USER swarm_monitoring IDENTIFIED BY 'M0nitoring-word' PASSWORD EXPIRE NEVER")
     return lasting
 
 
 def inventory(cluster: Members) -> Inventory:
-    return take_inventory(FakeServer(cluster, 1), cluster.name(1))
+    return take_inventory(FakeServer(cluster, 1), cluster.name(1), ["galera_swarm_agent@%"])
 
 
 def faults(cluster: Members) -> str:
@@ -75,6 +79,8 @@ def test_old_passwords_do_not_expire(cluster: Members) -> None:
         ("REVOKE RELOAD ON *.* FROM mysql@localhost", "mysql@localhost lacks RELOAD on *.*"),
         ("REVOKE SUPER ON *.* FROM root@'%'", "root@% lacks ALL PRIVILEGES"),
         ("REVOKE SUPER ON *.* FROM root@localhost", "root@localhost lacks ALL PRIVILEGES"),
+        ("ALTER USER swarm_monitoring PASSWORD EXPIRE", "swarm_monitoring@% has an expired password"),
+        ("DROP USER galera_swarm_agent", "galera_swarm_agent@% is missing"),
         ("DROP USER mysql@localhost", "mysql@localhost is missing"),
     ],
 )
@@ -86,12 +92,37 @@ def test_damage_is_named_and_repaired(cluster: Members, damage: str, words: str)
     assert faults(cluster) == ""
 
 
+def test_all_administrators_have_expired(cluster: Members) -> None:
+    locally(cluster, "ALTER USER root@localhost, root@'%', galera_swarm_agent PASSWORD EXPIRE")
+    assert "ERROR 1820" in faults(cluster)
+    assert [line.split()[0] for line in repair(cluster)] == ["repaired"] * 3
+    assert faults(cluster) == ""
+
+
+def test_a_recreated_account_reaches_every_member(cluster: Members) -> None:
+    cluster.root_client(1, "DROP USER root@'%'")
+    assert repair(cluster) == ["repaired the account root@%"]
+    eventually("root on galera-3", lambda: bool(cluster.status(3)))
+
+
+def test_a_password_that_both_roots_were_given_is_kept(cluster: Members) -> None:
+    both = "ALTER USER root@localhost IDENTIFIED BY PASSWORD '{0}', root@'%' IDENTIFIED BY PASSWORD '{0}'"
+    with cluster.connection(1, 30) as session:
+        session.query(both.format(password_hash("An0ther-word")))
+        repair(cluster)
+        found = faults(cluster)
+        session.query(both.format(password_hash(cluster.password)))
+    assert found.count("cannot log in") == 2
+
+
 def test_secure_installation(cluster: Members, monkeypatch: pytest.MonkeyPatch) -> None:
     """Yes to every question, including socket authentication and a new password for root."""
     answers = cluster.password + "\ny\ny\nN3w-password\nN3w-password\ny\ny\ny\ny\n"
     output = docker("exec", "-i", "-w", "/tmp", cluster.name(1), "mariadb-secure-installation", stdin=answers)
     assert "All done!" in output
     assert "root@% is missing" in faults(cluster)
+    with checked(cluster) as checks:
+        assert checks.report().schemas.members == ["galera-1", "galera-2", "galera-3"]
     assert "repaired the account root@%" in repair(cluster)
     assert faults(cluster) == ""
     assert check.check_consistency(fake_stack(cluster, monkeypatch, check), cluster.password, "t") == 0
@@ -109,6 +140,8 @@ def test_a_policy_that_refuses_hashes_is_named(cluster: Members) -> None:
     assert inventory(cluster).policies == ()
     cluster.sql(1, "SET GLOBAL strict_password_validation = ON")
     assert "simple_password_check" in inventory(cluster).policies
+    with cluster.connection(1, 30) as session, pytest.raises(GaleraError, match="refuses the hashes"):
+        set_password(session, "app", "%", "An0ther-word")
 
 
 def test_a_read_only_cluster_needs_no_repair(cluster: Members) -> None:
@@ -116,9 +149,11 @@ def test_a_read_only_cluster_needs_no_repair(cluster: Members) -> None:
     cluster.inside(1, "touch /dev/shm/galera-swarm/read-only")  # without a binary log, only this wakes it
     eventually("read-only", lambda: "1" in cluster.root_client(1, "SELECT @@read_only"))
     found = faults(cluster)
+    cluster.root_client(1, "REVOKE RELOAD ON *.* FROM galera_swarm_agent")
+    repaired = repair(cluster)
     cluster.root_client(1, "DROP TABLE mysql.galera_swarm_read_only")
     eventually("writable", lambda: "read-only" not in cluster.inside(1, "ls /dev/shm/galera-swarm"))
-    assert found == ""
+    assert (found, repaired) == ("", ["repaired the account galera_swarm_agent@%"])
 
 
 def test_rows_numbered_differently_are_shown_with_the_writer(

@@ -41,6 +41,7 @@ def equal(target: Followers) -> None:
 
 
 def test_an_unfit_source_is_refused_and_copied_once_corrected(target: Followers, source: Source) -> None:
+    target.members.sql(1, "DROP USER galera_swarm_agent")  # as on a stack of 0.4.0
     source.sql("CREATE TABLE shop.old (n INT) ENGINE = MyISAM")
     target.start(source.login, *ALL, databases=["shop"])
     target.awaited("refused", saying="shop.old")
@@ -98,6 +99,30 @@ def test_other_databases_and_accounts_do_not_stop_it(target: Followers, source: 
         assert ("third",) not in target.members.sql(n, "SHOW DATABASES")
         assert "Inconsistency" not in target.members.log(n)
     source.sql("DROP TABLE shop.large")
+
+
+def test_it_needs_no_remote_root_once_it_has_its_own_account(target: Followers, source: Source) -> None:
+    members = target.members
+
+    def await_role(user: str, role: str) -> None:
+        eventually(f"{role} for {user}", lambda: role in members.root_client(1, f"SHOW GRANTS FOR {user}"))
+
+    await_role("app", "readers")
+    with target.login(1).connect(60) as root:
+        root.rows("CREATE USER galera_swarm_agent IDENTIFIED BY %s", members.password)
+        root.rows("GRANT ALL ON *.* TO galera_swarm_agent WITH GRANT OPTION")
+    for role in ("galera_swarm_writer", "readers"):
+        await_role("galera_swarm_agent", role)
+    members.root_client(1, "RENAME USER root TO aside")
+    try:
+        target.start(source.login, *ALL, databases=["shop"])
+        source.sql("CREATE USER late", "CREATE ROLE editors", "GRANT readers TO late", "GRANT editors TO app")
+        await_role("app", "editors")
+        await_role("late", "readers")
+        equal(target)
+    finally:
+        members.root_client(1, "RENAME USER aside TO root")
+    await_role("root", "editors")
 
 
 def test_another_member_resumes_exactly_after_a_crash(target: Followers, source: Source) -> None:

@@ -41,6 +41,7 @@ class TestNames:
         engine = stacks.first(3)
         top = {f"{one.type} {one.name}" for one in engine.registered.values() if one.parent == _stack(engine)}
         assert top == {
+            "pulumi-python:dynamic/galera:DatabaseUser agent-account",
             f"{GUARD} topology",
             f"{SETTLED} topology-settled",
             "galera-swarm:stack:Settings destroy-guard",

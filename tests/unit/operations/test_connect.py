@@ -83,4 +83,5 @@ def test_names_stay_text() -> None:
 def test_the_default_database_is_the_only_one_granted(granted: list[str], database: str) -> None:
     inputs = {"user": "app", "grants": [{"on": on} for on in granted]}
     user = {"type": "pulumi-python:dynamic/galera:DatabaseUser", "inputs": inputs}
-    assert declared_users([{"type": "pulumi:pulumi:Stack"}, user]) == {"app": database}
+    own = {**user, "inputs": {"user": "galera_swarm_agent"}}
+    assert declared_users([{"type": "pulumi:pulumi:Stack"}, user, own]) == {"app": database}

@@ -163,6 +163,7 @@ _STATEMENTS: list[tuple[str, Any]] = [
         r"ALTER USER %s@%s IDENTIFIED BY PASSWORD %s(, %s@%s IDENTIFIED BY PASSWORD %s)+",
         _alter_roots,
     ),
+    (r"(?s)SELECT 'policy', .*", lambda *_: []),
     (r"SET SESSION slow_query_log = OFF", lambda *_: None),
     (r"SHOW CREATE USER %s@%s", lambda *_: [("CREATE USER",)]),
     (r"SELECT ssl_type, max_user_connections .*", lambda *_: [("", 0)]),

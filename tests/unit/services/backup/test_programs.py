@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
@@ -21,7 +22,7 @@ from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.repository import Repository
 from services.backup.backup_agent.restic import Restic
 from services.backup.backup_agent.schedule import Note, Notes
-from services.backup.backup_agent.sql import Cluster
+from services.backup.backup_agent.sql import Client, Cluster
 from tests.unit.services.backup.fakes import FakeNotebook, config
 
 Program = Callable[[str, str], None]
@@ -49,7 +50,7 @@ def agent(tmp_path: Path) -> Agent:
     own, notebook = config(tmp_path, restic=tmp_path / "restic"), cast("Any", FakeNotebook(Notes()))
     return Agent(
         config=own,
-        cluster=cast("Any", None),
+        cluster=cast("Any", SimpleNamespace(own=Client("fake", ()))),
         notebook=notebook,
         repository=Repository(own, notebook, Restic(own)),
     )

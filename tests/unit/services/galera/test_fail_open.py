@@ -37,7 +37,7 @@ def polled(shell: Shell, before: str, polls: list[str], others: str = "200", tic
         ("yes", f"{DESYNCED} [read_only]=ON", "503", "no"),
         ("yes", f"{DESYNCED} [wsrep_reject_queries]=ALL", "503", "no"),
         ("yes", DESYNCED.replace("Primary", "non-Primary"), "503", "no"),
-        ("yes", EXPIRED, "200", "yes"),
+        ("yes", EXPIRED, "200", "spare"),
         ("no", EXPIRED, "503", "no"),
     ],
 )
@@ -58,3 +58,13 @@ def test_late_polls_are_tolerated_while_the_server_works(
 def test_a_donor_gets_no_new_clients_while_its_queue_stays_long(shell: Shell) -> None:
     polls = [f"{DONOR} [wsrep_local_recv_queue]={queue}" for queue in [5000] * 11 + [3]]
     assert polled(shell, "yes", polls) == ["yes"] * 9 + ["behind"] * 2 + ["yes"]
+
+
+@pytest.mark.parametrize(("others", "last"), [("203 200", "no"), ("203 503", "spare")])
+def test_a_member_without_a_login_yields_to_one_that_has_one(shell: Shell, others: str, last: str) -> None:
+    assert polled(shell, "yes", [EXPIRED] * 21, others) == ["spare"] * 20 + [last]
+
+
+def test_it_returns_when_that_member_goes(shell: Shell) -> None:
+    others = "$((refused < 22 ? 200 : 503))"
+    assert polled(shell, "yes", [EXPIRED] * 22, others)[-2:] == ["no", "spare"]

@@ -1,0 +1,59 @@
+"""Opens PyMySQL sessions. The backup agent uses the image's clients instead."""
+
+import socket
+import ssl
+from contextlib import suppress
+from typing import Any
+
+import pymysql
+
+from services.agent_common.login import REFUSED, SESSION, WRITER_ROLE, log_in
+
+
+def forget_tls_errors() -> None:
+    """Python 3.13 leaves a broken socket's error in OpenSSL's queue, and then fails the thread's next read.
+
+    A refused cipher list empties that queue.
+    """
+    with suppress(ssl.SSLError):
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("no-such-cipher")
+
+
+def open_session(
+    address: tuple[str, int],
+    user: str,
+    password: str,
+    authority: str,
+    seconds: float | None,
+    *,
+    settings: str,
+    **options: Any,
+) -> "pymysql.Connection[Any]":
+    """A session with autocommit. Raises MySQLError. seconds: the limit for each answer.
+
+    authority: a CA in PEM that verifies the option `host`; without it, TLS is used if offered.
+    settings: further assignments for SET SESSION.
+    """
+    context = ssl.create_default_context(cadata=authority) if authority else None
+    if context:
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # MySQL's generated certificates lack extensions
+    options |= {"ssl": context, "read_timeout": seconds, "write_timeout": seconds, "autocommit": True}
+    options |= {"init_command": f"{SESSION}, {settings}", "port": address[1], "connect_timeout": 3}
+
+    def attempt(name: str) -> "pymysql.Connection[Any]":
+        forget_tls_errors()
+        connection = pymysql.connect(user=name, password=password.encode(), defer_connect=True, **options)
+        try:
+            channel = socket.create_connection(address, timeout=3)
+            channel.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            channel.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            channel.settimeout(None)
+            connection.connect(channel)
+        except OSError as exc:
+            raise pymysql.OperationalError(2003, f"Can't connect to {address[0]} ({exc})") from exc
+        connection.query("SHOW WARNINGS")  # with an expired password, only SET succeeds
+        with suppress(pymysql.MySQLError):  # the role exists only on a read-only cluster
+            connection.query(f"SET ROLE {WRITER_ROLE}")
+        return connection
+
+    return log_in(user, attempt, lambda exc: exc.args and REFUSED.match(f"ERROR {exc.args[0]} "))
