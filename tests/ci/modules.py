@@ -169,7 +169,7 @@ MODULES = (
     Module("galera_service/partial_restore", 5, 10, _PARTIAL),
     Module("galera_service/percona", 1, 7, _members("percona/")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
-    Module("galera_service/replication", 10, 19, f"{_REPLICATION} {_members('read_only')}"),
+    Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('read_only')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 19, _MANAGED),

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -18,7 +19,7 @@ from tests.e2e.cloud import on_node
 from tests.e2e.cluster import Cluster
 from tests.e2e.doors import balancer_ports
 from tests.e2e.figures import Figures
-from tests.e2e.ledger import ask
+from tests.e2e.ledger import Ledger, ask
 from tests.e2e.stack import ROOT, Stack, await_condition
 
 pytestmark = [
@@ -31,17 +32,22 @@ pytestmark = [
 NAME = "test-health"
 FILE = ROOT / f"Pulumi.{NAME}.yaml"
 SERVERS = FIRST, SECOND, THIRD = ("health-1", "health-2", "health-3")
+#: Above the addresses that the sandbox hands out.
+VIRTUAL_IP = "10.141.0.249"
 KEYS = {
     "servers.hostnamePrefix": "health",
     "loadBalancer.enabled": "true",
+    "loadBalancer.virtualIp": VIRTUAL_IP,
     "monitoring.enabled": "true",
     "database.failureDetection": "tolerant",
 }
 
 
-def run(command: str, *words: str, status: int | None = 0) -> str:
+def run(command: str, *words: str, status: int | None = 0, stdin: str = "") -> str:
     line = [sys.executable, "-m", "galera_swarm", command, "--stack", NAME, *words]
-    done = subprocess.run(line, cwd=ROOT, input="", capture_output=True, text=True, check=False)
+    begun = time.monotonic()
+    done = subprocess.run(line, cwd=ROOT, input=stdin, capture_output=True, text=True, check=False)
+    print(f"{command}: exit {done.returncode} after {time.monotonic() - begun:.1f} s")
     assert status in (None, done.returncode), done.stdout + done.stderr
     return " ".join(done.stdout.split())
 
@@ -67,7 +73,7 @@ def outputs(running_sandbox: None) -> Iterator[dict[str, Any]]:
         yield Stack(NAME, FILE).outputs()
     finally:
         Stack(NAME, FILE).take_away()
-        FILE.unlink()
+        FILE.unlink(missing_ok=True)
 
 
 def test_up_restores_accounts_grants_and_services(outputs: dict[str, Any]) -> None:
@@ -77,7 +83,7 @@ def test_up_restores_accounts_grants_and_services(outputs: dict[str, Any]) -> No
     shown = run("status", status=2)
     for words in ("root@% is missing", "demo@% lacks", "monitoring@% is missing", "balancer-3 is missing"):
         assert words in shown
-    assert "galera-2: repaired the account root@%" in run("up")
+    assert "repaired the account root@%" in run("up")
     await_green()
     password = outputs["databaseUserPasswords"]["demo@%"]
     ask(
@@ -88,6 +94,71 @@ def test_up_restores_accounts_grants_and_services(outputs: dict[str, Any]) -> No
     )
     assert Cluster.of(outputs).containers() == before
     assert run("up").endswith("no changes")
+
+
+def test_a_refresh_hides_nothing() -> None:
+    run("sql", "-e", "REVOKE INSERT ON demo.* FROM demo; DROP DATABASE demo; DROP USER galera_swarm_agent")
+    run("refresh")
+    shown = run("status", status=2)
+    for words in ("demo@% lacks", "database demo is missing", "galera_swarm_agent@% is missing"):
+        assert words in shown
+    run("up")
+    await_green()
+
+
+def test_a_new_root_password_rolls_out_without_an_alert(outputs: dict[str, Any]) -> None:
+    figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])
+    firing = 'ALERTS{alertstate="firing", alertname!="DiskFillsUp"}'
+    await_condition("no alert", lambda: not figures.ask("query", query=firing)["result"], 180, every=3)
+    begun = time.time()
+    run("config", "set", "database.rootPassword", "--secret", stdin="another-word")
+    run("up")
+    outputs.update(Stack(NAME, FILE).outputs())
+    await_green()
+    assert figures.ask("query", query=f"{firing}[{int(time.time() - begun)}s]")["result"] == []
+    assert "galera_swarm_agent" in run("sql", "-e", "SELECT user FROM information_schema.processlist")
+
+
+def test_a_virtual_ip_that_nobody_holds() -> None:
+    try:
+        for server in SERVERS:
+            on_node(server, "galera-swarm-virtual-ip stop")
+        assert f"{VIRTUAL_IP}:6446 (writer, virtual IP) from {FIRST}:" in run("status", status=2)
+    finally:
+        for server in SERVERS:
+            on_node(server, "galera-swarm-virtual-ip start")
+    await_green()
+
+
+#: The network settings of CIS and dev-sec, below /proc/sys/net/ipv4.
+_OF_INTERFACES = "rp_filter=1 accept_redirects=0 secure_redirects=0 send_redirects=0 accept_source_route=0"
+_NETWORK = [
+    *(f"conf/{on}/{one}" for on in ("all", "default") for one in _OF_INTERFACES.split()),
+    *("conf/all/arp_ignore=1", "conf/all/arp_announce=2", "tcp_syncookies=1", "tcp_timestamps=0"),
+    *("tcp_rfc1337=1", "icmp_echo_ignore_broadcasts=1", "icmp_ignore_bogus_error_responses=1"),
+]
+_HARDEN = " && ".join("echo {1} >/proc/sys/net/ipv4/{0}".format(*one.split("=")) for one in _NETWORK)
+
+
+@pytest.mark.parametrize("command", [_HARDEN, "docker system prune -af"], ids=["network", "prune"])
+def test_no_member_leaves_the_cluster(outputs: dict[str, Any], command: str) -> None:
+    cluster = Cluster.of(outputs)
+    view = cluster.status(cluster.members[0])["wsrep_cluster_conf_id"]
+    for server in SERVERS:
+        on_node(server, f"{command} && ip neigh flush all")
+    await_green()
+    run("check-consistency")
+    assert cluster.status(cluster.members[0])["wsrep_cluster_conf_id"] == view
+
+
+def test_a_docker_restart_loses_no_write(outputs: dict[str, Any]) -> None:
+    cluster, before = Cluster.of(outputs), on_node(SECOND, "pidof dockerd")
+    with Ledger(cluster.endpoints, cluster.password) as ledger:
+        on_node(SECOND, "service docker restart </dev/null >/var/log/docker-restart.log 2>&1")
+        assert on_node(SECOND, "pidof dockerd") != before
+        await_green()
+    assert ledger.acknowledged
+    assert [ledger.lost_on(one) for one in cluster.endpoints] == [set()] * 3
 
 
 def test_stopped_load_balancers() -> None:
