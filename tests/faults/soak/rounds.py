@@ -148,10 +148,13 @@ class Round:
         if self._green[-1].done():
             self._green.append(scene.pool.submit(self._green_status))
         try:
-            if scene.work:
-                scene.work.result()
-            if scene.needs_up or (self.plan.fault == "full-disk" and site.has_stopped_manager()):
+            has_failed = scene.work and scene.work.result().returncode
+            if (scene.needs_up and has_failed) or (
+                self.plan.fault == "full-disk" and site.has_stopped_manager()
+            ):
                 site.repeat_up()
+            elif scene.needs_up:
+                site.note_deployed()
             await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
             site.cluster.await_recovered(PATIENCE_SECONDS)
             say(f"  healed after {time.time() - begun:.0f} s")

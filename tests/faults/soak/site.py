@@ -109,6 +109,9 @@ class Site:
     def repeat_up(self, times: int = 3) -> None:
         is_up = any(self.up().returncode == 0 for _ in range(times))
         assert is_up, f"`up` failed {times} times; see {self.directory}/commands.log"
+        self.note_deployed()
+
+    def note_deployed(self) -> None:
         self._deployed.write_text(self._wanted())
         self._read_outputs()
 
