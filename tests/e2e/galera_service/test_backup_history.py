@@ -1,7 +1,8 @@
-"""The archive through a cluster's history: lost transactions, a restore, and an upgrade."""
+"""The archive through a cluster's history: lost transactions, a restore, no backups, and an upgrade."""
 
 import pytest
 
+from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents, restored, survives_a_crash
@@ -84,6 +85,27 @@ def pair(backed_up: Members, agents: Agents) -> None:
 
 @pytest.mark.usefixtures("pair")
 def test_after_a_restore(agents: Agents) -> None:
+    survives_a_crash(agents)
+
+
+@pytest.mark.usefixtures("pair")
+def test_after_backups_were_off(backed_up: Members, agents: Agents) -> None:
+    options = backed_up.scratch / "user.cnf"
+    logged, before = options.read_text(), agents.backups(1)[0].id
+    agents.remove(1, 2)
+    options.write_text(logged.removesuffix(Backup(enabled=True).server_options("")))
+    for n in (2, 1):
+        backed_up.stop(n)
+    backed_up.start(1, 2)
+    backed_up.synced(1, 2)
+    backed_up.sql(1, "CREATE DATABASE while_off")
+    options.write_text(logged)
+    roll(backed_up)
+    agents.secret("line", "enabled again")
+    agents.start(1, 2)
+    agents.until("a backup", lambda: agents.backups(1)[0].id != before, 300)
+    assert "has a gap after" in next(one.gap for one in agents.backups(1) if one.id == before)
+    agents.follow_a_restore()
     survives_a_crash(agents)
 
 

@@ -16,7 +16,7 @@ from operations.backup.search import search
 from services.agent_common.gtid import Gtid, parse_position
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import Agents, restored
+from tests.e2e.galera_service.backups import Agents, restored, survives_a_crash
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.galera_service.random_sql import rows
 
@@ -222,6 +222,10 @@ def test_a_time_is_the_sources_and_one_member_may_have_another_server_id(
         assert orders(data) == count
     with agents.fetched("-") as data:
         assert orders(data) == len(source.orders) + 1
+
+
+def test_the_archive_survives_a_crash_after_the_cutover(agents: Agents) -> None:
+    survives_a_crash(agents)
 
 
 def test_a_stack_with_other_ids_restores_a_moment_before_the_cutover_and_stays_writable(
