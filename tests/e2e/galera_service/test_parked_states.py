@@ -124,6 +124,7 @@ def test_discarded_writes_do_not_come_back_by_ist(members: Members) -> None:
     members.parked(1, "[v1 diverged]")
     override(members, overrides.discard, named="galera-1")
     members.synced(1, 2)
+    assert "Receiving IST failed" not in members.log(1), "it read its discarded write sets"
     members.stop(2)
     members.start(3)
     members.synced(1, 3)
