@@ -1,4 +1,4 @@
-"""Lint, `make test`, then the end-to-end modules that the git history selects. `.ci/run` starts this."""
+"""Lint, `make test`, the soak, then the end-to-end modules that the git history selects. `.ci/run` starts this."""
 
 import argparse
 import os
@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from tests.ci import history
-from tests.ci.modules import MODULES, SHIFTS
-from tests.ci.plan import Job, Plan, choose, minutes
+from tests.ci.modules import MODULES, SHIFTS, SOAK
+from tests.ci.plan import PYTEST, Job, Plan, choose, minutes
 from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interrupt_all, say, total
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -49,7 +49,7 @@ def run(plan: Plan, elapsed: Callable[[], float], *, selected_only: bool) -> Res
     def pytest(job: Job) -> Result:
         return command(*job.command, prefix=f"{job.name}: ")
 
-    steps = [] if selected_only else ["make lint", "make test"]
+    steps = [] if selected_only else ["make lint", "make test", " ".join([*PYTEST, SOAK])]
     if any(module.browser for module in plan.modules):
         steps.append("tools/setup --only browser --quiet")
     done: dict[str, Result] = {}

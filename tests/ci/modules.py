@@ -4,6 +4,8 @@ from dataclasses import dataclass
 
 #: Part of `make test`, so it always runs.
 STORY = "tests/e2e/test_story.py"
+#: Always runs after `make test`, with the machine to itself.
+SOAK = "tests/e2e/test_soak.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
 SHIFTS = 31
@@ -23,7 +25,6 @@ class Module:
     covers: path prefixes of the code that it is a main test of, separated by spaces.
     stack: the shared stack that it uses. Such modules run in one pytest process.
     alone: it needs a quiet machine or takes the sandbox down, so nothing runs beside it.
-    daily: it runs with every shift.
     """
 
     name: str
@@ -33,7 +34,6 @@ class Module:
     stack: str | None = None
     alone: bool = False
     browser: bool = False
-    daily: bool = False
 
     @property
     def path(self) -> str:
@@ -257,7 +257,6 @@ MODULES = (
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
     ),
     Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
-    Module("soak", 9, 30, "tests/faults/soak/", daily=True),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module(
         "make",

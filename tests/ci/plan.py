@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from tests.ci.history import Commit
 from tests.ci.modules import MODULES, SHIFTS, STACK_MINUTES, Module
 
-#: What setup, lint and `make test` leave of 40 minutes.
+#: What setup, lint, `make test` and the soak leave of 50 minutes.
 BUDGET_MINUTES = 26
 LANES = 2
 DAY = 24 * 3600
-_PYTEST = ("env", "GALERA_SWARM_BACKEND=file", "tools/run", "python", "-m", "pytest", "-v", "--durations=5")
+PYTEST = ("env", "GALERA_SWARM_BACKEND=file", "tools/run", "python", "-m", "pytest", "-v", "--durations=5")
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Job:
 
     @property
     def command(self) -> tuple[str, ...]:
-        return (*_PYTEST, *(module.path for module in self.modules))
+        return (*PYTEST, *(module.path for module in self.modules))
 
     @property
     def name(self) -> str:
@@ -108,7 +108,7 @@ def choose(history: Sequence[Commit], modules: Sequence[Module] = MODULES) -> Pl
     rotation = sorted(modules, key=lambda module: (module.shift - turn) % SHIFTS)
     changed: list[Module] = []
     spare: list[Module] = []
-    plan = Plan(turn, changed, [one for one in rotation if one.daily or one.shift == turn % SHIFTS], spare)
+    plan = Plan(turn, changed, [one for one in rotation if one.shift == turn % SHIFTS], spare)
     budget = max(BUDGET_MINUTES, minutes(plan.jobs))
     for module in sorted(rotation, key=lines_per_minute, reverse=True):
         chosen = changed if lines_per_minute(module) else spare

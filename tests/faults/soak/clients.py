@@ -112,7 +112,7 @@ class Clients:
     def _statements(self, kind: Kind, n: int) -> list[str]:
         entry, (source, target) = f"INSERT INTO soak.entries VALUES ({n})", parties(n)
         move = "UPDATE soak.accounts SET balance = balance + {} WHERE id = {}".format
-        slow = "TEXT AS (SHA2(REPEAT(id, 250000), 512)) STORED"
+        slow = "TEXT AS (SHA2(REPEAT(id, 1000000), 512)) STORED"
         return {
             "row": [entry],
             "transfer": ["BEGIN", move(-n, source), move(n, target), entry, "COMMIT"],

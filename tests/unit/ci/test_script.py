@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.ci.modules import MODULES
+from tests.ci.modules import MODULES, SOAK
 
 ROOT = Path(__file__).resolve().parents[3]
 FAKE_MAKE = """echo "make $1" >>calls
@@ -81,7 +81,9 @@ def test_it_runs_what_it_planned_and_accounts_for_every_module(checkout: Path) -
     assert status == 0
     assert calls.startswith("make setup\n-m sandbox down --others\nmake lint\nmake test\n")
     assert calls.endswith("-m sandbox down\n")
-    assert paths(lines, "ran") == paths(planned, " ") == paths(calls.splitlines(), "python -m pytest")
+    assert (
+        paths(lines, "ran") == {SOAK, *paths(planned, " ")} == paths(calls.splitlines(), "python -m pytest")
+    )
     assert paths(lines, "left") == {module.path for module in MODULES} - paths(lines, "ran")
     assert lines[-1] == f"{106 + calls.count('-m pytest')} passed, 0 failed, 2 skipped"
 
