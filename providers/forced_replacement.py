@@ -17,6 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from pulumi.dynamic import CheckFailure, CheckResult, DiffResult, ReadResult
+from pulumi.output import Unknown
+from pulumi.runtime.rpc import UNKNOWN
 
 #: An input that the program gives to each resource in the state: its types and name. It is not stored.
 DEPLOYED_AS = "__deployed_as"
@@ -53,9 +55,10 @@ def _is_expected(name: str, provider: type) -> bool:
     return bool(_expected & {name, provider}) or (note.exists() and note.read_text() == _THIS_RUN)
 
 
-def _diff(provider: Any, diff: Callable[..., DiffResult], *arguments: Any) -> DiffResult:
-    result = diff(provider, *arguments)
-    if result.replaces:
+def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, news: Any) -> DiffResult:
+    result = diff(provider, id_, olds, news)
+    # Pulumi makes a dependent's inputs unknown. Any other replacement has been checked under its name.
+    if result.replaces and any(isinstance(one, Unknown) or one == UNKNOWN for one in news.values()):
         _expected.add(type(provider))
     return result
 

@@ -41,7 +41,10 @@ class Thing(pulumi.dynamic.Resource):
 names = {one["urn"].rpartition("::")[2] for one in deployed_resources()}
 of = pulumi.Config().require("of")
 for name, provider in (("server", FakeServer()), ("node", FakeNode())):
-    of = Thing(provider, name, {"of": of, DEPLOYED_AS: name if name in names else None}).id
+    last = Thing(provider, name, {"of": of, DEPLOYED_AS: name if name in names else None})
+    of = last.id
+spare = {"of": "fixed", DEPLOYED_AS: "spare" if "spare" in names else None}
+Thing(FakeServer(), "spare", spare, pulumi.ResourceOptions(depends_on=[last]))
 """
 
 
@@ -67,5 +70,6 @@ def test_only_forced_replacements_are_refused(tmp_path: Path) -> None:
     pulumi("up -y -c of=b")  # both were deleted, and come back as they were
     pulumi("up -y --refresh -c other=setting")  # which restarts the plugin
     pulumi("up -yf --replace **::node", "forced replacement")
+    pulumi("up -yf -c of=d --replace **::spare", "forced replacement")  # beside another of its type
     pulumi("state taint -y urn:pulumi:one::small::pulumi-python:dynamic:Resource::server")
     pulumi("up -yf", "forced replacement")
