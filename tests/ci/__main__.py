@@ -1,4 +1,4 @@
-"""Lint, `make test`, the soak, then the end-to-end modules that the git history selects. `.ci/run` starts this."""
+"""Lint, `make test`, the soak, then the modules that the git history selects. `.ci/run` starts this."""
 
 import argparse
 import os
