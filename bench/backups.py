@@ -43,7 +43,7 @@ line = timeline.present(own, own.notebook.read())
 member_log.MemberLog(own, line)
 print()
 for turn in range(int(sys.argv[1])):
-    time.sleep(20)
+    time.sleep(20)  # the archiver's interval
     path = member_log.log_directory(own) / member_log.MemberLog(own, line).names[-2]
     print()
     assert turn or list(peers.agreement(own).values()) == [True, True]

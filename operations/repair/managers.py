@@ -8,13 +8,12 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
 from client.hosts import Host
-from client.members import query
+from client.members import SSH_SECONDS, query
 from components.host.engine import restart_script
 from providers.patience import START_SECONDS, Patience
 from providers.ssh import SshError, connect
 from providers.swarm.docker_view import LocalSwarm, local_swarm
 
-_SSH_SECONDS = 10
 #: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 #: Docker would not start on a full disk, and its restart stops containers that are not ours.
@@ -57,12 +56,12 @@ def revive_managers(servers: Iterable[Host]) -> Iterator[str]:
 
 
 def _run(host: Host, script: str) -> str:
-    with connect(host.target(), deadline_seconds=_SSH_SECONDS) as session:
+    with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
         return session.must("bash -s", stdin=script, doing="reviving the swarm manager", timeout_seconds=1800)
 
 
 def _view_of(host: Host) -> LocalSwarm:
-    with suppress(SshError), connect(host.target(), deadline_seconds=_SSH_SECONDS) as session:
+    with suppress(SshError), connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
         if local := local_swarm(session):
             return local
     return LocalSwarm(state="unknown")

@@ -82,7 +82,7 @@ def succeeds(site: Site, *words: str) -> Iterator[str]:
         if time.monotonic() > deadline:
             yield f"`{words[0]}` keeps failing: {done.stderr.strip()[-400:]}"
             return
-        time.sleep(5)
+        time.sleep(5)  # each poll runs restic on a server
 
 
 def offered(site: Site) -> list[range]:
@@ -102,7 +102,7 @@ def restore(site: Site, record: Record, chance: random.Random, begun: float, hea
         if time.monotonic() > deadline:
             yield "`backups` offers no moment after the recovery"
             break
-        time.sleep(5)
+        time.sleep(5)  # each poll runs restic on a server
     since = begun if chance.random() < 0.75 else record.writes[0].begun
     seconds = sorted({second for span in spans for second in span if since <= second <= healed + 5})
     second = chance.choice(seconds or [max((span[-1] for span in spans if span), default=0)])
