@@ -9,22 +9,23 @@ diff that replaces a dependent of something deleted, and a read that finds a res
 """
 
 import functools
+import hashlib
+import inspect
 import os
 import sys
+import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from pulumi.dynamic import CheckFailure, CheckResult, DiffResult, ReadResult
-from pulumi.output import Unknown
-from pulumi.runtime.rpc import UNKNOWN
 
 #: An input that the program gives to each resource in the state: its types and name. It is not stored.
 DEPLOYED_AS = "__deployed_as"
-#: The resources that may be created again in this run. `diff` gets no name, and adds its class.
-_expected: set[str | type] = set()
-#: `read` notes its class in a file, since a changed setting restarts the plugin after the refresh.
+#: The resources that may be created again in this run.
+_expected: set[str] = set()
+#: `read` notes the resource in a file, since a changed setting restarts the plugin after the refresh.
 _GONE = Path(".pulumi-home/gone")
 _THIS_RUN = f"{os.getsid(0)} {sys.argv[1:]}"  # the arguments hold the engine's port
 
@@ -41,7 +42,7 @@ def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: di
     name = inputs.pop(DEPLOYED_AS, None)
     if name and olds:
         _expected.add(name)
-    elif name and not provider.REPLACEABLE and not _is_expected(name, type(provider)):
+    elif name and not provider.REPLACEABLE and not _is_expected(name):
         reason = (
             "a forced replacement could lose data or access, and is refused; change the stack's settings"
             " instead, or to repair the resource, run `galera-swarm refresh` and then `up` without --replace"
@@ -50,16 +51,26 @@ def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: di
     return check(provider, olds, inputs)
 
 
-def _is_expected(name: str, provider: type) -> bool:
-    note = _GONE / provider.__name__
-    return bool(_expected & {name, provider}) or (note.exists() and note.read_text() == _THIS_RUN)
+def _is_expected(name: str) -> bool:
+    return name in _expected or (_note(name).exists() and _note(name).read_text() == _THIS_RUN)
+
+
+def _note(name: str) -> Path:
+    return _GONE / hashlib.sha256(name.encode()).hexdigest()
+
+
+def _requested_name() -> str:
+    """The types and name in the engine's current request. The SDK does not pass the URN to providers."""
+    for frame, _ in traceback.walk_stack(inspect.currentframe()):
+        if frame.f_code.co_name in ("Diff", "Read"):
+            return str(frame.f_locals["request"].urn.split("::", 2)[2])
+    return ""
 
 
 def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, news: Any) -> DiffResult:
     result = diff(provider, id_, olds, news)
-    # Pulumi makes a dependent's inputs unknown. Any other replacement has been checked under its name.
-    if result.replaces and any(isinstance(one, Unknown) or one == UNKNOWN for one in news.values()):
-        _expected.add(type(provider))
+    if result.replaces:
+        _expected.add(_requested_name())
     return result
 
 
@@ -68,5 +79,5 @@ def _read(provider: Any, read: Callable[..., ReadResult], *arguments: Any) -> Re
     if not result.id:
         with suppress(OSError):  # a refresh also works in a read-only project
             _GONE.mkdir(parents=True, exist_ok=True)
-            (_GONE / type(provider).__name__).write_text(_THIS_RUN)
+            _note(_requested_name()).write_text(_THIS_RUN)
     return result

@@ -27,7 +27,7 @@ class FakeNode(FakeServer):
     GOES_WITH = ("of",)
 
     def read(self, id_, props):
-        return gone()
+        return self.found(id_, props) if id_ == "fixed" else gone()
 """
 PROGRAM = """
 import pulumi
@@ -38,13 +38,13 @@ from settings.deployed import deployed_resources
 class Thing(pulumi.dynamic.Resource):
     pass
 
-names = {one["urn"].rpartition("::")[2] for one in deployed_resources()}
+names = {one["urn"].rpartition("::")[2]: one["urn"].split("::", 2)[2] for one in deployed_resources()}
 of = pulumi.Config().require("of")
 for name, provider in (("server", FakeServer()), ("node", FakeNode())):
-    last = Thing(provider, name, {"of": of, DEPLOYED_AS: name if name in names else None})
+    last = Thing(provider, name, {"of": of, DEPLOYED_AS: names.get(name)})
     of = last.id
-spare = {"of": "fixed", DEPLOYED_AS: "spare" if "spare" in names else None}
-Thing(FakeServer(), "spare", spare, pulumi.ResourceOptions(depends_on=[last]))
+spare = {"of": "fixed", DEPLOYED_AS: names.get("spare")}
+Thing(FakeNode(), "spare", spare, pulumi.ResourceOptions(depends_on=[last]))
 """
 
 
@@ -70,6 +70,7 @@ def test_only_forced_replacements_are_refused(tmp_path: Path) -> None:
     pulumi("up -y -c of=b")  # both were deleted, and come back as they were
     pulumi("up -y --refresh -c other=setting")  # which restarts the plugin
     pulumi("up -yf --replace **::node", "forced replacement")
-    pulumi("up -yf -c of=d --replace **::spare", "forced replacement")  # beside another of its type
+    for recreates_another_node in ("-c of=d", "--refresh"):
+        pulumi(f"up -yf {recreates_another_node} --replace **::spare", "forced replacement")
     pulumi("state taint -y urn:pulumi:one::small::pulumi-python:dynamic:Resource::server")
     pulumi("up -yf", "forced replacement")
