@@ -193,7 +193,7 @@ def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agent
     assert ended[0] == "0", ended
 
 
-@pytest.mark.parametrize("ending", ["stop"])
+@pytest.mark.parametrize("ending", ["kill", "stop"])
 def test_a_bootstrap_is_a_gap_only_after_an_unlogged_write(agents: Agents, ending: str) -> None:
     members = agents.members
     agents.succeeds(1, "take")

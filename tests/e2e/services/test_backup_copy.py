@@ -69,6 +69,15 @@ def test_a_generated_password_is_warned_about_and_can_be_changed(stack: Stack) -
     run(stack, "backup")
 
 
+def test_backups_are_enabled_again_with_another_password(stack: Stack) -> None:
+    for section in ({"enabled": False}, {"enabled": True, "password": "a third"}):
+        stack.set("backup", section)
+        stack.up(timeout=1800)
+    assert (opens("a third"), opens(PASSWORD), stack.outputs()["backupPassword"]) == (True, False, "a third")
+    assert stack.changes() == {}
+    run(stack, "backup")
+
+
 def test_a_new_stack_is_restored_to_a_moment_from_the_copy_alone(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -81,6 +90,7 @@ def test_a_new_stack_is_restored_to_a_moment_from_the_copy_alone(
     sql(stack, "DROP TABLE orders")
     run(stack, "backup-copy", "--to", str(copy))
     assert state(stack, "copy") == "good"
+    assert "is its disk mounted" in run(stack, "backup-copy", "--to", f"{tmp_path}/unmounted", status=1)
     monkeypatch.setenv("RESTIC_PASSWORD", PASSWORD)
     assert "another password" in run(stack, "backup-copy", "--to", str(copy), status=1)
     monkeypatch.delenv("RESTIC_PASSWORD")
