@@ -4,6 +4,7 @@ The tests of this module share one stack and run in order; each leaves all its m
 """
 
 import functools
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -19,7 +20,7 @@ from tests.e2e.homogeneous import PATIENCE, deployed, histories, on_manager, sto
 from tests.e2e.ledger import synced
 from tests.e2e.promotion import frozen, promoted_while_two_are_frozen
 from tests.e2e.register import all_registered, registered, registry
-from tests.e2e.stack import Stack, await_condition
+from tests.e2e.stack import ROOT, Stack, await_condition
 from tests.e2e.witness import witnessed
 
 pytestmark = [
@@ -59,6 +60,24 @@ def test_equal_members_are_bootstrapped_and_registered(stack: Stack, cluster: Cl
     assert registry(cluster)["initialized"].startswith("birth-")
     await_condition("the end of the claim", lambda: "bootstrap" not in registry(cluster), timeout=20)
     stack.run("refresh", "--yes", "--skip-preview")
+    assert stack.changes() == {}
+
+
+def test_up_restores_a_removed_service_with_all_members(stack: Stack, cluster: Cluster) -> None:
+    cluster.ask(cluster.members[0], "CREATE DATABASE outlasts")
+    on_manager(cluster, "docker service rm galera")
+    running = "docker ps -q --filter label=com.docker.swarm.service.name=galera"
+    await_condition(
+        "stopped members", lambda: not any(cluster.on(one, running) for one in cluster.members), PATIENCE
+    )
+    in_project = Path(shutil.copy(stack.config_file, ROOT / f"Pulumi.{stack.name}.yaml"))
+    try:
+        done = stack.make("up")
+    finally:
+        in_project.unlink()
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert histories(cluster) == {cluster.uuid}
+    cluster.ask(cluster.members[2], "DROP DATABASE outlasts")
     assert stack.changes() == {}
 
 
