@@ -49,7 +49,8 @@ def revive_managers(servers: Iterable[Host]) -> Iterator[str]:
                 yield "waiting for the swarm's managers and the members"
                 for _ in Patience(START_SECONDS).pauses():
                     if all(_view_of(one).is_manager and _serves(one) for one in able):
-                        break
+                        return
+                yield f"not all are back after {START_SECONDS} s; see docs/runbooks/index.md"
                 return
     except SshError as error:
         yield str(error)
