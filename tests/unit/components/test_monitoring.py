@@ -90,6 +90,10 @@ def test_members_are_found_by_their_shared_name_for_consistency(on: FakeEngine) 
     assert (found["names"], found["port"]) == (network["aliases"], 9200)
 
 
+def test_the_metrics_relay_needs_no_ipv6(on: FakeEngine) -> None:
+    assert "TCP4-LISTEN:9323" in str(on[SERVICE, "monitoring-engine-1"].plain["taskSpec"])
+
+
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.deployed({"loadBalancer.enabled": True})
     assert not [one.name for one in engine.registered.values() if "monitoring" in one.name]

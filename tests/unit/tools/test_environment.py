@@ -5,6 +5,7 @@ import stat
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tools import environment
 from tools.checkout import ROOT
@@ -212,3 +213,8 @@ def test_the_sandbox_stays_on_the_users_own_docker_daemon(
 def test_without_a_docker_client_nothing_is_known_of_contexts(tmp_path: Path) -> None:
     shell = {"DOCKER_CONTEXT": "mine", "PATH": str(tmp_path)}
     assert environment.for_the_sandbox(shell) == shell
+
+
+@pytest.mark.parametrize("file", [ROOT / "Pulumi.yaml", *ROOT.glob("examples/*/Pulumi.yaml")])
+def test_a_lock_file_above_a_project_cannot_choose_its_toolchain(file: Path) -> None:
+    assert yaml.safe_load(file.read_text())["runtime"]["options"]["toolchain"] == "pip"

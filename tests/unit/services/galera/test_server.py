@@ -127,6 +127,14 @@ def test_logs_outside_the_volume_are_kept_in_it(shell: Shell, option: str, there
         assert list(shell.keep.rglob("log"))
 
 
+def test_the_joiner_listens_on_ipv4(shell: Shell) -> None:
+    """socat 1.8.0.0 defaults to IPv6, which some kernels lack."""
+    shell.run("galera_library() { :; }; write_server_config", config_dir=str(shell.run_dir))
+    section = (shell.run_dir / "my.cnf").read_text().rpartition("[sst]")[2]
+    (options,) = (line.split(",") for line in section.splitlines() if line.startswith("sockopt="))
+    assert "pf=ip4" in options
+
+
 def test_an_sst_clears_the_data_and_nothing_else(shell: Shell) -> None:
     """Checks the pattern as find reads it. lost+found is root's, so clearing it would fail every SST."""
     data = {"ibdata1", "mysql", "storm"}
