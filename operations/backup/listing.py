@@ -48,12 +48,11 @@ class Unreplicated(NamedTuple):
 
 
 def unreplicated(agents: list[Agent]) -> list[Unreplicated]:
-    """The unreplicated tables. Empty while the cluster is down, or its agents are of an earlier release."""
+    """The unreplicated tables. Empty, with a warning, if no agent can tell."""
     try:
         return [Unreplicated(*one) for one in json.loads(ask_any(agents, "unreplicated"))]
     except OperationError as exc:
-        if "did not answer within" in str(exc):
-            say(f"warning: it is not known whether all tables are InnoDB, and so in the backups: {exc}")
+        say(f"warning: it is not known whether all tables are InnoDB, and so in the backups: {exc}")
         return []
 
 

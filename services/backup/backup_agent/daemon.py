@@ -17,7 +17,7 @@ from .errors import BackupError
 from .member_log import ERRORS
 from .notebook import TakenError, is_claimed
 from .restic import last_retry
-from .schedule import Notes, failures, is_backup_due, is_test_due, latest_due, may_retry
+from .schedule import Notes, is_backup_due, is_test_due, latest_due, may_retry
 from .sql import SqlError
 from .system import note, now, remove, remove_if_empty, say, server_version, text_of
 from .take import take
@@ -126,7 +126,7 @@ class Scheduler:
             if not self._is_own_turn(notes):
                 return (
                     _CALM
-                    if failures(notes) or is_claimed(notes, "job") or not may_retry(notes, now())
+                    if notes.failures or is_claimed(notes, "job") or not may_retry(notes, now())
                     else _EAGER
                 )
             with suppress(TakenError):
@@ -197,7 +197,7 @@ class Scheduler:
         agent = self._agent
         if is_claimed(notes, "job") or not may_retry(notes, now()):
             return False
-        if agent.whose_turn(failures(notes)) != agent.config.member:
+        if agent.whose_turn(notes.failures) != agent.config.member:
             return False
         standings, uptime = agent.cluster.standings(), int(agent.cluster.own.status("Uptime"))
         are_all_there = all(one.state == 4 for one in standings) and (len(standings) > 1 or uptime > 15)

@@ -30,8 +30,8 @@ class Health(NamedTuple):
 
 def room_left(notes: Notes, now: int) -> tuple[int, str]:
     """The free percentage of the repository's disk, with advice; 100 while there is enough."""
-    percent, _, advice = notes["room"].text.partition(" ")
-    return (int(percent), advice) if notes["room"].at > now - _ROOM_HOLDS else (100, "")
+    room = notes["room"]
+    return (room.number, room.reason) if room.at > now - _ROOM_HOLDS else (100, "")
 
 
 def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[Health]:
@@ -41,7 +41,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
         return "late" if max(at, notes["born"].at) < due else "good" if at else "none"
 
     full, passed, failed = notes["full"].at, notes["proof"].at, notes["unproven"]
-    trouble = notes["failure"].text.partition(" ")[2] or room_left(notes, now)[1]
+    trouble = notes["failure"].reason or room_left(notes, now)[1]
     test = Health("proof", passed, state(passed, latest_due(now - GRACE_TEST, verify)))
     if failed.at > passed:
         test = test._replace(state="failed", trouble=failed.text)
@@ -49,7 +49,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
         test = test._replace(state="late" if test.state == "late" else "warning", trouble=warning)
     lines = [Health("backup", full, state(full, latest_due(now - GRACE_BACKUP, schedule)), trouble), test]
     if "copied" in notes:
-        copy = Health("copy", int(notes["copied"].text), "good")
+        copy = Health("copy", notes["copied"].number, "good")
         old = copy._replace(state="warning", trouble="`galera-swarm backup-copy` has not succeeded since")
         lines.append(old if now - copy.at > _GRACE_COPY else copy)
     return lines
@@ -57,7 +57,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
 
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
     """The archive's health. at: until when this agent has archived everything. trouble: why no further."""
-    if notes["gap"].at > notes["full"].at:
+    if notes.has_gap:
         return Health("log", at, "failed", trouble or notes["gap"].text)
     return Health("log", at, "good" if now - at < GRACE_LOG else "late", trouble or notes["apart"].text)
 

@@ -8,7 +8,7 @@ apart     members give transactions different GTIDs: REASON
 tried     aligning them did not help: 0 VERSION
 repairs   backups in a row that were taken because of a gap: COUNT
 place     the repository was found: SERVER PLACE
-full      the last backup succeeded: GTID VERSION TIMELINE
+full      the last backup succeeded: GTID VERSION TIMELINE BYTES
 failure   backups have failed since: COUNT REASON
 missing   the archive has a gap that any member may fill: TIMELINE AFTER UNTIL
 gap       nothing leads to the present, so a backup is due: REASON

@@ -199,10 +199,10 @@ def _lacking(catalogue: Catalogue, backup: Backup) -> str:
 
 
 def _read_part(agent: Agent) -> str:
-    last = "0"
+    last = 0
     with suppress(SqlError):
-        last = agent.notebook.read()["checked"].text or "0"
-    part = int(last) % _PARTS + 1
+        last = agent.notebook.read()["checked"].number
+    part = last % _PARTS + 1
     say(f"reads part {part} of {_PARTS} of the repository")
     try:
         agent.repository.read("check", f"--read-data-subset={part}/{_PARTS}")

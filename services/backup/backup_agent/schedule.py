@@ -1,7 +1,7 @@
 """When a backup or a restore test is due, and whose turn it is."""
 
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from .catalogue import series
@@ -23,12 +23,51 @@ class Note(NamedTuple):
     at: int = 0
     text: str = ""
 
+    @property
+    def number(self) -> int:
+        """The number that the text begins with, or 0."""
+        word = self.text.partition(" ")[0]
+        return int(word) if word.isdecimal() else 0
+
+    @property
+    def reason(self) -> str:
+        """The message that follows the number."""
+        return self.text.partition(" ")[2]
+
+
+class LastBackup(NamedTuple):
+    """The text of the row `full`. line: as `timeline.noted_as`. Earlier releases wrote fewer words."""
+
+    gtid: str
+    version: str
+    line: str
+    size: int
+
+    def __str__(self) -> str:
+        return f"{self.gtid or '-'} {self.version or '-'} {self.line} {self.size}"
+
 
 class Notes(dict[str, Note]):
     """The notebook's rows by their key."""
 
     def __missing__(self, key: str) -> Note:
         return Note()
+
+    @property
+    def last_backup(self) -> LastBackup:
+        """What is unknown about it is empty, or 0."""
+        gtid, version, line, size, *_ = [one.strip("-") for one in self["full"].text.split()] + [""] * 4
+        return LastBackup(gtid, version, line, int(size or 0))
+
+    @property
+    def failures(self) -> int:
+        """How many backups have failed since the last one that succeeded."""
+        return self["failure"].number
+
+    @property
+    def has_gap(self) -> bool:
+        """Whether the archive has a gap that no backup has followed yet."""
+        return self["gap"].at > self["full"].at
 
 
 class Standing(NamedTuple):
@@ -63,32 +102,25 @@ def latest_due(now: int, schedule: str) -> int:
     return 0
 
 
-def failures(notes: Mapping[str, Note]) -> int:
-    """How many backups have failed since the last one that succeeded."""
-    count = notes["failure"].text.partition(" ")[0]
-    return int(count) if count.isdecimal() else 0
-
-
 def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
     """Whether there is no backup since the due time, or no way from the last one to the present.
 
     version: the agent's server version; mariadb-backup opens only backups of its own release series.
     line: the current timeline as `timeline.noted_as` writes it.
     """
-    full = notes["full"]
-    _, its_version, its_line = [*full.text.split(), "", "", ""][:3]
+    full, last = notes["full"], notes.last_backup
     began = notes["line"].at if notes["line"].at > notes["born"].at else 0
     return (
         full.at < max(due, began, notes["gap"].at, notes["due"].at, 1)
-        or (its_version[:1].isdecimal() and series(its_version) != series(version))
-        or its_line not in ("", line)
+        or (last.version[:1].isdecimal() and series(last.version) != series(version))
+        or last.line not in ("", line)
     )
 
 
 def repairs(notes: Notes) -> int:
     """How many backups in a row have ended a gap shortly before the present one; 0 without a gap."""
     gap, last = notes["gap"].at, notes["repairs"]
-    return int(last.text or 0) if notes["full"].at < gap < last.at + _REPAIR[1] else 0
+    return last.number if notes.has_gap and gap < last.at + _REPAIR[1] else 0
 
 
 def may_retry(notes: Notes, now: int) -> bool:
@@ -96,7 +128,7 @@ def may_retry(notes: Notes, now: int) -> bool:
     extra = repairs(notes) - _PROMPT_REPAIRS
     if extra >= 0 and now - notes["full"].at < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
         return False
-    count = failures(notes)
+    count = notes.failures
     return not count or now - notes["failure"].at >= min(_RETRY[0] << min(count - 1, 8), _RETRY[1])
 
 

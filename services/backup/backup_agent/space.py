@@ -17,7 +17,7 @@ SPARE_BYTES = 256 << 20
 def publish(agent: Agent) -> None:
     """Publishes the free space if it has changed by a tenth, since each write is replicated."""
     key, free = f"free-{zlib.crc32(agent.config.member.encode()):08x}", free_for_restore(agent.config)
-    if abs(int(agent.notebook.read()[key].text or 0) - free) > free // 10:
+    if abs(agent.notebook.read()[key].number - free) > free // 10:
         agent.notebook.write(key, str(free))
 
 
@@ -33,9 +33,7 @@ def check_all(agent: Agent, size: int, what: str) -> None:
     """Raises NoSpaceError unless every member has that many bytes to spare."""
     members, needed = {one.name for one in agent.cluster.standings()}, size + SPARE_BYTES
     own = shutil.disk_usage(agent.config.data_dir).free
-    noted = {
-        one.member: int(one.text) for key, one in agent.notebook.read().items() if key.startswith("free-")
-    }
+    noted = {one.member: one.number for key, one in agent.notebook.read().items() if key.startswith("free-")}
     for member, free in (noted | {agent.config.member: own}).items():
         if member in members and free < needed:
             message = (
@@ -46,7 +44,7 @@ def check_all(agent: Agent, size: int, what: str) -> None:
 
 def health(agent: Agent, notes: Notes) -> list[Health]:
     """A warning if this member could not hold a restore."""
-    needed = int([*notes["full"].text.split()[3:], "0"][0]) * 11 // 10  # earlier releases recorded no size
+    needed = notes.last_backup.size * 11 // 10
     free = free_for_restore(agent.config)
     text = f"a restore needs {needed >> 20} MiB, and {agent.config.member} has {free >> 20} MiB free"
     return [Health("space", 0, "warning", text)] if free < needed else []

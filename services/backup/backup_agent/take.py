@@ -1,4 +1,4 @@
-"""A full backup of this agent's member."""
+"""A full backup of this agent's member. `line` is the GTID timeline that it belongs to (timeline.py)."""
 
 import glob
 import threading
@@ -18,7 +18,7 @@ from .errors import BackupError
 from .health import room_left
 from .member_log import MemberLog, log_directory
 from .notebook import TakenError
-from .schedule import failures, repairs
+from .schedule import LastBackup, repairs
 from .sql import SqlError
 from .system import new_id, note, now, say, server_version
 from .tidy import UNTIDY, tidy
@@ -44,14 +44,14 @@ def take_when_free(agent: Agent) -> None:
 
 def take(agent: Agent) -> None:
     """Takes a backup, or raises TakenError. A failure is recorded for `status` and the next member."""
-    line = agent.notebook.read()["line"]
+    first_timeline = agent.notebook.read()["line"]
     with agent.notebook.claim("job"):
         try:
             _back_up(agent)
         except (BackupError, OSError) as exc:
             with suppress(SqlError):
-                if (notes := agent.notebook.read())["line"] == line:  # else a restore has ended it
-                    agent.notebook.write("failure", f"{failures(notes) + 1} {exc}")
+                if (notes := agent.notebook.read())["line"] == first_timeline:  # else a restore has ended it
+                    agent.notebook.write("failure", f"{notes.failures + 1} {exc}")
             raise
     (agent.config.spool / UNTIDY).touch()
 
@@ -167,11 +167,10 @@ def _complete(
     agent.repository.save_text("end", "\n".join(tags), tags)
     say(f"the backup of {agent.config.member} at {gtid or 'an unknown position'} is in the repository")
     noted_line = timeline.noted_as(agent.config, line.name.partition(".")[0])
-    version = taken.version.partition("-")[0]
-    text = f"{gtid or '-'} {version or '-'} {noted_line} {taken.size}"
-    if (notes := agent.notebook.read())["gap"].at > notes["full"].at:
+    last = LastBackup(str(gtid), taken.version.partition("-")[0], noted_line, taken.size)
+    if (notes := agent.notebook.read()).has_gap:
         agent.notebook.write("repairs", str(repairs(notes) + 1))
-    agent.notebook.write("full", text, instead_of="failure")
+    agent.notebook.write("full", str(last), instead_of="failure")
 
 
 def _make_room(agent: Agent) -> None:
@@ -183,7 +182,7 @@ def _make_room(agent: Agent) -> None:
 
     notes = agent.notebook.read()
     is_short = room_left(notes, now())[0] < agent.config.free_percent
-    if is_short or failures(notes):
+    if is_short or notes.failures:
         try:
             tidy(agent, before_backup=True)
         except BackupError as exc:
@@ -194,7 +193,7 @@ def _make_room(agent: Agent) -> None:
 
 @contextmanager
 def _clients_away(agent: Agent) -> Iterator[None]:
-    """Keeps the member's clients drained during the block, by refreshing a request (member/beside)."""
+    """Keeps clients drained by refreshing the file `wish`. member/beside confirms with the file `aside`."""
     request, over = agent.config.backup_dir / "wish", threading.Event()
 
     def repeat() -> None:

@@ -154,3 +154,15 @@ def test_metrics_keep_their_names_and_an_agent_that_does_not_archive_vouches_for
         'galera_swarm_backup_late{what="log"} 1',
         'galera_swarm_backup_failed{what="proof"} 1',
     } <= set(text.splitlines())
+
+
+@pytest.mark.parametrize(
+    ("text", "fields", "written"),
+    [
+        ("1-1-5 11.8.9 ab.x 77", ("1-1-5", "11.8.9", "ab.x", 77), "1-1-5 11.8.9 ab.x 77"),
+        ("- - ab.x", ("", "", "ab.x", 0), "- - ab.x 0"),
+    ],
+)
+def test_the_last_backup_keeps_its_stored_text(text: str, fields: tuple[object, ...], written: str) -> None:
+    last = notes(full=(1, text)).last_backup
+    assert (last, str(last)) == (fields, written)
