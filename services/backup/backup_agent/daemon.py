@@ -17,7 +17,7 @@ from .errors import BackupError
 from .member_log import ERRORS
 from .notebook import TakenError, is_claimed
 from .restic import last_retry
-from .schedule import Notes, is_backup_due, is_test_due, latest_due, may_retry
+from .schedule import Notes, awaits_reader, is_backup_due, is_test_due, latest_due, may_retry
 from .sql import SqlError
 from .system import note, now, remove, remove_if_empty, say, server_version, text_of
 from .take import take
@@ -27,6 +27,8 @@ from .tidy import UNTIDY, tidy
 _CALM, _EAGER = 15, 2
 #: Seconds after its start in which a member stays free for joiners, if any member is not Synced.
 _JOINER_SECONDS = 120
+#: Seconds for which a backup that is due only by the schedule waits for a member other than the writer.
+_READER_SECONDS = health.GRACE_BACKUP // 2
 #: Seconds until a failed cleanup of the repository is retried.
 _TIDY_SECONDS = 300
 _STARTED = "started"
@@ -176,6 +178,10 @@ class Scheduler:
         config = self._agent.config
         due, line = latest_due(now(), config.schedule), timeline.noted_as(config, notes["line"].text)
         if not is_backup_due(notes, due=due, version=server_version(), line=line):
+            return False
+        earlier = latest_due(now() - _READER_SECONDS, config.schedule)
+        can_wait = not is_backup_due(notes, due=earlier, version=server_version(), line=line)
+        if can_wait and awaits_reader(self._agent.cluster.standings()):
             return False
         is_unscheduled_first = "full" not in notes and max(due, notes["line"].at - 1) < notes["born"].at
         return not (is_unscheduled_first and self._awaits_restore())

@@ -145,3 +145,9 @@ def candidates(members: Iterable[Standing]) -> list[str]:
     synced = [one for one in members if one.state == _SYNCED]
     synced.sort(key=lambda one: (one.id[15:18], one.id[9:13], one.id[:8], one.id[19:]), reverse=True)
     return [one.name for one in synced[:-1] or synced]
+
+
+def awaits_reader(members: Iterable[Standing]) -> bool:
+    """Whether only one member is Synced, while another is a donor or is catching up."""
+    states = [one.state for one in members if one.state]
+    return states.count(_SYNCED) == 1 < len(states)

@@ -11,7 +11,7 @@ from services.backup.backup_agent import daemon, prover, stream, tables, take, t
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.notebook import TakenError, after_restore
-from services.backup.backup_agent.schedule import Note
+from services.backup.backup_agent.schedule import Note, latest_due
 from tests.unit.services.backup.fakes import FakeClock, World
 
 
@@ -129,3 +129,27 @@ def test_a_restore_keeps_what_the_stack_knows_of_its_repository(world: World, cl
     world.replicate(world.members[0], after_restore("galera-1", present))
     assert (world.notes["born"], world.notes["proof"]) == (present["born"], present["proof"])
     assert (world.notes["line"].at, "full" in world.notes) == (clock.now, False)
+
+
+@pytest.mark.parametrize(
+    ("event", "member"),
+    [("synced", "galera-2"), *((one, "galera-1") for one in ("hours", "gap", "due", "asked", "gone"))],
+)
+def test_a_scheduled_backup_spares_the_writer_during_an_sst(
+    world: World, clock: FakeClock, event: str, member: str
+) -> None:
+    world.notes["full"] = Note("galera-3", clock.now)
+    clock.now = latest_due(clock.now + 86400, world.agent(1).config.schedule)
+    world.members[1].state, world.members[2].state = 2, 1
+    assert poll(world) == []
+    if event == "synced":
+        world.members[1].state = 4
+    elif event == "gone":
+        world.members[1].state = world.members[2].state = 0
+    elif event == "hours":
+        clock.now += 3 * 3600
+    elif event == "asked":
+        take.take_when_free(world.agent(1))
+    else:
+        world.notes[event] = Note("galera-1", clock.now)
+    assert poll(world) == [member]
