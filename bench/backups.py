@@ -235,7 +235,7 @@ def _measure(stage: Stage, members: Members, agents: Agents, store: str, mib: in
         backup, counted = _job(agents, 3, "take", awaited="is in the repository")
         pause = client.longest_gap(begun)
     spent = [work() - before]
-    _plain(agents, 3, "while [ -e /run/galera-swarm-backup/untidy ]; do sleep 0.5; done")  # retention follows
+    _plain(agents, 3, "while [ -e /var/lib/mysql/.galera-swarm/backup/untidy ]; do sleep 0.5; done")
     before = work()
     with watched(agents.name(1), store) as further:
         _, restore = _job(agents, 1, "fetch", members.uuid(1), "-", "backup")

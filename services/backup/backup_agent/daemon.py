@@ -136,13 +136,13 @@ class Scheduler:
             notes = agent.notebook.read()
         # Even if the next backup is already due, or frequent backups would leave no time for these.
         if not is_claimed(notes, "job") and not is_claimed(notes, "reading") and not self._test.is_alive():
-            if "proof" in notes or "unproven" in notes:  # the first test precedes any cleanup
+            if notes.keys() & {"proof", "unproven", "untested"}:  # the first test precedes any cleanup
                 self._tidy()
             self._start_test(notes)
         return _CALM
 
     def _tidy(self) -> None:
-        untidy = self._agent.config.spool / UNTIDY
+        untidy = self._agent.config.backup_dir / UNTIDY
         if not untidy.exists() or time.monotonic() < self._tidy_again:
             return
         try:

@@ -53,7 +53,6 @@ def take(agent: Agent) -> None:
                 if (notes := agent.notebook.read())["line"] == first_timeline:  # else a restore has ended it
                     agent.notebook.write("failure", f"{notes.failures + 1} {exc}")
             raise
-    (agent.config.spool / UNTIDY).touch()
 
 
 def _back_up(agent: Agent) -> None:
@@ -86,13 +85,14 @@ def _back_up(agent: Agent) -> None:
         _require_exact(agent, line, position_of(state))
         _complete(agent, name, line, taken, state)
         try:
+            (config.backup_dir / UNTIDY).touch()
             text, position = tables.record(own, line.domain)
             _require_exact(agent, line, position)
             foreign = foreign_tags(without(position.values(), line.domain, line.local))
             agent.repository.save_text(
                 "rows", text, ["rows", f"of={name}", f"gtid={position[line.domain]}", *foreign]
             )
-        except BackupError as exc:
+        except (BackupError, OSError) as exc:
             say(f"the backup can be restored, but its restore test will have no checksums to compare: {exc}")
     (config.spool / WAKE).touch()
 

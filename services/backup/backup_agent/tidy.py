@@ -9,7 +9,7 @@ from .catalogue import parse_keep
 from .retention import expired
 from .system import now
 
-#: A file in the spool: a backup has succeeded since the last cleanup.
+#: A file in the volume, which outlasts a killed agent: a backup has succeeded since the last cleanup.
 UNTIDY = "untidy"
 #: How long one prune may keep the archive waiting for the lock, unless even an empty prune is slow.
 _PORTION_SECONDS = 30

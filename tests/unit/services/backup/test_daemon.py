@@ -1,7 +1,9 @@
 """What an agent starts by itself, and what a backup records in the notebook. The stream is a fake."""
 
+import shutil
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -153,3 +155,17 @@ def test_a_scheduled_backup_spares_the_writer_during_an_sst(
     else:
         world.notes[event] = Note("galera-1", clock.now)
     assert poll(world) == [member]
+
+
+@pytest.mark.parametrize("result", ["proof", "untested"])
+def test_retention_runs_after_the_agent_died_during_the_checksums(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, result: str
+) -> None:
+    world.notes[result] = Note("galera-3", clock.now)
+    monkeypatch.setattr(tables, "record", Mock(side_effect=SystemExit))
+    with pytest.raises(SystemExit):
+        poll(world)
+    shutil.rmtree(world.agent(3).config.spool)
+    poll(world)
+    poll(world)
+    assert [one[0] for one in world.repository.commands].count("prune") == 1
