@@ -27,8 +27,10 @@ from .schedule import Notes
 from .sql import SqlError
 from .system import now, remove, say, server_version
 
-#: How long to wait until the checksums' transaction is archived and gaps are filled.
+#: How long the archive may make no progress towards the checksums' transaction, or in filling gaps.
 _ARCHIVE_SECONDS = 180
+#: After this long a test begins no further older window. Nothing is pruned while it runs.
+_OLDER_SECONDS = 43200
 #: A test that fails this soon after another triggers no backup, or the two could alternate forever.
 _REPEATED_SECONDS = 43200
 _PARTS = 8
@@ -77,8 +79,11 @@ class _Test:
     def run(self, backup: Backup, *, with_windows: bool) -> str:
         """Tests a backup and its window, after all open windows before it. Returns what was done."""
         older = filter(self._is_due, self._catalogue.backups[:-1] if with_windows else ())
-        passed, failures = "", list[str]()
+        passed, failures, began = "", list[str](), now()
         for one in [*older, backup]:
+            if one != backup and now() - began > _OLDER_SECONDS:
+                self.omissions.append("tests fall behind, and leave windows unproven: raise backup.memoryMb")
+                continue
             try:
                 passed = self._window(one, checks=one == backup)
             except NoSpaceError:
@@ -170,7 +175,7 @@ def _note(agent: Agent, what: str, text: str, instead_of: str = "") -> None:
 
 def _awaited(agent: Agent, wanted: str) -> tuple[Catalogue, Backup]:
     """The backup, once the archive has caught up with it."""
-    deadline = time.monotonic() + _ARCHIVE_SECONDS
+    deadline, seen = 0.0, None
     while True:
         is_running = False
         with suppress(SqlError):
@@ -181,6 +186,10 @@ def _awaited(agent: Agent, wanted: str) -> tuple[Catalogue, Backup]:
         awaits_rows = is_running and catalogue.rows_of(backup) is None
         if not fault and not awaits_rows:
             return catalogue, backup
+        needed = (windows.checksummed(catalogue, backup).gtid or backup.gtid).number
+        archived = max((one.last for one in catalogue.logs if one.line == backup.line), default=0)
+        if (progress := (min(archived, needed), gaps(catalogue, backup.line, now()))) != seen:
+            deadline, seen = time.monotonic() + _ARCHIVE_SECONDS, progress
         if time.monotonic() > deadline:
             if fault:
                 raise BackupError(fault)

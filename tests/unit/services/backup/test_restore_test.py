@@ -1,6 +1,7 @@
 """Which backups a restore test opens, and what it records about each window."""
 
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from pathlib import Path
 from unittest.mock import MagicMock
 
@@ -11,6 +12,7 @@ from services.backup.backup_agent.catalogue import Catalogue
 from services.backup.backup_agent.errors import BackupError, BrokenError, NoSpaceError, UnreadableError
 from services.backup.backup_agent.plan import Route, Target
 from services.backup.backup_agent.schedule import Notes
+from tests.unit.services.backup.fakes import FakeClock
 from tests.unit.services.backup.made import catalogue
 
 STORE = """\
@@ -29,6 +31,7 @@ class FakeRestores:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.store, self.opened, self.needs_backup = STORE, "", False
+        self.omissions: list[str] = []
         self._faults: Mapping[str, BackupError] = {}
         monkeypatch.setattr(restore_test, "rebuild", self._rebuild)
         monkeypatch.setattr(restore_test, "server_version", lambda: "")
@@ -59,7 +62,7 @@ class FakeRestores:
         try:
             test.run(found.backups[-1], with_windows=True)
         finally:
-            self.needs_backup = test.needs_backup
+            self.needs_backup, self.omissions = test.needs_backup, test.omissions
 
     def reach(self, backup: str) -> windows.Reach:
         return windows.reaches(catalogue(self.store))[backup]
@@ -103,3 +106,38 @@ def test_a_window_without_checksums_stays_marked_as_partly_compared(restores: Fa
     for _ in range(2):
         restores.run()
         assert [restores.reach(name).is_partial for name in "abc"] == [True, False, False]
+
+
+def test_a_slow_test_finishes_its_window_and_the_newest_and_leaves_the_rest(
+    restores: FakeRestores, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def compare(*_: object) -> MagicMock:
+        clock.now += 86400
+        return MagicMock(omission="")
+
+    monkeypatch.setattr(tables, "compare", compare)
+    restores.run()
+    assert (restores.opened, restores.reach("b").proven, restores.reach("c").is_partial) == ("ac", 0, False)
+    assert "fall behind" in restores.omissions[0]
+    restores.run()
+    assert (restores.opened, restores.omissions) == ("bc", [])
+
+
+@pytest.mark.parametrize(
+    ("first", "step", "arrives"),
+    [(0, 1, True), (0, 0, False), (50, 60, False)],
+    ids=["catching up", "stuck", "growing behind a gap"],
+)
+def test_the_archive_is_awaited_while_it_makes_progress(
+    monkeypatch: pytest.MonkeyPatch, first: int, step: int, arrives: bool
+) -> None:
+    agent, store = MagicMock(), STORE.replace("of=c gtid=1-1-30", "of=c gtid=1-1-60")
+    agent.notebook.read = Notes
+    agent.repository.catalogue.side_effect = (
+        catalogue(store.replace("first=0 last=40", f"first={first} last={40 + n * step}"))
+        for n in range(1, 30)
+    )
+    fake_time = MagicMock(monotonic=lambda: 100 * agent.repository.catalogue.call_count)
+    monkeypatch.setattr(restore_test, "time", fake_time)
+    with nullcontext() if arrives else pytest.raises(BackupError):
+        assert restore_test._awaited(agent, "-")[1].id == "c"
