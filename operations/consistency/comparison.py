@@ -74,13 +74,15 @@ class Comparison:
         }
         first = next(iter(sessions))
         sender = session(first)
-        # A definition that is the same before and after the position is the one at the position.
-        before = on_each(sessions, lambda _, one: checksums.definitions(one.control))
+        # A definition that is the same before and after the position is the one at the position. Only
+        # confirming a difference needs that, so the first round saves one reading of the catalogs.
+        before = None if self.position is None else self._definitions(sessions)
         position = open_snapshots(sessions, sender)
         tables = checksums.tables(sessions[first].control)
-        after = on_each(sessions, lambda _, one: checksums.definitions(one.control))
+        after = self._definitions(sessions)
+        before = before or after
         if self.position is None:
-            known = {item for found in (*before.values(), *after.values()) for item in found}
+            known = {item for found in after.values() for item in found}
             wanted = known | {Item("rows", item.name) for item in known if item.kind == "table"}
             self.position = position
         else:
@@ -100,6 +102,9 @@ class Comparison:
             name for name in names if self._is_readable(name, definition(Item("table", name)), tables)
         ]
         self._compare_rows(sessions, [tables[name] for name in readable])
+
+    def _definitions(self, sessions: Mapping[str, Sessions]) -> dict[str, dict[Item, Reading]]:
+        return on_each(sessions, lambda _, one: checksums.definitions(one.control))
 
     def _is_readable(self, name: str, defined: Observation, tables: Mapping[str, Table]) -> bool:
         """Rows are compared only between tables of one definition. Settles the others."""

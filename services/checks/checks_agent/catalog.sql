@@ -11,10 +11,12 @@ SELECT kind, name, SUM(CAST(CONV(LEFT(MD5(part), 15), 16, 10) AS UNSIGNED)) FROM
         FROM information_schema.tables
         WHERE table_type NOT IN ('VIEW', 'TEMPORARY', 'TEMPORARY SEQUENCE') AND BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
         UNION ALL
-        SELECT 'table', table_schema, table_name, MD5(JSON_ARRAY(ordinal_position, column_name, column_type, collation_name,
-            is_nullable, HEX(column_default), extra, generation_expression, column_comment))
-        FROM information_schema.columns
-        WHERE BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND (BINARY table_schema, BINARY table_name) NOT IN
+        SELECT 'table', db, item, MD5(total) FROM (
+            SELECT BINARY table_schema AS db, BINARY table_name AS item, SUM(CAST(CONV(LEFT(MD5(JSON_ARRAY(ordinal_position, column_name,
+                column_type, collation_name, is_nullable, HEX(column_default), extra, generation_expression, column_comment)), 15), 16, 10) AS UNSIGNED)) AS total
+            FROM information_schema.columns
+            WHERE BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') GROUP BY 1, 2
+        ) AS summed WHERE (db, item) NOT IN
             (SELECT BINARY table_schema, BINARY table_name FROM information_schema.views WHERE BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema'))
         UNION ALL
         SELECT 'table', table_schema, table_name,
