@@ -148,6 +148,14 @@ groups:
         annotations:
           summary: "{{ with $labels.what }}Overdue: {{ . }} of the database{{ else }}No backup agent is reporting{{ end }}"
           help: docs/runbooks/backup.md#a-backup-is-overdue
+      - alert: BackupKeepsFailing
+        expr: >-
+          max by (what) (galera_swarm_backup_failed{what=~"backup|cleanup"}
+          unless on (instance) time() - node_textfile_mtime_seconds{file=~".*/backup.prom"} > 900) > 0
+        for: 1m
+        annotations:
+          summary: "The backup agents' {{ $labels.what }} has failed three times in a row"
+          help: docs/runbooks/backup.md#a-backup-is-overdue
       - alert: RestoreTestFailed
         expr: >-
           max(galera_swarm_backup_failed{what="proof"}

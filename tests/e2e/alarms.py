@@ -71,6 +71,7 @@ FIRED = {
     ),
     "RestoreTestFailed": ("a failed restore test is noted", _STACK, "test_services_that_fail"),
     "ArchiveHasGap": ("a lone member takes a write with sql_log_bin=0", *_GAP),
+    "BackupKeepsFailing": ("three failed backups are noted", *_GAP),
     "BackupCopyStale": ("an old copy is noted", *_GAP),
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),

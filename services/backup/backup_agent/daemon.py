@@ -17,7 +17,7 @@ from .errors import BackupError
 from .member_log import ERRORS
 from .notebook import TakenError, is_claimed
 from .restic import last_retry
-from .schedule import Notes, awaits_reader, is_backup_due, is_test_due, latest_due, may_retry
+from .schedule import MANY_FAILURES, Notes, awaits_reader, is_backup_due, is_test_due, latest_due, may_retry
 from .sql import SqlError
 from .system import note, now, remove, remove_if_empty, say, server_version, text_of
 from .take import take
@@ -29,9 +29,9 @@ _CALM, _EAGER = 15, 2
 _JOINER_SECONDS = 120
 #: Seconds for which a backup that is due only by the schedule waits for a member other than the writer.
 _READER_SECONDS = health.GRACE_BACKUP // 2
-#: Seconds until a failed cleanup of the repository is retried.
+#: Seconds until a failed cleanup of the repository is retried: doubled each time, up to 80 minutes.
 _TIDY_SECONDS = 300
-_STARTED = "started"
+_STARTED, _TIDY_ERROR = "started", "tidy.err"
 
 
 def serve(agent: Agent) -> None:
@@ -118,7 +118,7 @@ class Scheduler:
     def __init__(self, agent: Agent) -> None:
         self._agent = agent
         self._inherits: bool | None = None
-        self._test, self._tidy_again = threading.Thread(), 0.0
+        self._test, self._tidy_again, self._tidy_failures = threading.Thread(), 0.0, 0
 
     def poll(self) -> float:
         """Seconds until the next check."""
@@ -142,15 +142,20 @@ class Scheduler:
         return _CALM
 
     def _tidy(self) -> None:
-        untidy = self._agent.config.backup_dir / UNTIDY
+        untidy, error = self._agent.config.backup_dir / UNTIDY, self._agent.config.spool / _TIDY_ERROR
         if not untidy.exists() or time.monotonic() < self._tidy_again:
             return
         try:
             if tidy(self._agent, must_yield=self._has_better_things_to_do):
                 remove(untidy)
+            self._tidy_failures = 0
+            remove(error)
         except BackupError as exc:
             say(f"old backups could not be removed, and stay for now: {exc}")
-            self._tidy_again = time.monotonic() + _TIDY_SECONDS
+            self._tidy_again = time.monotonic() + (_TIDY_SECONDS << min(self._tidy_failures, 4))
+            self._tidy_failures += 1
+            if self._tidy_failures >= MANY_FAILURES:
+                note(error, f"old backups cannot be removed: {exc}")
 
     def _start_test(self, notes: Notes) -> None:
         if self._is_test_due(notes):
@@ -247,6 +252,8 @@ def health_now(agent: Agent) -> list[health.Health]:
         raise
     lines = health.of_backups(notes, now(), schedule=config.schedule, verify=config.verify)
     lines += [*restoring, *space.health(agent, notes)]
+    if (config.backup_dir / UNTIDY).exists() and (error := text_of(config.spool / _TIDY_ERROR)):
+        lines.append(health.Health("cleanup", 0, "failed", error))
     if archived := text_of(config.spool / ARCHIVED):
         at, _, trouble = archived.partition("\t")
         if not trouble and now() - int(at) >= health.GRACE_LOG:  # restic is still trying

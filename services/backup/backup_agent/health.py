@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from .schedule import Notes, latest_due
+from .schedule import MANY_FAILURES, Notes, latest_due
 
 #: Seconds after their due time at which a backup, a restore test and the archived log are late.
 GRACE_BACKUP, GRACE_TEST, GRACE_LOG = 21600, 86400, 120
@@ -14,7 +14,7 @@ _GRACE_COPY = 2 * 86400
 
 
 class Health(NamedTuple):
-    """what: backup, `proof` (the restore test), log, copy, restore or space. at: 0 for never.
+    """what: backup, `proof` (the restore test), log, cleanup, copy, restore or space. at: 0 for never.
 
     state: good, none, late or failed; or warning, which fails nothing.
     """
@@ -48,6 +48,8 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     elif warning := notes["untested"].text or notes["partial"].text:
         test = test._replace(state="late" if test.state == "late" else "warning", trouble=warning)
     lines = [Health("backup", full, state(full, latest_due(now - GRACE_BACKUP, schedule)), trouble), test]
+    if notes.failures >= MANY_FAILURES and lines[0].state != "late":
+        lines[0] = lines[0]._replace(state="failed")
     if "copied" in notes:
         copy = Health("copy", notes["copied"].number, "good")
         old = copy._replace(state="warning", trouble="`galera-swarm backup-copy` has not succeeded since")

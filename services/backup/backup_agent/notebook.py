@@ -10,6 +10,7 @@ repairs   backups in a row that were taken because of a gap: COUNT
 place     the repository was found: SERVER PLACE
 full      the last backup succeeded: GTID VERSION TIMELINE BYTES
 failure   backups have failed since: COUNT REASON
+lasted    how long the last failed backup ran: SECONDS
 missing   the archive has a gap that any member may fill: TIMELINE AFTER UNTIL
 gap       nothing leads to the present, so a backup is due: REASON
 room      the repository's disk is nearly full: PERCENT REASON

@@ -8,6 +8,8 @@ from .catalogue import series
 
 _DAY = 86400
 _SYNCED = 4
+#: This many failures in a row raise an alert.
+MANY_FAILURES = 3
 #: Seconds until the next member tries after a failed backup: doubled each time, up to the second number.
 _RETRY = (30, 300)
 #: The same between backups for gaps, after the first few.
@@ -129,6 +131,10 @@ def may_retry(notes: Notes, now: int) -> bool:
     if extra >= 0 and now - notes["full"].at < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
         return False
     count = notes.failures
+    # A backup that fails late has drained a member all that time. After a gap, that is the lesser harm.
+    rest = min(notes["lasted"].number * (count - MANY_FAILURES + 1), _DAY // 4)
+    if count >= MANY_FAILURES and not notes.has_gap and now - notes["failure"].at < rest:
+        return False
     return not count or now - notes["failure"].at >= min(_RETRY[0] << min(count - 1, 8), _RETRY[1])
 
 

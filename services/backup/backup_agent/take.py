@@ -44,7 +44,7 @@ def take_when_free(agent: Agent) -> None:
 
 def take(agent: Agent) -> None:
     """Takes a backup, or raises TakenError. A failure is recorded for `status` and the next member."""
-    first_timeline = agent.notebook.read()["line"]
+    first_timeline, began = agent.notebook.read()["line"], now()
     with agent.notebook.claim("job"):
         try:
             _back_up(agent)
@@ -52,6 +52,7 @@ def take(agent: Agent) -> None:
             with suppress(SqlError):
                 if (notes := agent.notebook.read())["line"] == first_timeline:  # else a restore has ended it
                     agent.notebook.write("failure", f"{notes.failures + 1} {exc}")
+                    agent.notebook.write("lasted", str(now() - began))
             raise
 
 

@@ -180,7 +180,10 @@ def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agent
         run(members, "SET sql_log_bin = 0", INSERT)
         diary.caused("an old copy is noted", "BackupCopyStale")
         agents.do(1, "ask", "copied", "1000")
-        diary.await_came("ArchiveHasGap", "BackupCopyStale")
+        diary.caused("three failed backups are noted", "BackupKeepsFailing")
+        members.sql(1, f"REPLACE INTO {NOTEBOOK} VALUES ('failure', '', UNIX_TIMESTAMP(), '3 made up')")
+        diary.await_came("ArchiveHasGap", "BackupCopyStale", "BackupKeepsFailing")
+        members.sql(1, f"DELETE FROM {NOTEBOOK} WHERE what = 'failure'")
         print(diary)
     assert "\tfailed\ttransactions" in agents.do(1, "ask", "health")
     assert "has a gap after" in agents.backups(1)[0].gap

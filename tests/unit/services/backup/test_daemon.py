@@ -13,7 +13,7 @@ from services.backup.backup_agent import daemon, prover, stream, tables, take, t
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.notebook import TakenError, after_restore
-from services.backup.backup_agent.schedule import Note, latest_due
+from services.backup.backup_agent.schedule import Note, latest_due, may_retry
 from tests.unit.services.backup.fakes import FakeClock, World
 
 
@@ -169,3 +169,41 @@ def test_retention_runs_after_the_agent_died_during_the_checksums(
     poll(world)
     poll(world)
     assert [one[0] for one in world.repository.commands].count("prune") == 1
+
+
+def states(world: World) -> dict[str, str]:
+    return {one.what: one.state for one in daemon.health_now(world.agent(3))}
+
+
+def test_backups_that_fail_late_are_reported_and_pause_unless_there_is_a_gap(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(*_: object) -> None:
+        clock.now += 3600
+        raise BackupError
+
+    with monkeypatch.context() as patched:
+        patched.setattr(stream, "save", fail)
+        for state in ("none", "none", "failed"):
+            with pytest.raises(BackupError):
+                poll(world)
+            assert states(world)["backup"] == state
+            clock.now += 300
+    assert poll(world) == []
+    assert may_retry(world.notes, clock.now + 3300)
+    world.notes["gap"] = Note("galera-1", clock.now)
+    assert (poll(world), states(world)["backup"]) == (["galera-2"], "good")
+
+
+def test_a_failing_cleanup_backs_off_and_is_reported_until_it_succeeds(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    world.notes["proof"] = Note("galera-3", clock.now)
+    monkeypatch.setattr(daemon, "tidy", Mock(side_effect=[*[BackupError("denied")] * 3, True]))
+    monkeypatch.setattr(daemon, "time", Mock(monotonic=lambda: clock.now))
+    scheduler, found = daemon.Scheduler(world.agent(3)), []
+    for _ in range(8):
+        scheduler.poll()
+        found.append(states(world).get("cleanup"))
+        clock.now += 300
+    assert found == [*[None] * 3, *["failed"] * 4, None]
