@@ -6,8 +6,9 @@ A pass covers every table. Tables that DDL has touched, or that differ, are read
 import json
 import time
 from collections import deque
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from typing import NamedTuple
 
 from pymysql import MySQLError
 
@@ -30,7 +31,7 @@ _ORDERED = ("int", "decimal", "char", "binary", "date", "datetime", "timestamp",
 
 @dataclass
 class Job:
-    """The rest of a table: the rows whose first key column is above the literal `after`.
+    """The rest of a table: the rows after the key `after`, which lists literals for its first columns.
 
     absent: members with a known difference in it that some of its ranges were compared without.
     """
@@ -176,22 +177,47 @@ def _read(reader: Connection, table: Table) -> Reading:
 
 
 def _next_range(reader: Connection, table: Table, job: Job) -> tuple[str, str]:
-    """A condition for the job's next rows, and the literal that ends them; empty at the end of the table."""
+    """A condition for the job's next rows, and the key that ends them; empty at the end of the table."""
     rows(reader, "SAVEPOINT ranged")
-    keys = rows(reader, f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY' AND Seq_in_index = 1")
-    names = [key[4] for key in keys if key[7] is None]  # not a prefix of the column
-    found = [one for one in table.columns if one.name in names and one.type.endswith(_ORDERED)]
     condition, last = "TRUE", ""
-    if found and table.has_snapshot:
-        column = identifier(found[0].name)
-        condition = f"{column} > {job.after}" if job.after else condition
-        is_text = found[0].type.endswith(("char", "binary"))
-        literal = (
-            f"CONCAT('_', CHARSET({column}), ' x', QUOTE(HEX({column})))" if is_text else f"QUOTE({column})"
-        )
-        ordered = f"SELECT CAST({literal} AS CHAR) FROM {table.name} WHERE {condition} ORDER BY {column}"
-        last = "".join(one for (one,) in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"))
+    if table.has_snapshot and (key := list(_key(reader, table))):
+        condition = _bound(key, job.after, is_end=False) if job.after else condition
+        order = ", ".join(one.name + " DESC" * one.is_reversed for one in key)
+        literals = ", ".join(f"CAST({one.literal} AS CHAR)" for one in key)
+        ordered = f"SELECT {literals} FROM {table.name} WHERE {condition} ORDER BY {order}"
+        last = "".join(", ".join(one) for one in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"))
         last = "" if last == job.after else last
-        condition += f" AND {column} <= {last}" * bool(last)
+        condition += f" AND {_bound(key, last, is_end=True)}" if last else ""
     rows(reader, "ROLLBACK TO SAVEPOINT ranged")  # releases the table for DDL; fails if the snapshot is lost
     return condition, last
+
+
+class _KeyPart(NamedTuple):
+    name: str
+    literal: str
+    is_reversed: bool
+
+
+def _key(reader: Connection, table: Table) -> Iterator[_KeyPart]:
+    """The primary key's columns, up to the first that cannot bound a range. No literal has a comma."""
+    types = {one.name: one.type for one in table.columns}
+    index = rows(reader, f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY'")
+    for column, direction, _, prefix in (row[4:8] for row in index):
+        name, kind = identifier(column), types.get(column, "")
+        if prefix or not kind.endswith(_ORDERED):
+            return
+        as_hex = f"CONCAT('_', CHARSET({name}), ' x', QUOTE(HEX({name})))"
+        literal = as_hex if kind.endswith(("char", "binary")) else f"QUOTE({name})"
+        yield _KeyPart(name, literal, is_reversed=direction != index[0][5])
+
+
+def _bound(key: Sequence[_KeyPart], literals: str, *, is_end: bool) -> str:
+    """The rows after a key, or up to and including it. MariaDB uses no index for (a, b) > (1, 2)."""
+    pairs, condition = list(zip(key, literals.split(", "), strict=False)), ""
+    for part, value in reversed(pairs):
+        compared = f"{part.name} {'>' if part.is_reversed == is_end else '<'}"
+        if condition:
+            condition = f"({compared} {value} OR {part.name} = {value} AND {condition})"
+        else:
+            condition = f"{compared}{'=' * is_end} {value}"
+    return condition
