@@ -100,7 +100,7 @@ def _is_refusal(exc: BackupError) -> bool:
 
 def _check_request(agent: Agent, request: Request, rows: Part | None, present: Rows) -> None:
     """Checks names and free space against the backup's list of tables, before unpacking it."""
-    sizes = tables.sizes(agent.repository.read("dump", rows.id, "/rows")) if rows else {}
+    sizes = agent.repository.with_checksums(rows.id, tables.sizes) if rows else {}
     known = {*sizes, *((database, "") for database, _ in sizes), *map(tuple, present)}
     for name in request.tables or [Name(request.database, "")]:
         if sizes and name not in known:

@@ -13,7 +13,9 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import datetime
+from math import inf
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, TypeVar
 
 from . import bucket
@@ -42,7 +44,7 @@ class Repository:
     def __init__(self, config: Config, notebook: Notebook, restic: Restic) -> None:
         self._config, self._notebook, self.restic = config, notebook, restic
 
-    def read(self, *words: str, seconds: float = float("inf")) -> str:
+    def read(self, *words: str, seconds: float = inf) -> str:
         """Runs a read-only command, with one retry, since a snapshot may be replaced during the read."""
         try:
             output, warnings = self.restic.run(*words, "--no-lock", "--quiet", seconds=seconds)
@@ -52,6 +54,12 @@ class Repository:
             if exc.status != 1:
                 raise
         return self.restic.run(*words, "--no-lock", "--quiet", seconds=seconds)[0]
+
+    def with_checksums(self, snapshot: str, use: Callable[[Path], T]) -> T:
+        """Downloads the file of a `rows` snapshot for one call."""
+        with TemporaryDirectory(dir=self._config.spool) as directory:
+            self.read("restore", snapshot, f"--target={directory}")
+            return use(Path(directory, "rows"))
 
     def catalogue(self, wanted: str = "-") -> Catalogue:
         """This cluster's snapshots. wanted: a backup's ID, which may be another stack's."""
@@ -165,10 +173,11 @@ class Repository:
         """The first arguments of a `restic backup`."""
         return ["backup", "--json", f"--host={self._config.cluster}", f"--tag={','.join(tags)}"]
 
-    def save_text(self, name: str, text: str, tags: Sequence[str], seconds: float = float("inf")) -> None:
-        """Saves one small file as a snapshot."""
+    def save_text(self, name: str, text: str | Path, tags: Sequence[str], seconds: float = inf) -> None:
+        """Saves a text, or a file's content, as a snapshot."""
         words = [*self.backup_words(tags), "--stdin", f"--stdin-filename={name}"]
-        self.unblocked(lambda: self.restic.run(*words, stdin=text.encode(), seconds=seconds))
+        content = text.encode() if isinstance(text, str) else text
+        self.unblocked(lambda: self.restic.run(*words, stdin=content, seconds=seconds))
 
     def save_files(self, files: Sequence[Path], tags: Sequence[str], parent: str, errors: Path) -> str:
         """Saves the files and returns the snapshot's ID. Forgets one that lacks a file, which restic

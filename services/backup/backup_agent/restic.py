@@ -71,7 +71,7 @@ class Restic:
         self,
         *words: str,
         seconds: float = float("inf"),
-        stdin: bytes = b"",
+        stdin: bytes | Path = b"",
         while_: Callable[[], bool] = lambda: True,
         errors: Path | None = None,
     ) -> tuple[str, str]:
@@ -80,11 +80,12 @@ class Restic:
         seconds: how long it may make no progress. errors: a file in which others can follow the warnings.
         """
         with (
-            tempfile.TemporaryFile() as given,
+            stdin.open("rb") if isinstance(stdin, Path) else tempfile.TemporaryFile() as given,
             tempfile.TemporaryFile() as out,
             errors.open("w+b") if errors else tempfile.TemporaryFile() as err,
         ):
-            given.write(stdin)
+            if isinstance(stdin, bytes):
+                given.write(stdin)
             given.seek(0)
             process = self.start(words, stdin=given, stdout=out, stderr=err)
             status = _await(process, seconds, while_)

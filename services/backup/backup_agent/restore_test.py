@@ -146,7 +146,7 @@ class _Test:
             return "no rows compared"
         say(f"compares the tables with the checksums of {backup.short}, at {rebuilt.replay.reached}")
         with rebuilt.server.running() as client:
-            found = tables.compare(client, self._agent.repository.read("dump", rows.id, "/rows"))
+            found = self._agent.repository.with_checksums(rows.id, lambda path: tables.compare(client, path))
         self.omissions += [found.omission] if found.omission else []
         return f"rows of {found.compared} compared"
 

@@ -4,10 +4,11 @@ import re
 import socket
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 from services.agent_common.login import AGENT_USER, EXTRA_PORT, REFUSED, SESSION, WRITER_ROLE, log_in
@@ -67,7 +68,7 @@ class Client:
     user: str = ""
 
     def query(self, statements: str, seconds: float | None = 10, *, force: bool = False) -> Rows:
-        """The rows of all statements. force: errors and the time limit only leave rows out."""
+        """The rows of all statements. force: errors only leave rows out."""
         with suppress(*[_RefusedError] * force):
             attempt = partial(self._query, statements, seconds, force)
             return log_in(self.user, attempt, lambda exc: isinstance(exc, _RefusedError))
@@ -81,21 +82,13 @@ class Client:
     def _query(self, statements: str, seconds: float | None, force: bool, user: str) -> Rows:
         try:
             done = subprocess.run(
-                [
-                    "mariadb",
-                    *self.options,
-                    *_as(user),
-                    *_BATCH,
-                    *(["--force", "--unbuffered"] if force else []),
-                ],
+                ["mariadb", *self.options, *_as(user), *_BATCH, *["--force"] * force],
                 input=(_SESSION + statements).encode(errors="surrogateescape"),
                 capture_output=True,
                 timeout=seconds,
                 check=False,
             )
         except subprocess.TimeoutExpired as exc:
-            if force:
-                return read_rows(exc.stdout or b"")
             message = f"{self.name} did not answer within {seconds} s"
             raise SqlError(message) from exc
         errors = done.stderr.decode(errors="replace")
@@ -106,17 +99,21 @@ class Client:
             raise (_RefusedError if is_refused else SqlError)(message)
         return read_rows(done.stdout)
 
-    def stream(self, statements: str) -> Iterator[list[str]]:
-        """Yields rows one at a time, byte for byte. A failure raises SqlError after the last row."""
-        command = ["mariadb", *self.login(), *_BATCH, "--quick", "--max-allowed-packet=1G"]
+    def stream(
+        self, statements: Iterable[str], seconds: float | None = None, *, force: bool = False
+    ) -> Iterator[list[str]]:
+        """Yields rows byte for byte. An error or the time limit then raises SqlError, unless `force`."""
+        command = ["timeout", "--foreground", "--signal=KILL", str(seconds)] if seconds else []
+        command += ["mariadb", *self.login(), *_BATCH, "--max-allowed-packet=1G"]
+        command += ["--force", "--unbuffered"] if force else ["--quick"]
         with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as errors:
-            given.write((_SESSION + statements).encode())
+            given.writelines(one.encode() for one in chain([_SESSION], statements))
             given.seek(0)
             with subprocess.Popen(command, stdin=given, stdout=subprocess.PIPE, stderr=errors) as process:
                 for line in process.stdout or ():
                     if line.endswith(b"\n"):
                         yield _values(line[:-1].decode(errors="surrogateescape"))
-            if process.returncode:
+            if process.returncode and not force:
                 errors.seek(0)
                 message = f"{self.name}: {last_errors(errors.read().decode(errors='replace'))}"
                 raise SqlError(message)

@@ -1,26 +1,32 @@
 """Row counts and checksums of all tables at one transaction, which a restore test has to reproduce."""
 
-import json
-import secrets
 import time
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import chain, groupby
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from services.agent_common.gtid import Position, parse_position
 from services.agent_common.quoting import identifier, literal
 
 from .errors import BackupError, BrokenError
+from .long_lists import read_list, write_lists
 from .sql import Client, Rows, read_rows
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 _OWN = f"FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"
 _TABLES = f"""SELECT table_schema, table_name, table_type, IFNULL(engine, ''), IFNULL(create_time, ''),
     IFNULL(data_length, 0) {_OWN}"""
-_COLUMNS = f"""SELECT table_schema, table_name, column_name, is_generated, data_type,
-    IFNULL(generation_expression, '') FROM information_schema.columns
-    WHERE BINARY table_schema NOT IN {_SYSTEM} ORDER BY ordinal_position"""
+#: Each table, followed by its columns. The hash shuffles the tables, and tells names apart by their case.
+_WITH_COLUMNS = f"""SELECT * FROM (SELECT t.*, 0 AS place FROM ({_TABLES}) t UNION ALL
+    SELECT table_schema, table_name, column_name, is_generated, data_type,
+        generation_expression <=> 'ROW START', ordinal_position
+    FROM information_schema.columns WHERE BINARY table_schema NOT IN {_SYSTEM}) u
+    ORDER BY UNHEX(MD5(CONCAT(CONNECTION_ID(), QUOTE(table_schema), table_name))), place"""
 #: A larger table is counted, which reads an index, and not checksummed, which reads all of it.
 _CHECKSUMMED_BYTES = 4 << 30
 _TABLE_SECONDS, _ALL_SECONDS, _LIST_SECONDS = 300, 1800, 600
@@ -69,33 +75,24 @@ class Comparison:
         )
 
 
-def _listed(server: Client) -> Rows:
-    return sorted(server.query(_TABLES, _LIST_SECONDS))
-
-
-def _described(listed: Rows, columns: Rows) -> list[Table]:
-    """Joins tables and columns in Python, since information_schema ignores the case of names."""
-    stored: dict[tuple[str, str], list[str]] = {}
-    floats: dict[tuple[str, str], list[str]] = {}
-    by_transaction = set()
-    for schema, table, column, generated, kind, expression in columns:
-        if generated == "NEVER":
-            stored.setdefault((schema, table), []).append(column)
-            if kind == "float":
-                floats.setdefault((schema, table), []).append(column)
-        elif expression == "ROW START" and kind == "bigint":  # each server has transaction IDs of its own
-            by_transaction.add((schema, table))
-    return [
-        Table(
+def _described(member: Client) -> Iterator[tuple[list[str], dict[str, Any]]]:
+    """Each table's row of `_TABLES`, and the fields of its Table."""
+    for _, rows in groupby(member.stream(_WITH_COLUMNS, _LIST_SECONDS), key=lambda row: row[:2]):
+        (*listed, place), *columns = rows
+        if place != "0":  # created between the two lists
+            continue
+        schema, name, kind, engine, _, size = listed
+        stored = {column: type_ for _, _, column, generated, type_, *_ in columns if generated == "NEVER"}
+        by_transaction = any(row[4:6] == ["bigint", "1"] for row in columns)  # each server has its own IDs
+        table = Table(
             schema=schema,
             name=name,
             has_rows=engine == "InnoDB" and kind in ("BASE TABLE", "SYSTEM VERSIONED"),
-            has_history=kind == "SYSTEM VERSIONED" and (schema, name) not in by_transaction,
-            columns=stored.get((schema, name), []) if int(size) <= _CHECKSUMMED_BYTES else [],
-            floats=floats.get((schema, name), []),
+            has_history=kind == "SYSTEM VERSIONED" and not by_transaction,
+            columns=list(stored) if int(size) <= _CHECKSUMMED_BYTES else [],
+            floats=[column for column, type_ in stored.items() if type_ == "float"],
         )
-        for schema, name, kind, engine, _, size in listed
-    ]
+        yield listed, vars(table)
 
 
 def _summing(index: int, table: Table) -> str:
@@ -111,9 +108,9 @@ def _summing(index: int, table: Table) -> str:
 
 
 def _summed(
-    server: Client, tables: Sequence[Table], seconds: float | None = None
-) -> tuple[list[Table], dict[str, str]]:
-    """The tables with their checksums from one snapshot, and that snapshot's binary log position."""
+    server: Client, tables: Iterable[Table], seconds: float | None = None
+) -> tuple[dict[int, str], dict[str, str]]:
+    """The checksums by the tables' index, from one snapshot, and that snapshot's binary log position."""
     statements = [
         f"SET SESSION max_statement_time = {_TABLE_SECONDS if seconds else 0}, wsrep_retry_autocommit = 0;",
         "SET SESSION sql_log_bin = 0;",  # else a rollback to a savepoint keeps the metadata locks
@@ -122,112 +119,114 @@ def _summed(
         # All sessions share the variables behind these, so another SHOW STATUS can replace an answer.
         *["SHOW STATUS LIKE 'binlog_snapshot_%';"] * 7,
         "SAVEPOINT unlocked;\n",
-        *(_summing(index, table) for index, table in enumerate(tables) if table.has_rows),
-        "SELECT 'intact', @@in_transaction;\n",
     ]
-    rows = server.query("".join(statements), seconds, force=True)
-    found = {
-        int(row[0]): f"{row[2]} rows, checksum {row[3]}" for row in rows if len(row) == 4 and row[1] == "1"
-    }
-    answers = Counter((row[0].lower(), row[1]) for row in rows if len(row) == 2)
-    place = dict(sorted(answers, key=answers.__getitem__))  # the most frequent value of each name
-    return [replace(table, found=found.get(index, "")) for index, table in enumerate(tables)], place
+    sums = (_summing(index, table) for index, table in enumerate(tables) if table.has_rows)
+    found, answers, last = {}, Counter[tuple[str, str]](), "SELECT 'intact', @@in_transaction;\n"
+    for row in server.stream(chain(statements, sums, [last]), seconds, force=True):
+        if len(row) == 2:
+            answers[row[0].lower(), row[1]] += 1
+        elif len(row) == 4 and row[1] == "1":
+            found[int(row[0])] = f"{row[2]} rows, checksum {row[3]}"
+    return found, dict(sorted(answers, key=answers.__getitem__))  # the most frequent value of each name
 
 
-def record(member: Client, domain: int) -> tuple[str, Position]:
-    """A member's checksums as JSON, and the position at which they were taken.
+def record(member: Client, domain: int, path: Path) -> Position:
+    """Writes a member's checksums to a JSON file, and returns the position at which they were taken.
 
-    The first table is random, so that the time limit does not always leave out the same ones.
+    The order is random, so that the time limit does not always leave out the same tables.
     """
     deadline, attempts = time.monotonic() + _ALL_SECONDS, []
-    for _ in range(_ATTEMPTS):
-        before = _listed(member)
-        first = secrets.randbelow(len(before) or 1)
-        before = before[first:] + before[:first]
-        described = _described(before, member.query(_COLUMNS, _LIST_SECONDS))
-        tables, place = _summed(member, described, max(deadline - time.monotonic(), 1))
-        attempts.append((before, tables, place))
-        if place.get("intact") != "0":  # else a DDL statement has ended the transaction
-            break
-    before, tables, place = max(attempts, key=lambda one: sum(bool(table.found) for table in one[1]))
-    after = {tuple(row[:-1]) for row in _listed(member)}
-    unchanged = [table for table, row in zip(tables, before, strict=True) if tuple(row[:-1]) in after]
-    changed = {str(Table(schema=row[0], name=row[1])) for row in [*before, *after] if row[3] == "InnoDB"}
+    with TemporaryDirectory(dir=path.parent) as scratch:
+        for listing in (Path(scratch, str(number)) for number in range(_ATTEMPTS)):
+            write_lists(listing, tables=_described(member))
+            tables = (Table(**fields) for _, fields in read_list(listing, "tables"))
+            found, place = _summed(member, tables, max(deadline - time.monotonic(), 1))
+            attempts.append((listing, found, place))
+            if place.get("intact") != "0":  # else a DDL statement has ended the transaction
+                break
+        listing, found, place = max(attempts, key=lambda one: len(one[1]))
+        _write_unchanged(member, listing, found, path)
     file, offset = place.get("binlog_snapshot_file", ""), int(place.get("binlog_snapshot_position", 0))
     position = parse_position(member.value(f"SELECT BINLOG_GTID_POS({literal(file)}, {offset})", 60))
     if domain not in position:
         message = f"{member.name} does not tell the GTID at which its rows were counted"
         raise BackupError(message)
-    document = {
-        "format": 1,
-        "tables": [asdict(table) for table in unchanged],
-        "changed": sorted(changed - set(map(str, unchanged))),
-        "sizes": [[row[0], row[1], int(row[-1])] for row in before],
-    }
-    return json.dumps(document), position
+    return position
 
 
-def _document(text: str) -> dict[str, Any]:
-    """Parses the JSON of `record`; empty for the format of 0.2.0."""
-    return dict(json.loads(text)) if text.startswith('{"format"') else {}
+def _write_unchanged(member: Client, listing: Path, found: dict[int, str], path: Path) -> None:
+    """Writes the checksums of the tables that no DDL has changed since the listing, and names the others."""
+    gone, changed = {hash(tuple(row[:-1])) for row, _ in read_list(listing, "tables")}, []
+    for row in member.stream(_TABLES, _LIST_SECONDS):
+        changed += [] if (key := hash(tuple(row[:-1]))) in gone else [row]
+        gone.discard(key)
+    changed += [row for row, _ in read_list(listing, "tables") if hash(tuple(row[:-1])) in gone]
+    write_lists(
+        path,
+        tables=(
+            fields | {"found": found.get(index, "")}
+            for index, (row, fields) in enumerate(read_list(listing, "tables"))
+            if hash(tuple(row[:-1])) not in gone
+        ),
+        changed=sorted({_name(row) for row in changed if row[3] == "InnoDB"}),
+        sizes=([row[0], row[1], int(row[-1])] for row, _ in read_list(listing, "tables")),
+    )
 
 
-def sizes(text: str) -> dict[tuple[str, str], int]:
+def _name(row: Sequence[str]) -> str:
+    return str(Table(schema=row[0], name=row[1]))
+
+
+def sizes(path: Path) -> dict[tuple[str, str], int]:
     """The bytes of each table in what `record` has written; nothing if an earlier release wrote it."""
-    return {(schema, name): size for schema, name, size in _document(text).get("sizes", ())}
+    return {(schema, name): size for schema, name, size in read_list(path, "sizes")}
 
 
-def _recorded(text: str, there: Sequence[Table]) -> list[Table]:
-    """The recorded tables. Earlier releases wrote a line with SCHEMA.TABLE and the row count for each."""
-    if document := _document(text):
-        return [Table(**one) for one in document["tables"]]
-    by_name = {f"{table.schema}.{table.name}": table for table in there}
-    return [
+def _recorded(server: Client, path: Path) -> Iterator[Table]:
+    """The recorded tables. 0.2.0 wrote a line with SCHEMA.TABLE and the row count for each."""
+    with path.open("rb") as file:
+        if file.peek().startswith(b'{"format"'):
+            return (Table(**one) for one in read_list(path, "tables"))
+    by_name = {f"{row[0]}.{row[1]}": Table(schema=row[0], name=row[1]) for row in server.stream(_TABLES)}
+    return (
         replace(by_name.get(row[0], Table(schema="", name=row[0])), found=f"{row[1]} rows, checksum 0")
-        for row in read_rows(text.encode())
+        for row in read_rows(path.read_bytes())
         if len(row) == 2
-    ]
+    )
 
 
-def compare(server: Client, text: str) -> Comparison:
+def compare(server: Client, path: Path) -> Comparison:
     """Raises BackupError unless a server on restored data has what `record` has written."""
-    there = [Table(schema=row[0], name=row[1]) for row in _listed(server)]
-    wanted, names = _recorded(text, there), {str(table) for table in there}
-    if lacking := [str(table) for table in wanted if str(table) not in names]:
+    wanted, names = partial(_recorded, server, path), {hash(_name(row)) for row in server.stream(_TABLES)}
+    if lacking := [str(table) for table in wanted() if hash(str(table)) not in names]:
         message = f"the restored data lacks tables that the cluster had: {_some(lacking)}"
         raise BrokenError(message)
-    known = [table for table in wanted if table.found]
+    found = _summed(server, (table for table in wanted() if table.found))[0]
     differing = [
-        f"{ours} has {ours.found or 'no readable rows'}, and had {theirs.found}"
-        for ours, theirs in zip(_summed(server, known)[0], known, strict=True)
-        if ours.found != theirs.found
+        f"{theirs} has {found.get(index, 'no readable rows')}, and had {theirs.found}"
+        for index, theirs in enumerate(table for table in wanted() if table.found)
+        if found.get(index) != theirs.found
     ]
     if differing:
         message = f"restored tables differ from the cluster's: {_some(differing)}"
         raise BrokenError(message)
-    skipped = [str(one) for one in wanted if one.has_rows and not one.found]
-    return Comparison(
-        compared=len(known),
-        skipped=[*skipped, *_document(text).get("changed", ())],
-        counted=[str(one) for one in known if not one.columns],
-    )
+    skipped = [str(one) for one in wanted() if one.has_rows and not one.found]
+    counted = [str(one) for one in wanted() if one.found and not one.columns]
+    return Comparison(compared=len(found), skipped=[*skipped, *read_list(path, "changed")], counted=counted)
 
 
 def check_all(server: Client) -> int:
     """CHECK TABLE on every table. Returns how many there are outside the system's schemas."""
     listing = "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type <> 'VIEW' AND "
-    system = server.query(listing + "table_schema = 'mysql'", _LIST_SECONDS)
-    own = [row[:2] for row in _listed(server) if row[2] != "VIEW"]
-    statements = "".join(
-        f"CHECK TABLE {Table(schema=schema, name=name)};\n" for schema, name in [*system, *own]
-    )
-    if damaged := damage(server.query(statements, None)):
+    system = map(_name, server.query(listing + "table_schema = 'mysql'", None))
+    own = [_name(row) for row in server.stream(_TABLES) if row[2] != "VIEW"]
+    if damaged := damage(server.stream(f"CHECK TABLE {name};\n" for name in chain(system, own))):
         message = f"restored tables are damaged: {_some(damaged)}"
         raise BrokenError(message)
     return len(own)
 
 
-def damage(checked: Rows) -> list[str]:
+def damage(checked: Iterable[list[str]]) -> list[str]:
     """The errors among the rows of CHECK TABLE. An engine that cannot check only returns a note."""
     return [
         f"{table}: {text}"

@@ -87,11 +87,11 @@ def _back_up(agent: Agent) -> None:
         _complete(agent, name, line, taken, state)
         try:
             (config.backup_dir / UNTIDY).touch()
-            text, position = tables.record(own, line.domain)
+            position = tables.record(own, line.domain, path := config.spool / "rows")
             _require_exact(agent, line, position)
             foreign = foreign_tags(without(position.values(), line.domain, line.local))
             agent.repository.save_text(
-                "rows", text, ["rows", f"of={name}", f"gtid={position[line.domain]}", *foreign]
+                "rows", path, ["rows", f"of={name}", f"gtid={position[line.domain]}", *foreign]
             )
         except (BackupError, OSError) as exc:
             say(f"the backup can be restored, but its restore test will have no checksums to compare: {exc}")

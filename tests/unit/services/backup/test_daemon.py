@@ -34,7 +34,7 @@ def tested(world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> l
     for module in (daemon, take, timeline):
         monkeypatch.setattr(module, "server_version", lambda: "11.8.9")
     monkeypatch.setattr(stream, "save", save)
-    monkeypatch.setattr(tables, "record", lambda *_: ("{}", {1: Gtid(1, 1, 101)}))
+    monkeypatch.setattr(tables, "record", lambda *_: {1: Gtid(1, 1, 101)})
     monkeypatch.setattr(prover, "request", lambda agent, _: started.append(agent.config.member))
     return started
 

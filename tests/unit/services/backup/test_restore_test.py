@@ -57,6 +57,7 @@ class FakeRestores:
         """faults: the error to raise for each backup."""
         agent, found = MagicMock(), catalogue(self.store)
         agent.notebook.read, agent.repository.save_text = Notes, self._save
+        agent.repository.with_checksums = lambda _, use: use(Path("unused"))
         self._faults, self.opened = faults, ""
         test = restore_test._Test(agent, found, Path("unused"))
         try:
