@@ -78,4 +78,4 @@ SELECT kind, name, SUM(CAST(CONV(LEFT(MD5(part), 15), 16, 10) AS UNSIGNED)) FROM
     ) AS parts
 ) AS named
 WHERE IF(kind = 'account', BINARY db <> 'galera_swarm_upgrade', BINARY db NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema'))
-GROUP BY kind, name
+GROUP BY kind, name ORDER BY BINARY kind, name

@@ -1,16 +1,17 @@
 """Reads the checksums of one member: of every object's definition, and of every table's rows."""
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from pymysql import MySQLError
 
-from services.agent_common.quoting import identifier
+from services.agent_common.quoting import identifier, literal
 
-from .sql import Connection, rows
+from .sql import Connection, PackedRows, rows
 
 #: A checksum for each schema object and account. It leaves out what differs between healthy members:
 #: AUTO_INCREMENT counters, statistics, creation times, the status of events, grantors and salted hashes.
@@ -19,7 +20,7 @@ _CATALOG = Path(__file__).with_name("catalog.sql")
 #: Settings under which equal rows give equal text and no limit ends a read, whatever the user's options.
 SESSION = """SET SESSION autocommit = 1, wsrep_sync_wait = 0, sql_mode = '', time_zone = '+00:00',
     sql_select_limit = 18446744073709551615, sql_big_selects = 1, max_statement_time = 0,
-    lock_wait_timeout = 10, wait_timeout = 86400, idle_transaction_timeout = 0,
+    lock_wait_timeout = 10, wait_timeout = 86400, idle_transaction_timeout = 0, max_sort_length = 1024,
     idle_readonly_transaction_timeout = 0, query_cache_type = OFF, system_versioning_asof = DEFAULT;
     SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"""
 #: Reading a table of another engine than InnoDB blocks its writers.
@@ -28,6 +29,9 @@ _TIMED_OUT = 1969
 #: Galera aborts a statement that has a table open when DDL wants it.
 _ABORTED, _TRIES = (1213, 1317), 20
 _USER_DATABASES = "BINARY table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+_TABLES = """SELECT table_schema, table_name, table_type, engine,
+    engine = 'InnoDB' OR FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode)
+    FROM information_schema.tables WHERE table_type <> 'VIEW'"""
 #: Hashed one by one, since together they may exceed max_allowed_packet.
 _LARGE = ("blob", "text", "geometry", "point", "linestring", "polygon", "geometrycollection")
 #: Columns of a sequence that each member advances independently.
@@ -73,47 +77,56 @@ class Column(NamedTuple):
     expression: str | None
 
 
-def _despite_ddl(connection: Connection, statement: str) -> list[tuple[Any, ...]]:
+def _despite_ddl(connection: Connection, statement: str) -> PackedRows:
     for _ in range(_TRIES - 1):
         try:
-            return rows(connection, statement)
+            return PackedRows(connection, statement)
         except MySQLError as exc:
             if exc.args[0] not in _ABORTED:
                 raise
-    return rows(connection, statement)
+    return PackedRows(connection, statement)
+
+
+def catalog(connection: Connection) -> PackedRows:
+    """Kind, name in bytes and checksum of every schema object and account, sorted."""
+    return _despite_ddl(connection, _CATALOG.read_text())
 
 
 def definitions(connection: Connection) -> dict[Item, Reading]:
-    """Every schema object and account."""
+    """The catalog by item."""
     return {
         Item(kind, name.decode(errors="replace")): Reading(checksum=str(checksum))
-        for kind, name, checksum in _despite_ddl(connection, _CATALOG.read_text())
+        for kind, name, checksum in catalog(connection)
     }
 
 
-def tables(connection: Connection) -> dict[str, Table]:
-    """Every table and sequence, by its quoted name."""
+def replicated_tables(connection: Connection) -> list[str]:
+    """The quoted names of the tables whose rows Galera replicates, sorted."""
+    listed = _despite_ddl(connection, f"{_TABLES} AND {_USER_DATABASES}")
+    return sorted(f"{identifier(db)}.{identifier(table)}" for db, table, *_, is_so in listed if is_so)
+
+
+def tables(connection: Connection, only: str = "") -> dict[str, Table]:
+    """Every table and sequence, or only one, by its quoted name."""
+    parts = [literal(one.replace("``", "`")) for one in re.findall("`((?:[^`]|``)+)`", only)]
+    condition = "table_schema = {} AND table_name = {}".format(*parts) if only else _USER_DATABASES
+    listed = _despite_ddl(connection, f"{_TABLES} AND {condition}")
     columns: dict[tuple[str, str], list[Column]] = defaultdict(list)
     for database, table, *column in _despite_ddl(
         connection,
         "SELECT table_schema, table_name, column_name, data_type, extra, generation_expression"
-        f" FROM information_schema.columns WHERE {_USER_DATABASES} ORDER BY ordinal_position",
+        f" FROM information_schema.columns WHERE {condition}",
     ):
         columns[database, table].append(Column(*column))
     found = {}
-    for database, table, kind, engine, in_mode in _despite_ddl(
-        connection,
-        "SELECT table_schema, table_name, table_type, engine,"
-        " FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode) FROM information_schema.tables"
-        f" WHERE {_USER_DATABASES} AND table_type <> 'VIEW'",
-    ):
+    for database, table, kind, engine, is_replicated in listed:
         name = f"{identifier(database)}.{identifier(table)}"
         found[name] = Table(
             name=name,
             query=checksum_query(name, kind, columns[database, table]),
             columns=columns[database, table],
             has_snapshot=engine == "InnoDB" and kind != "SEQUENCE",
-            is_replicated=engine == "InnoDB" or bool(in_mode),
+            is_replicated=bool(is_replicated),
         )
     return found
 

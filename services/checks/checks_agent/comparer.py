@@ -86,7 +86,7 @@ class Comparer:
         if self._rows is None:
             self._stored = load(first, "rows")
             self._rows = RowCheck(self._stored)
-        touched = self._compare_schemas({name: connect(name) for name in samples}) if with_schemas else set()
+        touched = self._compare_schemas({name: connect(name) for name in samples}) if with_schemas else []
         if time.monotonic() >= self._recheck_due:
             self._rows.recheck_differences()
             self._recheck_due = time.monotonic() + _SCHEMA_SECONDS / 2
@@ -99,7 +99,7 @@ class Comparer:
             }
             open_snapshots(members, first)
             begun, readers = time.monotonic(), {name: one.reader for name, one in members.items()}
-            self._rows.read(readers, self._schemas.tables, _READ_SECONDS)
+            self._rows.read(readers, _READ_SECONDS)
             self._rows_rested = time.monotonic() + REST_FACTOR * (time.monotonic() - begun)
             self._has_work, self.rows = self._rows.plan(self._schemas.tables, samples, ()), self._rows.result
         if (progress := self._rows.as_json()) != self._stored:
@@ -107,7 +107,7 @@ class Comparer:
             self._stored = progress
         return int(reads)
 
-    def _compare_schemas(self, members: Mapping[str, Connection]) -> set[str]:
+    def _compare_schemas(self, members: Mapping[str, Connection]) -> list[str]:
         begun, self._schemas.waited = time.monotonic(), 0
         try:
             touched = self._schemas.compare(members)

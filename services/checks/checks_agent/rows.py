@@ -5,8 +5,9 @@ A pass covers every table. Tables that DDL has touched, or that differ, are read
 
 import json
 import time
+from bisect import bisect_right
 from collections import deque
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import NamedTuple
 
@@ -17,7 +18,7 @@ from services.agent_common.quoting import identifier
 from . import checksums
 from .checksums import Item, Reading, Table
 from .report import Compared, known
-from .schemas import minority
+from .schemas import has, minority
 from .sql import Connection, on_each, rows
 from .verdict import Observation, Verdict
 
@@ -29,7 +30,7 @@ _ATTEMPTS = 10
 _ORDERED = ("int", "decimal", "char", "binary", "date", "datetime", "timestamp", "uuid")
 
 
-@dataclass
+@dataclass(slots=True)
 class Job:
     """The rest of a table: the rows after the key `after`, which lists literals for its first columns.
 
@@ -41,7 +42,7 @@ class Job:
     range_rows: int = 1000
     failures: int = 0
     absent: frozenset[str] = frozenset()
-    verdict: Verdict = field(default_factory=Verdict)
+    verdict: Verdict | None = None
 
 
 @dataclass
@@ -70,7 +71,8 @@ class RowCheck:
     def __init__(self, stored: str | None) -> None:
         found = json.loads(stored or "{}")
         self._progress = known(Progress, {**found, "last": known(Compared, found.get("last", {}))})
-        self._pass: deque[Job] | None = None
+        self._tables: Sequence[str] = ()
+        self._pass: deque[Job] = deque()  # holds only the table that the pass has reached
         self._extra: deque[Job] = deque()
         self._members: set[str] = set()
 
@@ -89,52 +91,50 @@ class RowCheck:
         found = {f"rows of table {name}": one[0] for name, one in sorted(self._differences.items())}
         return replace(self._progress.last, differences=found)
 
-    def plan(self, tables: Collection[str], members: Collection[str], touched: Iterable[str]) -> bool:
-        """Brings the work in line with the tables that exist. Returns whether there is any."""
-        progress, again, self._members = self._progress, set(touched), set(members)
+    def plan(self, tables: Sequence[str], members: Collection[str], touched: Sequence[str]) -> bool:
+        """Brings the work in line with the tables that exist; both lists are sorted. True if there is any."""
+        progress, self._tables, self._members = self._progress, tables, set(members)
         if not progress.begun and time.time() >= progress.due:
             progress = self._progress = Progress(
                 begun=time.time(), members=list(members), differences=progress.differences, last=progress.last
             )
-        if progress.begun and self._pass is None:
-            rest = sorted(name for name in tables if name >= progress.table)
-            self._pass = deque(Job(name, progress.after * (name == progress.table)) for name in rest)
-        for name in set(progress.differences) - set(tables):
-            del progress.differences[name]
-        if self._pass:
-            self._pass = deque(one for one in self._pass if one.name in tables)
-        self._extra = deque(one for one in self._extra if one.name in tables and one.name not in again)
-        self._extra.extend(map(Job, sorted(again)))
-        self._record()
+        progress.differences = {name: one for name, one in progress.differences.items() if has(tables, name)}
+        if progress.begun and not self._pass:
+            self._pass.append(Job(progress.table, progress.after))
+        if self._pass and not has(tables, self._pass[0].name):
+            self._pass.clear()
+        self._extra = deque(j for j in self._extra if has(tables, j.name) and not has(touched, j.name))
+        self._extra.extend(map(Job, touched))
+        self._advance()
         return bool(self._pass or self._extra)
 
     def recheck_differences(self) -> None:
         """Queues the differing tables again, so that a repair is noticed."""
-        queued = {one.name for one in self._extra}
+        queued = {one.name for one in self._extra if one.name in self._progress.differences}
         differences = self._differences
         self._extra.extend(Job(name, after) for name, (_, after) in differences.items() if name not in queued)
 
-    def read(self, readers: Mapping[str, Connection], tables: Mapping[str, Table], seconds: float) -> None:
+    def read(self, readers: Mapping[str, Connection], seconds: float) -> None:
         """Works for about that long. The readers have snapshots at one position."""
         progress, begun = self._progress, time.monotonic()
         progress.members = [name for name in progress.members if name in readers]
-        needs_snapshot = False
+        needs_snapshot, earlier = False, progress.seconds
         while not needs_snapshot and time.monotonic() - begun < seconds and (self._pass or self._extra):
             for queue in filter(None, (self._extra, self._pass)):
-                needs_snapshot = needs_snapshot or not self._step(queue, readers, tables[queue[0].name])
-        progress.seconds += time.monotonic() - begun
-        self._record()
+                needs_snapshot = needs_snapshot or not self._step(queue, readers)
+            progress.seconds = earlier + time.monotonic() - begun
+            self._advance()
 
-    def _step(self, queue: deque[Job], readers: Mapping[str, Connection], table: Table) -> bool:
+    def _step(self, queue: deque[Job], readers: Mapping[str, Connection]) -> bool:
         """Compares the next range of the first job. False if that has to be repeated in a new snapshot."""
-        job, item, begun = queue[0], Item("rows", table.name), time.monotonic()
+        job, item, begun = queue[0], Item("rows", queue[0].name), time.monotonic()
         try:
-            condition, last = _next_range(next(iter(readers.values())), table, job)
-            part = replace(table, query=f"{table.query} WHERE {condition}")
+            part, last = _next_range(next(iter(readers.values())), job)
             readings = on_each(readers, lambda _, reader: _read(reader, part))
+            seen = Observation(readings=readings, may_change=part.has_snapshot)
         except MySQLError as exc:
-            last, readings = "", dict.fromkeys(readers, Reading(failure=str(exc.args[-1])))
-        seen = Observation(readings=readings, may_change=table.has_snapshot)
+            last, seen = "", Observation(readings=dict.fromkeys(readers, Reading(failure=str(exc.args[-1]))))
+        job.verdict = job.verdict or Verdict()
         job.verdict.add(item, seen)
         if item in job.verdict.undecided:
             job.failures += 1
@@ -155,11 +155,15 @@ class RowCheck:
             differences.pop(job.name, None)
         return True
 
-    def _record(self) -> None:
+    def _advance(self) -> None:
+        """Records how far the pass has come, and moves it on to the next table or ends it."""
         progress = self._progress
+        if progress.begun and not self._pass:
+            at = bisect_right(self._tables, progress.table)
+            self._pass.extend(map(Job, self._tables[at : at + 1]))
         if self._pass:
             progress.table, progress.after = self._pass[0].name, self._pass[0].after
-        elif self._pass is not None:
+        elif progress.begun:
             rest = _SOONEST
             if not self._differences and len(progress.members) > 1:
                 progress.last = Compared(
@@ -169,16 +173,19 @@ class RowCheck:
                     skipped=dict(progress.skipped),
                 )
                 rest = int(min(max(_SPACING * progress.seconds, _SOONEST), _LATEST))
-            progress.due, progress.begun, self._pass = progress.begun + rest, 0, None
+            progress.due, progress.begun = progress.begun + rest, 0
 
 
 def _read(reader: Connection, table: Table) -> Reading:
     return next(checksums.read_rows(reader, [table]), Reading(failure="DDL aborted the snapshot"))
 
 
-def _next_range(reader: Connection, table: Table, job: Job) -> tuple[str, str]:
-    """A condition for the job's next rows, and the key that ends them; empty at the end of the table."""
+def _next_range(reader: Connection, job: Job) -> tuple[Table, str]:
+    """The job's next rows, and the key that ends them; empty at the end of the table."""
     rows(reader, "SAVEPOINT ranged")
+    table = checksums.tables(reader, job.name).get(job.name)
+    if not table or not table.columns:
+        raise MySQLError(0, "its definition cannot be read")
     condition, last = "TRUE", ""
     if table.has_snapshot and (key := list(_key(reader, table))):
         condition = _bound(key, job.after, is_end=False) if job.after else condition
@@ -189,7 +196,7 @@ def _next_range(reader: Connection, table: Table, job: Job) -> tuple[str, str]:
         last = "" if last == job.after else last
         condition += f" AND {_bound(key, last, is_end=True)}" if last else ""
     rows(reader, "ROLLBACK TO SAVEPOINT ranged")  # releases the table for DDL; fails if the snapshot is lost
-    return condition, last
+    return replace(table, query=f"{table.query} WHERE {condition}"), last
 
 
 class _KeyPart(NamedTuple):

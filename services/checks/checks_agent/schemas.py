@@ -1,15 +1,20 @@
 """Compares the members' schema objects and accounts, and notices which tables DDL has touched."""
 
+import heapq
 import random
 import time
-from collections.abc import Mapping
+from array import array
+from bisect import bisect_left
+from collections.abc import Mapping, Sequence
+from itertools import chain, groupby, repeat
+from typing import Any
 
 from services.agent_common.quoting import identifier
 
 from . import checksums
-from .checksums import ABSENT, Item, Reading, Table
+from .checksums import ABSENT, Item, Reading
 from .report import Compared
-from .sql import Connection, on_each, rows
+from .sql import Connection, PackedRows, on_each, rows
 from .verdict import Observation
 
 #: DDL between two readings looks like a difference, so a difference must be seen this many times.
@@ -23,38 +28,32 @@ _IDS = f"""SELECT {_DECODED.format("SUBSTRING_INDEX(name, '/', 1)")},
 
 
 class SchemaCheck:
-    """The schema comparison. tables: those with replicated rows and the same definition on all members.
+    """The schema comparison. tables: those with replicated rows and one definition on all members, sorted.
     waited: seconds spent pausing between readings."""
 
     def __init__(self) -> None:
         self.result = Compared()
         self.waited = 0.0
-        self.tables: dict[str, Table] = {}
+        self.tables: list[str] = []
         self._different: dict[Item, Observation] = {}
-        self._versions: dict[tuple[str, str], object] = {}
+        self._versions: dict[str, Sequence[int]] = {}
 
-    def compare(self, members: Mapping[str, Connection]) -> set[str]:
+    def compare(self, members: Mapping[str, Connection]) -> list[str]:
         """Returns the tables that DDL has created or changed, on any member, since the last comparison."""
         begun = time.time()
         for session in members.values():
             rows(session, "SET SESSION wsrep_sync_wait = 1")
         catalogs = _catalogs(members)
         self._different = self._confirmed(members, _differences(catalogs))
-        self.tables = {
-            name: table
-            for name, table in checksums.tables(next(iter(members.values()))).items()
-            if table.is_replicated and Item("table", name) not in self._different
-        }
-        versions: dict[tuple[str, str], object] = {}
-        for member, ids in on_each(members, lambda _, session: _ids(session)).items():
-            for name in self.tables:
-                versions[member, name] = (catalogs[member].get(Item("table", name)), ids.get(name))
+        listed = checksums.replicated_tables(next(iter(members.values())))
+        self.tables = tables = [name for name in listed if Item("table", name) not in self._different]
+        versions = on_each(members, lambda name, session: _versions(session, catalogs[name], tables))
         # A member that has not been compared before gives no hint of what has changed.
-        earlier = {key for key in versions if key[0] in self.result.members}
-        touched = {key[1] for key in earlier if self._versions.get(key) != versions[key]}
+        pairs = [(old, versions[name]) for name, old in self._versions.items() if name in members]
+        touched = [name for at, name in enumerate(tables) if not all(has(old, new[at]) for old, new in pairs)]
         differences = {" ".join(item): minority(seen) for item, seen in sorted(self._different.items())}
         self.result = Compared(time=begun, members=list(members), differences=differences)
-        self._versions = versions
+        self._versions = {name: array("q", sorted(one)) for name, one in versions.items()}
         return touched
 
     def _confirmed(
@@ -76,20 +75,33 @@ def minority(seen: Observation) -> list[str]:
     return sorted(name for group in seen.groups[1:] for name in group)
 
 
-def _catalogs(members: Mapping[str, Connection]) -> dict[str, dict[Item, Reading]]:
-    return on_each(members, lambda _, session: checksums.definitions(session))
+def has(ordered: Sequence[Any], value: Any) -> bool:
+    """`in` for a sorted sequence, which needs a fraction of a set's memory."""
+    at = bisect_left(ordered, value)
+    return at < len(ordered) and ordered[at] == value
 
 
-def _differences(catalogs: Mapping[str, Mapping[Item, Reading]]) -> dict[Item, Observation]:
-    seen = {
-        item: Observation(readings={name: catalog.get(item, ABSENT) for name, catalog in catalogs.items()})
-        for item in {item for catalog in catalogs.values() for item in catalog}
-    }
-    return {item: one for item, one in seen.items() if len(one.groups) > 1}
+def _catalogs(members: Mapping[str, Connection]) -> dict[str, PackedRows]:
+    return on_each(members, lambda _, session: checksums.catalog(session))
 
 
-def _ids(session: Connection) -> dict[str, set[int]]:
-    found: dict[str, set[int]] = {}
-    for database, table, number in rows(session, _IDS):
-        found.setdefault(f"{identifier(database)}.{identifier(table)}", set()).add(number)
+def _differences(catalogs: Mapping[str, PackedRows]) -> dict[Item, Observation]:
+    found = {}
+    merged = heapq.merge(*(zip(catalog, repeat(member)) for member, catalog in catalogs.items()))
+    for (kind, name), group in groupby(merged, key=lambda one: one[0][:2]):
+        present = {member: Reading(checksum=str(checksum)) for (*_, checksum), member in group}
+        seen = Observation(readings=dict.fromkeys(catalogs, ABSENT) | present)
+        if len(seen.groups) > 1:
+            found[Item(kind, name.decode(errors="replace"))] = seen
+    return found
+
+
+def _versions(session: Connection, catalog: PackedRows, tables: Sequence[str]) -> Sequence[int]:
+    """For each table, a hash of its name, its definition and its InnoDB ids."""
+    defined = ((name.decode(errors="replace"), value) for kind, name, value in catalog if kind == "table")
+    ids = ((f"{identifier(db)}.{identifier(table)}", one) for db, table, one in PackedRows(session, _IDS))
+    found = array("q", [0]) * len(tables)
+    for name, value in chain(defined, ids):
+        if has(tables, name):
+            found[bisect_left(tables, name)] ^= hash(f"{name} {value}")
     return found

@@ -1,6 +1,8 @@
 """Sessions on the members, and the table in which the agent keeps its progress."""
 
-from collections.abc import Callable, Mapping
+import pickle
+import zlib
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -47,6 +49,21 @@ def rows(connection: Connection, statement: str, *values: object) -> list[tuple[
     with connection.cursor() as cursor:
         cursor.execute(statement, values or None)
         return list(cursor.fetchall())
+
+
+class PackedRows:
+    """A long result, compressed. It is fetched at once, since a statement keeps its locks until then."""
+
+    def __init__(self, connection: Connection, statement: str) -> None:
+        self._batches = []
+        cursor = connection.cursor(pymysql.cursors.SSCursor)  # closing it would hide a lost connection
+        cursor.execute(statement)
+        while batch := cursor.fetchmany(500):
+            self._batches.append(zlib.compress(pickle.dumps(batch), 1))
+
+    def __iter__(self) -> Iterator[tuple[Any, ...]]:
+        for batch in self._batches:
+            yield from pickle.loads(zlib.decompress(batch))  # noqa: S301 - pickled above
 
 
 def on_each(members: Mapping[str, S], work: Callable[[str, S], T]) -> dict[str, T]:

@@ -1,0 +1,52 @@
+"""What the comparisons find and read, and how much memory they need."""
+
+import json
+import tracemalloc
+
+from services.checks.checks_agent.rows import RowCheck
+from services.checks.checks_agent.schemas import SchemaCheck
+from tests.unit.services.checks.fakes import FakeMember, name
+
+
+def peak_bytes(tables):
+    members, schemas, rows = {one: FakeMember(range(tables)) for one in "abc"}, SchemaCheck(), RowCheck(None)
+    tracemalloc.start()
+    try:
+        for _ in range(2):
+            touched = schemas.compare(members)
+            assert rows.plan(schemas.tables, members, touched)
+        return tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+
+
+def test_a_table_costs_less_than_a_kilobyte():
+    assert peak_bytes(2500) - peak_bytes(500) < 2000 * 1000
+
+
+def test_missing_further_and_altered_tables_are_named(monkeypatch):
+    monkeypatch.setattr("time.sleep", lambda _: None)
+    check = SchemaCheck()
+    check.compare({"a": FakeMember([2, 3]), "b": FakeMember([1, 2, 3, 4]), "c": FakeMember([1, 2, 3], (2,))})
+    assert check.result.differences == {
+        f"table {name(n)}": [odd] for n, odd in {1: "a", 2: "c", 4: "b"}.items()
+    }
+    assert check.tables == [name(3)]
+
+
+def test_only_tables_that_ddl_has_touched_are_read_again():
+    check = SchemaCheck()
+    assert not check.compare({one: FakeMember([1, 2, 3, 4]) for one in "ab"})
+    rebuilt = {"a": (), "b": (3,), "new": (1,)}
+    later = {one: FakeMember([0, 1, 2, 3], altered=(2,), rebuilt=ids) for one, ids in rebuilt.items()}
+    assert check.compare(later) == [name(0), name(2), name(3)]
+    assert not check.compare(later)
+
+
+def test_a_stored_pass_continues_even_if_its_table_was_dropped():
+    for numbers in ([1, 2, 3, 4], [1, 3, 4], [1]):
+        members = {one: FakeMember(numbers) for one in "ab"}
+        check = RowCheck(json.dumps({"begun": 5, "table": name(2), "members": ["a", "b"]}))
+        check.plan([*map(name, numbers)], members, [])
+        check.read(members, 600)
+        assert (members["b"].read, check.result.whole) == (numbers[1:], 5)
