@@ -16,6 +16,11 @@ from status.consistency import iso_time, utc_time
 #: A report is written every few seconds. An older one says nothing about now.
 _FRESH_SECONDS = 20
 _SHOWN = 5
+_OVERDUE = {
+    "schemas": "none has finished in 6 hours. All members must be Synced, and run one release",
+    "rows": "not all were compared in 7 days. If reading them takes over two hours, schedule"
+    " `galera-swarm check-consistency` instead",
+}
 NOT_RUNNING = Report(blind="the service cluster-checks does not run")
 
 
@@ -70,10 +75,10 @@ def paragraphs(report: Report) -> Iterator[Text]:
     elif report.size > 1 and not rows.differences:
         yield Text("The first comparison of all rows has not finished.")
     for name, why in list(rows.skipped.items())[:_SHOWN]:
-        yield Text(printable(f"  {name} ({why})"), style="yellow")
+        yield Text(printable(f"  Not compared: {name} ({why})"), style="yellow")
     runbook = "docs/runbooks/cluster.md#the-cluster-is-not-checked"
     for what in report.overdue:
-        yield Text(f"\nThe comparison of {what} is overdue: see {runbook}", style="yellow")
+        yield Text(f"\nThe comparison of {what} is overdue: {_OVERDUE[what]}. See {runbook}", style="yellow")
     if report.blind:
         yield Text(f"\nWrites cannot be checked: {printable(report.blind)}. See {runbook}", style="red")
     if blocked := report.blockage:

@@ -9,7 +9,7 @@ from pymysql import MySQLError
 
 from . import checksums
 from .barrier import BarrierError, Sessions, open_snapshots
-from .report import Compared
+from .report import REPORTED_FAILURES, Compared
 from .rows import RowCheck
 from .samples import Sample
 from .schemas import SchemaCheck
@@ -21,7 +21,6 @@ REST_FACTOR = int(os.environ.get("CHECKS_REST_FACTOR", "40"))
 #: Without DDL, schemas are compared this often, in seconds. Accounts can also change by plain writes.
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
-_QUIET_FAILURES = 3
 _MIXED = "the members run different releases"
 _LEAST_REST_SECONDS = 5.0
 #: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
@@ -31,7 +30,7 @@ _ANSWER_SECONDS = 6 * 3600
 
 
 class Comparer:
-    """Runs the comparisons in turns. failure: why the last turns did not complete."""
+    """Runs the comparisons in turns. failures: how many turns in a row did not complete."""
 
     def __init__(self, login: Login) -> None:
         self._login = login
@@ -40,9 +39,20 @@ class Comparer:
         self._stored: str | None = None
         self._seen: dict[str, tuple[str, int]] = {}
         self._schemas_due = self._schemas_rested = self._rows_rested = self._recheck_due = 0.0
-        self._has_work, self._failures = False, 0
+        self._has_work = self._is_mixed = False
         self.schemas = self.rows = Compared()
-        self.failure = ""
+        self._error, self.failures = "", 0
+
+    @property
+    def failure(self) -> str:
+        """Why the members are not being compared."""
+        return _MIXED if self._is_mixed else self._error
+
+    def fail(self, error: str, *, is_expected: bool = False) -> float:
+        """Counts a failed turn, and returns the seconds until the next."""
+        self.failures += 1
+        self._error = self._error if is_expected and self.failures < REPORTED_FAILURES else error
+        return (_LEAST_REST_SECONDS if is_expected else _SCHEMA_SECONDS) * min(self.failures, 12)
 
     def turn(self, samples: Mapping[str, Sample]) -> float:
         """Does what is due. Returns the seconds until the next turn."""
@@ -57,21 +67,17 @@ class Comparer:
                 markers = self._compare(sessions, samples, with_schemas)
         except (MySQLError, BarrierError) as exc:
             # On a busy cluster, one of several attempts to open the snapshots is too slow.
-            self._failures += 1
-            self.failure = str(exc.args[-1]) if self._failures >= _QUIET_FAILURES else ""
-            return _LEAST_REST_SECONDS * min(self._failures, 12)
+            return self.fail(str(exc.args[-1]), is_expected=True)
         self._seen = {name: (address, ddl + markers) for name, (address, ddl) in seen.items()}
-        self.failure, self._failures = "", 0
+        self._error, self.failures = "", 0
         return _LEAST_REST_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
         """False during an SST or a backup, and with mixed releases, which describe objects differently."""
         members = samples.values()
-        if len({one.version for one in members}) > 1:
-            self.failure = _MIXED
-            return False
-        self.failure = self.failure.removeprefix(_MIXED)
-        return len(members) > 1 and all(one.is_synced and one.cluster_size == len(members) for one in members)
+        self._is_mixed = len({one.version for one in members}) > 1
+        are_synced = all(one.is_synced and one.cluster_size == len(members) for one in members)
+        return len(members) > 1 and are_synced and not self._is_mixed
 
     def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> int:
         """Runs one comparison, and returns the number of DDL statements that it sent itself."""
@@ -100,7 +106,8 @@ class Comparer:
             open_snapshots(members, first)
             begun, readers = time.monotonic(), {name: one.reader for name, one in members.items()}
             self._rows.read(readers, _READ_SECONDS)
-            self._rows_rested = time.monotonic() + REST_FACTOR * (time.monotonic() - begun)
+            back_off = _LEAST_REST_SECONDS * (self._rows.failures - 1)
+            self._rows_rested = time.monotonic() + max(REST_FACTOR * (time.monotonic() - begun), back_off)
             self._has_work, self.rows = self._rows.plan(self._schemas.tables, samples, ()), self._rows.result
         if (progress := self._rows.as_json()) != self._stored:
             store(first, "rows", progress)

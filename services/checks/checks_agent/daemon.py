@@ -57,6 +57,7 @@ class Agent:
                 rows=self._comparer.rows,
                 failure=self._comparer.failure or unseen * is_failing,
                 is_failing=is_failing,
+                failures=self._comparer.failures,
                 addresses_down=self._addresses_down,
             )
             for line in sorted(_news(report) - _news(self.report)):
@@ -73,7 +74,7 @@ class Agent:
                 rest = self._comparer.turn({} if self.report.blockage else self.samples)
             except Exception as exc:  # noqa: BLE001
                 traceback.print_exc()
-                self._comparer.failure, rest = f"internal error: {type(exc).__name__}", 120
+                rest = self._comparer.fail(f"internal error: {type(exc).__name__}")
             time.sleep(rest)
 
     def keep_connecting(self) -> None:

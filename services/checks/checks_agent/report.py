@@ -12,6 +12,8 @@ FILE = "/dev/shm/galera-swarm-checks.json"  # noqa: S108 - inside its own contai
 METRICS_PORT = 9200
 #: A comparison is overdue after this many seconds.
 _LIMITS = {"schemas": 6 * 3600, "rows": 7 * 86400}
+#: Whatever is retried is reported after this many failures in a row.
+REPORTED_FAILURES = 3
 _NAMED = 10
 T = TypeVar("T")
 
@@ -32,11 +34,12 @@ class Compared:
     """The last complete comparison, and the differences known now: the minority for each object.
 
     time: when it began; 0 if there has been none. skipped: the reason for each table that it could not read.
-    whole: when the last one began that skipped nothing.
+    whole: when the last one began that skipped nothing. first: when the first one began.
     """
 
     time: float = 0
     whole: float = 0
+    first: float = 0
     members: list[str] = field(default_factory=list)
     differences: dict[str, list[str]] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
@@ -47,7 +50,7 @@ class Report:
     """time: of the last sample. blind: why it reached no member. failure: why the last comparison failed.
 
     started: since when the agent has had members to compare. size: the members in the cluster.
-    is_failing: `failure` has lasted too long to be a busy moment.
+    is_failing: `failure` has lasted too long to be a busy moment. failures: how many came in a row.
     """
 
     time: float = 0
@@ -59,12 +62,13 @@ class Report:
     rows: Compared = field(default_factory=Compared)
     failure: str = ""
     is_failing: bool = False
+    failures: int = 0
     addresses_down: list[Mapping[str, str]] = field(default_factory=list)
 
     @property
     def overdue(self) -> list[str]:
         """The comparisons that have not completed for too long."""
-        last = {"schemas": self.schemas.time, "rows": self.rows.whole}
+        last = {"schemas": self.schemas.time, "rows": self.rows.whole or self.rows.first}
         late = [what for what in last if self.time - (last[what] or self.started) > _LIMITS[what]]
         return late if self.size > 1 else []
 
@@ -99,8 +103,10 @@ def metrics(report: Report) -> Iterator[str]:
             yield _metric("schema_differs", 1, object=name, members=",".join(members))
     for address in report.addresses_down:
         yield _metric("address_down", 1, **address)
-    for what in _LIMITS:
-        yield _metric("check_overdue", int(what in report.overdue), what=what)
+    failing = {"members": report.failures >= REPORTED_FAILURES, "rows": bool(report.rows.skipped)}
+    for what in (*_LIMITS, "members"):
+        is_late = what in report.overdue or (report.size > 1 and failing.get(what, False))
+        yield _metric("check_overdue", int(is_late), what=what)
     yield _metric("check_overdue", int(bool(report.blind)), what="writes")
 
 

@@ -17,7 +17,7 @@ from services.agent_common.quoting import identifier
 
 from . import checksums
 from .checksums import Item, Reading, Table
-from .report import Compared, known
+from .report import REPORTED_FAILURES, Compared, known
 from .schemas import has, minority
 from .sql import Connection, on_each, rows
 from .verdict import Observation, Verdict
@@ -35,6 +35,7 @@ class Job:
     """The rest of a table: the rows after the key `after`, which lists literals for its first columns.
 
     absent: members with a known difference in it that some of its ranges were compared without.
+    failures: the attempts at this range that decided nothing.
     """
 
     name: str
@@ -87,9 +88,19 @@ class RowCheck:
 
     @property
     def result(self) -> Compared:
-        """The last pass that found no difference, and the differences known now."""
+        """The last pass that found no difference, and the differences and unreadable tables known now."""
         found = {f"rows of table {name}": one[0] for name, one in sorted(self._differences.items())}
-        return replace(self._progress.last, differences=found)
+        skipped = self._progress.last.skipped | self._progress.skipped
+        for job in (queue[0] for queue in (self._pass, self._extra) if queue):
+            if job.verdict and job.failures >= REPORTED_FAILURES:
+                skipped[job.name] = job.verdict.undecided[Item("rows", job.name)]
+        skipped = {name: why for name, why in skipped.items() if has(self._tables, name)}
+        return replace(self._progress.last, differences=found, skipped=skipped)
+
+    @property
+    def failures(self) -> int:
+        """How often in a row the next range has failed."""
+        return max((queue[0].failures for queue in (self._pass, self._extra) if queue), default=0)
 
     def plan(self, tables: Sequence[str], members: Collection[str], touched: Sequence[str]) -> bool:
         """Brings the work in line with the tables that exist; both lists are sorted. True if there is any."""
@@ -99,6 +110,7 @@ class RowCheck:
                 begun=time.time(), members=list(members), differences=progress.differences, last=progress.last
             )
         progress.differences = {name: one for name, one in progress.differences.items() if has(tables, name)}
+        progress.last = replace(progress.last, first=progress.last.first or progress.begun)
         if progress.begun and not self._pass:
             self._pass.append(Job(progress.table, progress.after))
         if self._pass and not has(tables, self._pass[0].name):
@@ -166,7 +178,8 @@ class RowCheck:
         elif progress.begun:
             rest = _SOONEST
             if not self._differences and len(progress.members) > 1:
-                progress.last = Compared(
+                progress.last = replace(
+                    progress.last,
                     time=progress.begun,
                     whole=progress.last.whole if progress.skipped else progress.begun,
                     members=progress.members,

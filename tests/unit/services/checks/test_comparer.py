@@ -1,0 +1,72 @@
+"""Comparisons that keep failing back off, and are reported."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from services.checks.checks_agent import comparer
+from services.checks.checks_agent.barrier import BarrierError
+from services.checks.checks_agent.report import Report, metrics
+from services.checks.checks_agent.samples import Sample
+from status import checks
+from tests.unit.services.checks.fakes import FakeMember, name
+
+SAMPLES = {one: Sample(name=one, address=one, cluster_size=2) for one in "ab"}
+
+
+class FakeCluster:
+    """Members, their login and their clock."""
+
+    def __init__(self):
+        self.members = {one: FakeMember([1, 2]) for one in SAMPLES}
+        self.now, self.barrier = 1.0, Mock()
+
+    def connect(self, address, _seconds):
+        return self.members[address]
+
+    def attempt(self, agent):
+        """Runs the agent until it next opens snapshots, and returns the seconds that passed."""
+        begun, calls = self.now, self.barrier.call_count
+        while self.barrier.call_count == calls:
+            self.now += agent.turn(SAMPLES)
+            assert self.now < begun + 3600
+        return self.now - begun
+
+
+@pytest.fixture
+def cluster(monkeypatch):
+    made = FakeCluster()
+    monkeypatch.setattr(comparer, "time", SimpleNamespace(monotonic=lambda: made.now))
+    monkeypatch.setattr(comparer, "open_snapshots", made.barrier)
+    return made
+
+
+def alerts(agent):
+    lines = metrics(Report(size=2, rows=agent.rows, failures=agent.failures))
+    return [line.split('"')[1] for line in lines if "overdue" in line and line.endswith(" 1")]
+
+
+@pytest.mark.parametrize("what", ["members", "rows"])
+def test_the_third_failure_alerts_until_an_attempt_succeeds(cluster, what):
+    cluster.barrier.side_effect = BarrierError("late") if what == "members" else None
+    cluster.members["b"].locked = (2,)
+    agent = comparer.Comparer(cluster)
+    seconds, fired = zip(*((cluster.attempt(agent), alerts(agent)) for _ in range(5)), strict=True)
+    assert fired == ([], [], [what], [what], [what])
+    assert seconds[2] < seconds[3] < seconds[4]
+    assert agent.failure == "late" if what == "members" else name(2) in agent.rows.skipped
+    cluster.barrier.side_effect, cluster.members["b"].locked = None, ()
+    cluster.attempt(agent)
+    assert (alerts(agent), agent.failure, bool(agent.rows.whole)) == ([], "", True)
+
+
+def test_a_restart_does_not_postpone_an_overdue_first_pass(cluster):
+    cluster.members["b"].locked = (2,)
+    cluster.attempt(first := comparer.Comparer(cluster))
+    cluster.attempt(second := comparer.Comparer(cluster))
+    assert second.rows.first == first.rows.first
+    later = first.rows.first + 8 * 86400
+    report = Report(size=2, time=later, started=later, rows=second.rows)
+    assert report.overdue == ["rows"]
+    assert "schedule `galera-swarm check-consistency`" in "".join(map(str, checks.paragraphs(report)))
