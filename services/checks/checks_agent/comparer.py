@@ -3,7 +3,7 @@
 import os
 import time
 from collections.abc import Mapping
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 
 from pymysql import MySQLError
 
@@ -22,6 +22,7 @@ REST_FACTOR = int(os.environ.get("CHECKS_REST_FACTOR", "40"))
 _SCHEMA_SECONDS = 120
 _READ_SECONDS = 2.0
 _MIXED = "the members run different releases"
+_DIED = "cluster-checks restarted before it had finished; see `galera-swarm logs cluster-checks`"
 _LEAST_REST_SECONDS = 5.0
 #: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
 _MOST_SCHEMA_WORK_SECONDS = 30.0
@@ -30,7 +31,10 @@ _ANSWER_SECONDS = 6 * 3600
 
 
 class Comparer:
-    """Runs the comparisons in turns. failures: how many turns in a row did not complete."""
+    """Runs the comparisons in turns. failures: how many turns in a row did not complete.
+
+    has_died: the previous agent ended during its first turn, and this one has yet to complete one.
+    """
 
     def __init__(self, login: Login) -> None:
         self._login = login
@@ -40,6 +44,8 @@ class Comparer:
         self._seen: dict[str, tuple[str, int]] = {}
         self._schemas_due = self._schemas_rested = self._rows_rested = self._recheck_due = 0.0
         self._has_work = self._is_mixed = False
+        self._starts: int | None = None
+        self.has_died = False
         self.schemas = self.rows = Compared()
         self._error, self.failures = "", 0
 
@@ -47,6 +53,17 @@ class Comparer:
     def failure(self) -> str:
         """Why the members are not being compared."""
         return _MIXED if self._is_mixed else self._error
+
+    def resume(self, samples: Mapping[str, Sample]) -> None:
+        """Learns, before the first turn, how many agents in a row have not survived theirs."""
+        if self._starts is not None or len(samples) < 2:
+            return
+        address = next(iter(samples.values())).address
+        with suppress(MySQLError), closing(self._login.connect(address, 2)) as session:
+            self._starts = starts = int(load(session, "starts") or 0)
+            if starts:
+                self._error, self.failures, self.has_died = _DIED, starts, True
+                self._schemas_rested = time.monotonic() + min(10 * (2**starts - 2), 1200)
 
     def fail(self, error: str, *, is_expected: bool = False) -> float:
         """Counts a failed turn, and returns the seconds until the next."""
@@ -69,7 +86,7 @@ class Comparer:
             # On a busy cluster, one of several attempts to open the snapshots is too slow.
             return self.fail(str(exc.args[-1]), is_expected=True)
         self._seen = {name: (address, ddl + markers) for name, (address, ddl) in seen.items()}
-        self._error, self.failures = "", 0
+        self._error, self.failures, self.has_died = "", 0, False
         return _LEAST_REST_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
@@ -91,7 +108,8 @@ class Comparer:
         first = connect(next(iter(samples)))
         if self._rows is None:
             self._stored = load(first, "rows")
-            self._rows = RowCheck(self._stored)
+            self._rows, self._starts = RowCheck(self._stored), (self._starts or 0) + 1
+            store(first, "starts", str(self._starts))
         touched = self._compare_schemas({name: connect(name) for name in samples}) if with_schemas else []
         if time.monotonic() >= self._recheck_due:
             self._rows.recheck_differences()
@@ -112,6 +130,9 @@ class Comparer:
         if (progress := self._rows.as_json()) != self._stored:
             store(first, "rows", progress)
             self._stored = progress
+        if self._starts:
+            store(first, "starts", "0")
+            self._starts = 0
         return int(reads)
 
     def _compare_schemas(self, members: Mapping[str, Connection]) -> list[str]:

@@ -41,12 +41,13 @@ class Agent:
         sampler, writes, reached = Sampler(self._login), WriteCheck(self._probe), time.monotonic()
         worked = reached
         while True:
-            self.samples = sampler.sample()
+            self._comparer.resume(samples := sampler.sample())
+            self.samples = samples
             reached = time.monotonic() if self.samples else reached
             size = max((one.cluster_size for one in self.samples.values()), default=0)
             unseen = f"only {', '.join(self.samples)} can be read" if len(self.samples) < size else ""
             worked = worked if unseen or self._comparer.failure else time.monotonic()
-            is_failing = time.monotonic() - worked > _FAILING_SECONDS
+            is_failing = self._comparer.has_died or time.monotonic() - worked > _FAILING_SECONDS
             report = Report(
                 time=time.time(),
                 started=time.time() if size == 1 else self.report.started,
@@ -103,13 +104,14 @@ def main() -> None:
     """Runs until SIGTERM. The members roll back what its sessions leave."""
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     agent = Agent(Login(**json.loads(Path(CONFIG).read_text())))
+    start = f"process_start_time_seconds {int(time.time())}"
 
     class Metrics(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.send_response(200)
             self.send_header("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
             self.end_headers()
-            self.wfile.write("".join(f"{line}\n" for line in metrics(agent.report)).encode())
+            self.wfile.write("".join(f"{line}\n" for line in (start, *metrics(agent.report))).encode())
 
         def log_message(self, *_: object) -> None:
             """Scrapes are not logged."""

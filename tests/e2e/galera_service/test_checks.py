@@ -106,6 +106,7 @@ KEYS = {
 def test_rows_that_differ_are_found_remembered_and_cleared(
     cluster: Members, checks: Checks, diary: Diary
 ) -> None:
+    diary.caused("the tests restart cluster-checks", "KeepsRestarting")
     for name, definition in KEYS.items():
         cluster.sql(1, f"CREATE TABLE shop.{name} ({definition}, seq AS n FROM shop.seq_1_to_9000")
     with Ledger(cluster, (1, 2)):

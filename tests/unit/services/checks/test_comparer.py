@@ -70,3 +70,21 @@ def test_a_restart_does_not_postpone_an_overdue_first_pass(cluster):
     report = Report(size=2, time=later, started=later, rows=second.rows)
     assert report.overdue == ["rows"]
     assert "schedule `galera-swarm check-consistency`" in "".join(map(str, checks.paragraphs(report)))
+
+
+def test_an_agent_that_keeps_dying_waits_longer_and_is_reported(cluster):
+    def start():
+        agent = comparer.Comparer(cluster)
+        agent.resume(SAMPLES)
+        return agent
+
+    cluster.barrier.side_effect, seen = MemoryError, []
+    for _ in range(4):
+        agent, begun = start(), cluster.now
+        with pytest.raises(MemoryError):
+            cluster.attempt(agent)
+        seen.append((agent.has_died, alerts(agent), cluster.now - begun))
+    assert seen == [(False, [], 0), (True, [], 0), (True, [], 20), (True, ["members"], 60)]
+    cluster.barrier.side_effect = None
+    cluster.attempt(agent := start())
+    assert (agent.has_died, agent.failure, alerts(agent), start().has_died) == (False, "", [], False)
