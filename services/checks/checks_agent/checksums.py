@@ -10,6 +10,7 @@ from typing import NamedTuple
 from pymysql import MySQLError
 
 from services.agent_common.quoting import identifier, literal
+from services.agent_common.row_hash import hashed_value, sum_of_rows
 
 from .sql import Connection, PackedRows, rows
 
@@ -32,8 +33,6 @@ _USER_DATABASES = "BINARY table_schema NOT IN ('mysql', 'sys', 'information_sche
 _TABLES = """SELECT table_schema, table_name, table_type, engine,
     engine = 'InnoDB' OR FIND_IN_SET(CONCAT('REPLICATE_', engine), @@global.wsrep_mode)
     FROM information_schema.tables WHERE table_type <> 'VIEW'"""
-#: Hashed one by one, since together they may exceed max_allowed_packet.
-_LARGE = ("blob", "text", "geometry", "point", "linestring", "polygon", "geometrycollection")
 #: Columns of a sequence that each member advances independently.
 _SEQUENCE_COUNTERS = ("next_not_cached_value", "cycle_count")
 
@@ -132,11 +131,9 @@ def tables(connection: Connection, only: str = "") -> dict[str, Table]:
 
 
 def checksum_query(name: str, kind: str, columns: Sequence[Column]) -> str:
-    """Counts the rows and adds up their hashes: order does not matter, and duplicates do not cancel out."""
-    values = [f"QUOTE(CAST({one} AS BINARY))" for one in _values(kind, columns)]
-    row = f"MD5(CONCAT_WS(',', 1, {', '.join(values) or '1'}))"
+    """Counts the rows and adds up their hashes."""
     source = f"{name} FOR SYSTEM_TIME ALL" if kind == "SYSTEM VERSIONED" else name
-    return f"SELECT COUNT(*), SUM(CAST(CONV(LEFT({row}, 16), 16, 10) AS UNSIGNED)) FROM {source}"
+    return f"SELECT COUNT(*), {sum_of_rows(_values(kind, columns))} FROM {source}"
 
 
 def _values(kind: str, columns: Sequence[Column]) -> Iterator[str]:
@@ -145,12 +142,7 @@ def _values(kind: str, columns: Sequence[Column]) -> Iterator[str]:
         is_counter = kind == "SEQUENCE" and column.name in _SEQUENCE_COUNTERS
         if is_transaction_id or is_counter or "VIRTUAL" in column.extra:
             continue
-        name = identifier(column.name)
-        if column.type.endswith(_LARGE):
-            yield f"MD5({name})"
-        else:
-            # As text, a FLOAT is rounded to six digits.
-            yield f"CAST({name} AS DOUBLE)" if column.type == "float" else name
+        yield hashed_value(column.name, column.type)
     if kind == "SYSTEM VERSIONED" and all(column.expression != "ROW START" for column in columns):
         yield from ("ROW_START", "ROW_END")
 

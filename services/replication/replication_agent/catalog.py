@@ -5,13 +5,13 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from services.agent_common.quoting import identifier
+from services.agent_common.row_hash import LONG_TYPES
 
 from .server import Server
 
 #: The end of a current row in a system-versioned table, before MariaDB 11.5 and since.
 END_OF_TIME = ("2038-01-19 03:14:07.999999", "2106-02-07 06:28:15.999999")
 _INTEGERS = ("tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year")
-_LONG = ("text", "blob", "json", "geometry", "point", "linestring", "polygon", "collection")
 _PROGRAMS = (
     "SELECT routine_schema, routine_type, routine_name FROM information_schema.routines"
     " WHERE routine_schema = %s ORDER BY routine_type, routine_name",
@@ -53,7 +53,7 @@ class Column:
     @property
     def is_long(self) -> bool:
         """Whether a value can be too long for the server's string functions (max_allowed_packet)."""
-        return self.kind.endswith(_LONG)
+        return self.kind.endswith(LONG_TYPES)
 
     @property
     def is_floating(self) -> bool:

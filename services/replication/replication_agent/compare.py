@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from services.agent_common.quoting import identifier
+from services.agent_common.row_hash import hashed_value, sum_of_rows
 
 from .catalog import END_OF_TIME, Catalog, Column, Item, Name, Table, quoted_bytes, read_catalog
 from .definitions import Definitions, Part, read_parts
@@ -129,25 +130,17 @@ def _summary(findings: Mapping[Item, _Finding], members: int) -> Comparison:
 
 
 def checksum_query(table: Table, names: Sequence[str]) -> str:
-    """The number of rows and the sum of their hashes, over these columns.
-
-    A row is hashed as its list of SQL literals, which tells NULL from text and one column from the next.
-    """
+    """The number of rows and the sum of their hashes, over these columns."""
     columns = {one.name: one for one in table.columns}
-    row = ", ',', ".join(_hashed(columns[name]) for name in names) or "''"
-    number = f"CAST(CONV(LEFT(MD5(CONCAT({row})), 16), 16, 10) AS UNSIGNED)"
-    return f"SELECT COUNT(*), SUM({number}) FROM {table.every_row}"
+    return f"SELECT COUNT(*), {sum_of_rows(_hashed(columns[name]) for name in names)} FROM {table.every_row}"
 
 
 def _hashed(column: Column) -> str:
     """An expression for a column's value that is the same on every version and flavor."""
-    name = identifier(column.name)
-    if column.is_long:
-        return f"IFNULL(MD5({name}), 'NULL')"
-    if column.is_floating:
-        return f"IFNULL(HEX(ST_AsBinary(POINT({name} + 0e0, 0))), 'NULL')"  # its bits: notations differ
+    if column.is_long or column.is_floating:
+        return hashed_value(column.name, column.kind)
     if column.kind in ("enum", "set"):
-        return quoted_bytes(name)  # a number may stand for another label
+        return quoted_bytes(identifier(column.name))  # a number may stand for another label
     return column.as_literal(END_OF_TIME[0])
 
 
