@@ -9,7 +9,8 @@ import pymysql
 import pytest
 
 from services.checks.checks_agent.report import Blockage
-from services.checks.checks_agent.sql import TABLE
+from services.checks.checks_agent.rows import Job, _next_range
+from services.checks.checks_agent.sql import TABLE, rows
 from services.checks.checks_agent.writes import BLOCKED_SECONDS
 from settings.model.backup import Backup
 from settings.model.database import Database
@@ -134,6 +135,22 @@ def test_rows_that_differ_are_found_remembered_and_cleared(
     cluster.sql(2, "SET STATEMENT wsrep_on = OFF FOR UPDATE shop.words SET n = 8999 WHERE n = 0")
     cluster.sql(1, "DROP TABLE shop.bytes")
     eventually("no difference", lambda: checks.differences() == {}, 300)
+
+
+@pytest.mark.parametrize("key", ["a, b, id", "a, b DESC, id"])
+def test_ranges_of_a_composite_key_are_short_and_cover_every_row(cluster: Members, key: str) -> None:
+    values = "SELECT 'x, y' AS a, seq % 2 AS b, seq AS id FROM shop.seq_1_to_5000"
+    columns = f"a VARCHAR(9), b INT, id INT, PRIMARY KEY ({key})"
+    cluster.sql(1, f"CREATE TABLE shop.tenants ({columns}) {values}")
+    job, counts = Job("`shop`.`tenants`"), []
+    with cluster.connection(1, 60) as reader:
+        rows(reader, "BEGIN")
+        while job.after or not counts:
+            part, job.after = _next_range(reader, job)
+            counts.append(rows(reader, part.query)[0][0])
+        rows(reader, "ROLLBACK")
+    cluster.sql(1, "DROP TABLE shop.tenants")
+    assert counts == [1001] * 4 + [996]
 
 
 def test_ddl_with_another_outcome_on_one_member_is_reported_without_waiting_for_a_pass(
