@@ -10,7 +10,7 @@ from pathlib import Path
 
 from services.agent_common.waiting import wait_for
 
-from . import health, peers, plugins, prover, restore, space, tables, timeline
+from . import health, peers, plugins, prover, purge, restore, space, tables, timeline
 from .agent import Agent
 from .archive import ARCHIVED, WAKE, Archiver
 from .errors import BackupError
@@ -53,6 +53,7 @@ def serve(agent: Agent) -> None:
         return 0
 
     loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent), lambda: unlock(agent)]
+    loops += [lambda: purge.watch(agent)]
     loops += [RoomWatch(agent).poll] if config.store_dir.is_dir() else []
     loops += [lambda: _write_metrics(agent)] if config.metrics_dir.is_dir() else []
     for loop in loops:
@@ -254,6 +255,8 @@ def health_now(agent: Agent) -> list[health.Health]:
     lines += [*restoring, *space.health(agent, notes)]
     if (config.backup_dir / UNTIDY).exists() and (error := text_of(config.spool / _TIDY_ERROR)):
         lines.append(health.Health("cleanup", 0, "failed", error))
+    if warning := text_of(config.spool / purge.WARNING):
+        lines.append(health.Health("binlog", 0, "warning", warning))
     if archived := text_of(config.spool / ARCHIVED):
         at, _, trouble = archived.partition("\t")
         if not trouble and now() - int(at) >= health.GRACE_LOG:  # restic is still trying

@@ -14,7 +14,7 @@ _GRACE_COPY = 2 * 86400
 
 
 class Health(NamedTuple):
-    """what: backup, `proof` (the restore test), log, cleanup, copy, restore or space. at: 0 for never.
+    """what: backup, `proof` (restore test), log, binlog, cleanup, copy, restore or space. at: 0 for never.
 
     state: good, none, late or failed; or warning, which fails nothing.
     """

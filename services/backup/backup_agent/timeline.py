@@ -30,7 +30,7 @@ from .sql import SqlError
 from .system import locked, new_id, note, now, say, server_version, text_of
 
 #: Whether the member takes part in replication, whose agents then look after its domain (upkeep.py there).
-_IS_REPLICATED = """SELECT @@relay_log <=> 'galera-swarm-relay'
+IS_REPLICATED = """SELECT @@relay_log <=> 'galera-swarm-relay'
     OR EXISTS (SELECT 1 FROM information_schema.processlist WHERE command = 'Binlog Dump')"""
 
 
@@ -128,7 +128,7 @@ def _adopt_domain(agent: Agent, former: int) -> bool:
     if former:
         return False
     domain, members = cluster_domain(members_options(agent.config)), agent.cluster.everybody()
-    if not domain or not all(one.is_synced() and one.value(_IS_REPLICATED) == "0" for one in members):
+    if not domain or not all(one.is_synced() and one.value(IS_REPLICATED) == "0" for one in members):
         return False
     for member in members:
         member.query(f"SET GLOBAL wsrep_gtid_domain_id = {domain}")

@@ -52,6 +52,9 @@ class FakeMember:
     contents: dict[str, bytes] = field(default_factory=dict)
     seqno: int = 100
     ddl: int = 0
+    is_followed: bool = False
+    purged: int = 0
+    """How many of its files are gone."""
 
     @property
     def volume(self) -> Path:
@@ -108,6 +111,8 @@ class FakeMember:
         self.query(statements)
         if name := re.search(r"BINLOG_GTID_POS\(_utf8mb4 X'(\w+)'", statements):
             return next(before for one, before, _ in self.files if one.encode().hex() == name[1].lower())
+        if "Binlog Dump" in statements:
+            return str(int(self.is_followed))
         answers = {
             "last_gtid": f"1-1-{self.number}",
             "gtid_binlog_pos": self.state_of_log,
@@ -133,7 +138,11 @@ class FakeMember:
             return [[self.files[-1][0], "4"]]
         if "FLUSH" in statements:
             self.rotate()
-            return [[name, "1"] for name, _, _ in self.files]
+        if kept := re.fullmatch(r"PURGE BINARY LOGS TO 'log.(\d+)'", statements):
+            self.purged = int(kept[1]) - 1
+            system.remove(*(self.volume / name for name, _, _ in self.files[: self.purged]))
+        if "SHOW BINARY LOGS" in statements:
+            return [[name, "1"] for name, _, _ in self.files[self.purged :]]
         if "REPLACE" in statements or "UPDATE" in statements:
             self.world.replicate(self, statements)
         return [[str(self.ddl)]] if "WSREP_REPLICATED" in statements else []

@@ -1,0 +1,55 @@
+"""Purges the member's archived binary log before it expires, if it is about to fill the disk."""
+
+import shutil
+
+from . import timeline
+from .agent import Agent
+from .gaps import gaps
+from .member_log import MemberLog
+from .notebook import is_claimed
+from .plan import walk
+from .system import note, now, say
+
+#: A file in the spool: the warning for `status`, or nothing.
+WARNING = "binlog.warning"
+#: Shares of the disk. It is under pressure if less than the first is free, and the log takes the second.
+_FREE, _LOG = 0.15, 0.05
+_KEPT_SECONDS = 3600
+#: A disconnected replica's position is unknown, so any account that a replica could use keeps the log.
+_MAY_BE_FOLLOWED = f"""{timeline.IS_REPLICATED} OR EXISTS (SELECT 1 FROM mysql.global_priv
+    WHERE JSON_VALUE(Priv, '$.access') & 1 << 19 /* REPLICATION SLAVE */
+    AND User NOT IN ('root', 'galera_swarm_agent') AND (User, Host) <> ('mysql', 'localhost'))"""
+
+
+def watch(agent: Agent) -> float:
+    """Warns and purges under pressure. Returns the seconds until the next check."""
+    config, own, disk = agent.config, agent.cluster.own, shutil.disk_usage(agent.config.data_dir)
+    is_short = disk.free < (disk.used + disk.free) * _FREE
+    size = sum(int(row[1]) for row in own.query("SHOW BINARY LOGS", 60)) if is_short else 0
+    is_pressed = size > (disk.used + disk.free) * _LOG
+    warning = f"{size >> 20} MiB on the nearly full disk of {config.member}: lower binlog_expire_logs_seconds"
+    note(config.spool / WARNING, warning if is_pressed else "")
+    if is_pressed and (name := _first_needed(agent)):
+        say(f"the disk is nearly full: purges the archived binary log before {name}")
+        own.query("PURGE BINARY LOGS TO '{}'".format(name.replace("'", "''")), None)
+    return 120
+
+
+def _first_needed(agent: Agent) -> str:
+    """The oldest file that has to stay. Empty in any doubt, since this log may have to fill a gap."""
+    notes = agent.notebook.read()
+    if notes.has_gap or notes.keys() & {"missing", "apart", "unproven"} or is_claimed(notes, "job"):
+        return ""
+    if not all(one.is_synced() and one.value(_MAY_BE_FOLLOWED) == "0" for one in agent.cluster.everybody()):
+        return ""
+    line, stored = timeline.present(agent, notes), agent.repository.catalogue()
+    backups = [one for one in stored.backups if one.line == line.name]
+    logs = [one for one in stored.logs if one.line == line.name]
+    marker = next((one.marker for one in reversed(logs) if one.marker), None)
+    if not (backups and marker) or gaps(stored, line.name, now()) or walk(stored, backups[-1]).unknown():
+        return ""
+    # From a snapshot's start, since the archiver reads its files again until it is full.
+    number = max((one.first for one in logs if one.at < now() - _KEPT_SECONDS), default=0) - 1
+    oldest = (log := MemberLog(agent, line)).after(number)[0]
+    is_needed = oldest.name == log.names[0] or oldest.is_after(number) or log.contradicts(marker)
+    return "" if is_needed else oldest.name
