@@ -282,7 +282,7 @@ groups:
         expr: count_over_time(galera_swarm_unplanned_restart[1h]) > 3
         for: 1m
         annotations:
-          summary: "{{ $labels.instance }} on {{ $labels.server }} has restarted {{ $value }} times within an hour"
+          summary: "{{ $labels.instance }}{{ with $labels.server }} on {{ . }}{{ end }} has restarted {{ $value }} times within an hour"
           help: docs/runbooks/services.md#a-service-keeps-restarting
       - alert: CertificateEnds
         expr: galera_swarm_certificate_end_seconds - time() < 30 * 86400
