@@ -77,7 +77,7 @@ def _serve(agent: Agent, role: str) -> None:
         say(f"waits for a backup to test beside {config.member}")
         prover.serve_one(agent, lambda words, data: _outcome(lambda: _in_prover(agent, words, data)))
     elif role == "room":
-        daemon.repeat(daemon.RoomWatch(agent).poll)
+        daemon.repeat(lambda: daemon.watch_room(agent))
     else:
         daemon.serve(agent)
 

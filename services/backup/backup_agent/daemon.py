@@ -54,7 +54,7 @@ def serve(agent: Agent) -> None:
 
     loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent), lambda: unlock(agent)]
     loops += [lambda: purge.watch(agent)]
-    loops += [RoomWatch(agent).poll] if config.store_dir.is_dir() else []
+    loops += [lambda: watch_room(agent)] if config.store_dir.is_dir() else []
     loops += [lambda: _write_metrics(agent)] if config.metrics_dir.is_dir() else []
     for loop in loops:
         threading.Thread(target=repeat, args=(loop,), daemon=True).start()
@@ -216,30 +216,22 @@ class Scheduler:
         return are_all_there or uptime > _JOINER_SECONDS
 
 
-class RoomWatch:
-    """Publishes the free space of the repository's disk, which a member may share. Only this server sees
-    it."""
-
-    def __init__(self, agent: Agent) -> None:
-        self._agent, self._published = agent, ""
-
-    def poll(self) -> float:
-        """Seconds until the next check."""
-        config, usage = self._agent.config, shutil.disk_usage(self._agent.config.store_dir)
-        percent = usage.free * 100 // max(usage.used + usage.free, 1)
-        state = "enough" if percent >= config.free_percent else f"{percent} {now() // 300}"
-        if state == "enough" != self._published:
-            self._agent.notebook.delete("room")
-        elif state != self._published:
-            self._agent.notebook.write(
-                "room",
-                f"{percent} the disk of the backup repository, beside {config.member}, has only"
-                f" {percent} % free:"
-                " keep fewer backups (backup.keep), or give them another place (backup.to)",
-            )
-        self._published = state
-        self._agent.repository.clear_unfinished()
-        return 10
+def watch_room(agent: Agent) -> float:
+    """Publishes low space on the repository's disk, which only this server sees."""
+    config, usage = agent.config, shutil.disk_usage(agent.config.store_dir)
+    percent = usage.free * 100 // max(usage.used + usage.free, 1)
+    noted = agent.notebook.read()["room"]  # not remembered: a write that has timed out may still commit
+    if percent >= config.free_percent:
+        if noted.at:
+            agent.notebook.delete("room")
+    elif noted.number != percent or noted.at < now() - 300:
+        agent.notebook.write(
+            "room",
+            f"{percent} the disk of the backup repository, beside {config.member}, has only {percent} % free:"
+            " keep fewer backups (backup.keep), or give them another place (backup.to)",
+        )
+    agent.repository.clear_unfinished()
+    return 10
 
 
 def health_now(agent: Agent) -> list[health.Health]:

@@ -117,8 +117,17 @@ def test_low_disk_space_is_recorded_until_it_changes(world: World) -> None:
     agent = world.agent(1)
     for percent, is_noted in ((101, True), (0, False)):
         config = replace(agent.config, store_dir=world.root, free_percent=percent)
-        daemon.RoomWatch(replace(agent, config=config)).poll()
+        daemon.watch_room(replace(agent, config=config))
         assert ("beside galera-1, has only" in world.notes["room"].text) == is_noted
+
+
+def test_a_report_of_low_space_that_commits_late_is_withdrawn(world: World, clock: FakeClock) -> None:
+    agent = world.agent(1)
+    agent = replace(agent, config=replace(agent.config, store_dir=world.root, free_percent=0))
+    daemon.watch_room(agent)
+    world.notes["room"] = Note("galera-1", clock.now, "0 the disk is full")
+    daemon.watch_room(agent)
+    assert "room" not in world.notes
 
 
 def test_a_restore_keeps_what_the_stack_knows_of_its_repository(world: World, clock: FakeClock) -> None:
