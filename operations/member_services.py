@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from providers.containers import list_containers
+from providers.containers import list_containers, still_running
 from providers.patience import Patience
 from providers.ssh import Session
 
@@ -21,7 +21,7 @@ def await_stopped(sessions: Mapping[str, Session], seconds: float) -> str | None
     """Wait until each service has stopped on its own server. Returns one that still runs, or None."""
     patience = Patience(seconds)
     for name, session in sessions.items():
-        command = list_containers(name)
+        command = still_running(list_containers(name))
         if all(session.must(command, doing=f"looking for {name}").strip() for _ in patience.pauses()):
             return name
     return None

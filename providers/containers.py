@@ -12,6 +12,12 @@ def list_containers(service: str, *, stopped: bool = False) -> str:
     return f"docker ps -{'aq' if stopped else 'q'} --filter {shlex.quote(f'label={SERVICE_LABEL}={service}')}"
 
 
+def still_running(listing: str) -> str:
+    """Filters a `docker ps` command, which keeps listing a container that exited while the disk was full."""
+    state = "$(docker inspect -f '{{.State.Running}}' \"$c\")"
+    return f'listed=$({listing}) && for c in $listed; do [ "{state}" = false ] || echo "$c"; done'
+
+
 def find_container(service: str, *, stopped: bool = False) -> str:
     """A statement that sets `$c` to the id of the newest container, or to nothing."""
     return f"c=$({list_containers(service, stopped=stopped)} | head -n 1)"

@@ -8,6 +8,7 @@ from client.hosts import Host
 from components.host.script import STATE_DIR
 from components.host.updates import Step, patch_script
 from operations.errors import OperationError
+from providers.containers import still_running
 from providers.patience import Patience
 from providers.ssh import ConnectionLostError, HostKeyChangedError, Session, SshError, connect
 
@@ -75,7 +76,7 @@ class Server:
 
     def await_empty(self) -> None:
         """Wait until no container of the swarm runs on it."""
-        command = "docker ps --filter label=com.docker.swarm.task --format '{{.Names}}'"
+        command = still_running("docker ps --filter label=com.docker.swarm.task --format '{{.Names}}'")
         with self.session() as session:
             for _ in Patience(STOP_SECONDS).pauses():
                 if not (left := session.must(command, doing="listing the containers").split()):

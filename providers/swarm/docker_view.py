@@ -83,8 +83,10 @@ def local_swarm(session: Session) -> LocalSwarm | None:
         return None
     info = json.loads(done.stdout)
     swarm_id = (info.get("Cluster") or {}).get("ID") or None
+    state = str(info.get("LocalNodeState") or "inactive")
     return LocalSwarm(
-        state=str(info.get("LocalNodeState") or "inactive"),
+        # A node that has recovered, as from a full disk, stays in "error" until Docker restarts.
+        state="active" if state == "error" and info.get("NodeID") and not info.get("Error") else state,
         node_id=str(info.get("NodeID") or ""),
         swarm_id=swarm_id,
         is_manager=bool(info.get("ControlAvailable")) and swarm_id is not None,
