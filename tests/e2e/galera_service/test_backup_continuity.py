@@ -6,6 +6,7 @@ The cluster ran without backups first. The tests share it and run in order.
 import json
 from collections.abc import Iterator
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import pymysql
@@ -150,6 +151,38 @@ def test_a_member_whose_gtids_jump_is_aligned_and_a_backup_follows(agents: Agent
     assert "gap" in agents.noted()
     agents.follow_a_restore()
     restores(agents, "d.t")
+
+
+#: Purges as if the disk were nearly full, and the last hour had passed.
+PURGE = """
+import os, sys
+sys.path.insert(0, "/opt/galera-swarm-backup")
+from backup_agent import commands, purge
+purge._FREE, purge._LOG, purge._KEPT_SECONDS = 1, 0, 0
+purge.watch(commands.connect(commands.read_config(os.environ)))
+"""
+
+
+def test_the_archived_log_is_purged_early_unless_a_replica_could_need_it(agents: Agents) -> None:
+    members, before = agents.members, agents.backups(1)[0]
+
+    def purges(n: int) -> bool:
+        oldest = members.sql(n, "SHOW BINARY LOGS")[0][0]
+        docker("exec", agents.name(n), "/opt/restic/python", "-sSBc", PURGE, timeout=120)
+        return bool(members.sql(n, "SHOW BINARY LOGS")[0][0] != oldest)
+
+    run(members, "DROP USER IF EXISTS tools", "CREATE USER copy", "GRANT REPLICATION SLAVE ON *.* TO copy")
+    for n in ALL:
+        run(members, INSERT, "FLUSH BINARY LOGS", INSERT, n=n)
+    agents.archived()
+    agents.start(*ALL, more=SETTINGS)  # which begins a snapshot
+    members.sql(1, INSERT)
+    agents.archived()
+    assert not any(map(purges, ALL))
+    members.sql(1, "DROP USER copy")
+    for n in ALL:
+        agents.until(f"the purge of member {n}", partial(purges, n), 60)
+    restores(agents, "d.t", backup=before.id)
 
 
 def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agents, tmp_path: Path) -> None:
