@@ -33,7 +33,7 @@ _ANSWER_SECONDS = 6 * 3600
 class Comparer:
     """Runs the comparisons in turns. failures: how many turns in a row did not complete.
 
-    has_died: the previous agent ended during its first turn, and this one has yet to complete one.
+    has_died: several agents in a row ended before completing a turn, and this agent has completed none.
     """
 
     def __init__(self, login: Login) -> None:
@@ -61,7 +61,7 @@ class Comparer:
         address = next(iter(samples.values())).address
         with suppress(MySQLError), closing(self._login.connect(address, 2)) as session:
             self._starts = starts = int(load(session, "starts") or 0)
-            if starts:
+            if starts >= REPORTED_FAILURES:
                 self._error, self.failures, self.has_died = _DIED, starts, True
                 self._schemas_rested = time.monotonic() + min(10 * (2**starts - 2), 1200)
 

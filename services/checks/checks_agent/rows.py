@@ -186,7 +186,7 @@ class RowCheck:
                     skipped=dict(progress.skipped),
                 )
                 rest = int(min(max(_SPACING * progress.seconds, _SOONEST), _LATEST))
-            progress.due, progress.begun = progress.begun + rest, 0
+            progress.due, progress.begun = progress.begun + (_SOONEST if progress.skipped else rest), 0
 
 
 def _read(reader: Connection, table: Table) -> Reading:
