@@ -120,6 +120,7 @@ class Scheduler:
         self._agent = agent
         self._inherits: bool | None = None
         self._test, self._tidy_again, self._tidy_failures = threading.Thread(), 0.0, 0
+        self._tidied_after = 0
 
     def poll(self) -> float:
         """Seconds until the next check."""
@@ -138,14 +139,15 @@ class Scheduler:
         # Even if the next backup is already due, or frequent backups would leave no time for these.
         if not is_claimed(notes, "job") and not is_claimed(notes, "reading") and not self._test.is_alive():
             if notes.keys() & {"proof", "unproven", "untested"}:  # the first test precedes any cleanup
-                self._tidy()
+                self._tidy(notes["full"].at)
             self._start_test(notes)
         return _CALM
 
-    def _tidy(self) -> None:
+    def _tidy(self, backed_up: int) -> None:
         untidy, error = self._agent.config.backup_dir / UNTIDY, self._agent.config.spool / _TIDY_ERROR
-        if not untidy.exists() or time.monotonic() < self._tidy_again:
+        if not untidy.exists() or (time.monotonic() < self._tidy_again and backed_up == self._tidied_after):
             return
+        self._tidied_after = backed_up  # a new backup ends the back-off
         try:
             if tidy(self._agent, must_yield=self._has_better_things_to_do):
                 remove(untidy)

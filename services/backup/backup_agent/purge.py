@@ -38,7 +38,9 @@ def watch(agent: Agent) -> float:
 def _first_needed(agent: Agent) -> str:
     """The oldest file that has to stay. Empty in any doubt, since this log may have to fill a gap."""
     notes = agent.notebook.read()
-    if notes.has_gap or notes.keys() & {"missing", "apart", "unproven"} or is_claimed(notes, "job"):
+    if notes.has_gap or notes.keys() & {"missing", "apart"} or is_claimed(notes, "job"):
+        return ""
+    if notes["unproven"].at > min(notes["full"].at, notes["untested"].at):  # else tests wait for this space
         return ""
     if not all(one.is_synced() and one.value(_MAY_BE_FOLLOWED) == "0" for one in agent.cluster.everybody()):
         return ""

@@ -116,6 +116,7 @@ def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
         full.at < max(due, began, notes["gap"].at, notes["due"].at, 1)
         or (last.version[:1].isdecimal() and series(last.version) != series(version))
         or last.line not in ("", line)
+        or notes.failures >= MANY_FAILURES  # even of requested backups: only a success ends the alert
     )
 
 
@@ -131,9 +132,10 @@ def may_retry(notes: Notes, now: int) -> bool:
     if extra >= 0 and now - notes["full"].at < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
         return False
     count = notes.failures
-    # A backup that fails late has drained a member all that time. After a gap, that is the lesser harm.
+    # A backup that fails late has drained a member all that time. An unrestorable present is worse.
+    is_urgent = notes.has_gap or notes["due"].at > notes["full"].at
     rest = min(notes["lasted"].number * (count - MANY_FAILURES + 1), _DAY // 4)
-    if count >= MANY_FAILURES and not notes.has_gap and now - notes["failure"].at < rest:
+    if count >= MANY_FAILURES and not is_urgent and now - notes["failure"].at < rest:
         return False
     return not count or now - notes["failure"].at >= min(_RETRY[0] << min(count - 1, 8), _RETRY[1])
 

@@ -216,3 +216,30 @@ def test_a_failing_cleanup_backs_off_and_is_reported_until_it_succeeds(
         found.append(states(world).get("cleanup"))
         clock.now += 300
     assert found == [*[None] * 3, *["failed"] * 4, None]
+
+
+def test_a_new_backup_ends_the_back_off_of_a_cleanup(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    world.notes["proof"] = Note("galera-3", clock.now)
+    monkeypatch.setattr(daemon, "tidy", tidy := Mock(side_effect=BackupError("denied")))
+    scheduler = daemon.Scheduler(world.agent(3))
+    scheduler.poll()
+    clock.now += 1
+    take.take(world.agent(2))
+    scheduler.poll()
+    assert tidy.call_count == 2
+
+
+def test_requested_backups_that_keep_failing_are_retried(world: World, clock: FakeClock) -> None:
+    poll(world)
+    world.notes["failure"] = Note("galera-3", clock.now, "3 the repository is down")
+    clock.now += 300
+    poll(world)
+    assert states(world)["backup"] == "good"
+
+
+def test_a_failed_restore_test_ends_the_pause_after_late_failures(world: World, clock: FakeClock) -> None:
+    world.notes.update(failure=Note("", clock.now, "3 killed"), lasted=Note("", clock.now, "14400"))
+    world.notes["due"] = Note("", clock.now)
+    assert may_retry(world.notes, clock.now + 300)
