@@ -20,6 +20,8 @@ from pathlib import Path
 from typing import Any
 
 from pulumi.dynamic import CheckFailure, CheckResult, DiffResult, ReadResult
+from pulumi.output import Unknown
+from pulumi.runtime.rpc import UNKNOWN
 
 #: An input that the program gives to each resource in the state: its types and name. It is not stored.
 DEPLOYED_AS = "__deployed_as"
@@ -69,7 +71,8 @@ def _requested_name() -> str:
 
 def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, news: Any) -> DiffResult:
     result = diff(provider, id_, olds, news)
-    if result.replaces:
+    # Pulumi makes a dependent's inputs unknown. A refresh also calls `diff`, and exempts nothing by that.
+    if result.replaces and any(isinstance(one, Unknown) or one == UNKNOWN for one in news.values()):
         _expected.add(_requested_name())
     return result
 
