@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
+import pymysql
+
 from tests.e2e.ledger import ask
 from tests.faults.soak.activities import INTERRUPTED_COPY
 from tests.faults.soak.clients import contents
@@ -24,6 +26,16 @@ SELECT CONCAT_WS(' ', name, definition) FROM (
   FROM information_schema.columns WHERE table_schema LIKE 'soak%'
 ) everything WHERE name != '{INTERRUPTED_COPY}'
 """
+
+
+def all_apply(site: Site) -> bool:
+    """A member that a full disk has stalled is still Synced, until its watchdog restarts it."""
+    try:
+        for member in site.cluster.members:
+            contents(member.endpoint, site.cluster.password)
+    except pymysql.Error:
+        return False
+    return True
 
 
 def members(site: Site, record: Record) -> Iterator[str]:

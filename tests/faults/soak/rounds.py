@@ -157,6 +157,8 @@ class Round:
                 site.note_deployed()
             await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
             site.cluster.await_recovered(PATIENCE_SECONDS)
+            self._await_writes()
+            await_condition("all members to apply", lambda: checks.all_apply(site), PATIENCE_SECONDS, every=2)
             say(f"  healed after {time.time() - begun:.0f} s")
             return self._await_writes()
         except AssertionError as error:
