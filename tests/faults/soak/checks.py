@@ -10,6 +10,7 @@ from typing import Any
 import pymysql
 
 from tests.e2e.ledger import ask
+from tests.e2e.stack import await_condition
 from tests.faults.soak.activities import INTERRUPTED_COPY
 from tests.faults.soak.clients import contents
 from tests.faults.soak.record import Record
@@ -36,6 +37,29 @@ def all_apply(site: Site) -> bool:
     except pymysql.Error:
         return False
     return True
+
+
+def resync_after_failed_ddl(site: Site, record: Record, since: float) -> Iterator[str]:
+    """Galera ignores DDL that fails for lack of space on some members (docs/explanation/guarantees.md).
+
+    `status` has to report that, and the operator resyncs the members that contradict the client.
+    """
+    cluster = site.cluster
+    held = {one.name: contents(one.endpoint, cluster.password).numbers for one in cluster.members}
+    uneven = frozenset.union(*held.values()) - frozenset.intersection(*held.values())
+    writes = [one for one in record.writes if one.number in uneven]
+    if not writes or not all(one.kind.endswith("ddl") and one.begun > since for one in writes):
+        return
+    say(f"  only some members have {writes}")
+    try:
+        await_condition("its report", lambda: "consistency" in status_of(site)["problems"], 300, every=5)
+    except AssertionError:
+        yield "the members' schemas differ, and `status` does not report it"
+    wanted = {one.number for one in writes if one.outcome != "refused"}
+    donor = min(held, key=lambda name: len((held[name] & uneven) ^ wanted))
+    for name in (name for name in held if held[name] != held[donor]):
+        yield from succeeds(site, "resync", "--member", name, "--donor", donor, "--yes")
+    cluster.await_synced(PATIENCE_SECONDS)
 
 
 def members(site: Site, record: Record) -> Iterator[str]:

@@ -59,6 +59,8 @@ class Round:
                     self._disturb(scene, ACTIVITIES[self.plan.activity](scene))
                 healed = self._heal(scene)
             if healed:
+                if self.plan.fault == "full-disk":
+                    self._find("status", checks.resync_after_failed_ddl(self.site, self.record, started))
                 self._find("data", checks.members(self.site, self.record))
                 status = pool.submit(self._check_status)
                 self._find(
