@@ -134,7 +134,7 @@ class Archiver:
     def _resumed(self, log: MemberLog, catalogue: Catalogue, line: Timeline) -> list[LogFile]:
         """The files after the last archived transaction, or else after the first that a backup needs."""
         agent, logs = self._agent, [one for one in catalogue.logs if one.line == line.name]
-        marker = next((one.marker for one in reversed(logs) if one.marker), None)
+        marker = catalogue.last_marker(line.name)
         if marker and self._marker and log.contradicts(marker):
             timeline.begin(agent, agent.notebook.read(), "the members' GTIDs do not continue the archive's")
             return []
@@ -199,7 +199,7 @@ class Archiver:
                 agent.notebook.write("due", why)
             elif not backups and full.at and not is_young:
                 self._unreached = "the cluster's GTIDs do not continue those of any backup"
-        if self._unreached and notes["gap"].at <= full.at and agent.notebook.read()["full"] == full:
+        if self._unreached and not notes.has_gap and agent.notebook.read()["full"] == full:
             why = f"{self._unreached}: later moments can be restored once the next backup is there"
             say(why)
             agent.notebook.write("gap", why)

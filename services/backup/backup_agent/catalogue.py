@@ -167,6 +167,10 @@ class Catalogue:
         self.backups.sort(key=lambda one: (one.at, one.gtid.number, one.id))
         self.logs.sort(key=lambda one: (one.at, one.last, one.id))
 
+    def last_marker(self, line: str) -> Marker | None:
+        """The newest marker that is archived in a timeline."""
+        return next((one.marker for one in reversed(self.logs) if one.line == line and one.marker), None)
+
     def rows_of(self, backup: Backup) -> Part | None:
         """The snapshot with the checksums that were taken after a backup."""
         return next((one for one in self.parts if one.kind == "rows" and one.of == backup.name), None)

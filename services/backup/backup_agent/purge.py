@@ -2,6 +2,8 @@
 
 import shutil
 
+from services.agent_common.login import AGENT_USER
+
 from . import timeline
 from .agent import Agent
 from .gaps import gaps
@@ -18,7 +20,7 @@ _KEPT_SECONDS = 3600
 #: A disconnected replica's position is unknown, so any account that a replica could use keeps the log.
 _MAY_BE_FOLLOWED = f"""{timeline.IS_REPLICATED} OR EXISTS (SELECT 1 FROM mysql.global_priv
     WHERE JSON_VALUE(Priv, '$.access') & 1 << 19 /* REPLICATION SLAVE */
-    AND User NOT IN ('root', 'galera_swarm_agent') AND (User, Host) <> ('mysql', 'localhost'))"""
+    AND User NOT IN ('root', '{AGENT_USER}') AND (User, Host) <> ('mysql', 'localhost'))"""
 
 
 def watch(agent: Agent) -> float:
@@ -47,7 +49,7 @@ def _first_needed(agent: Agent) -> str:
     line, stored = timeline.present(agent, notes), agent.repository.catalogue()
     backups = [one for one in stored.backups if one.line == line.name]
     logs = [one for one in stored.logs if one.line == line.name]
-    marker = next((one.marker for one in reversed(logs) if one.marker), None)
+    marker = stored.last_marker(line.name)
     if not (backups and marker) or gaps(stored, line.name, now()) or walk(stored, backups[-1]).unknown():
         return ""
     # From a snapshot's start, since the archiver reads its files again until it is full.

@@ -100,14 +100,15 @@ class Client:
         return read_rows(done.stdout)
 
     def stream(
-        self, statements: Iterable[str], seconds: float | None = None, *, force: bool = False
+        self, statements: str | Iterable[str], seconds: float | None = None, *, force: bool = False
     ) -> Iterator[list[str]]:
         """Yields rows byte for byte. An error or the time limit then raises SqlError, unless `force`."""
         command = ["timeout", "--foreground", "--signal=KILL", str(seconds)] if seconds else []
         command += ["mariadb", *self.login(), *_BATCH, "--max-allowed-packet=1G"]
         command += ["--force", "--unbuffered"] if force else ["--quick"]
+        parts = [statements] if isinstance(statements, str) else statements
         with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as errors:
-            given.writelines(one.encode() for one in chain([_SESSION], statements))
+            given.writelines(one.encode() for one in chain([_SESSION], parts))
             given.seek(0)
             with subprocess.Popen(command, stdin=given, stdout=subprocess.PIPE, stderr=errors) as process:
                 for line in process.stdout or ():

@@ -156,21 +156,26 @@ def record(member: Client, domain: int, path: Path) -> Position:
 
 def _write_unchanged(member: Client, listing: Path, found: dict[int, str], path: Path) -> None:
     """Writes the checksums of the tables that no DDL has changed since the listing, and names the others."""
-    gone, changed = {hash(tuple(row[:-1])) for row, _ in read_list(listing, "tables")}, []
+    gone, changed = {_identity(row) for row, _ in read_list(listing, "tables")}, []
     for row in member.stream(_TABLES, _LIST_SECONDS):
-        changed += [] if (key := hash(tuple(row[:-1]))) in gone else [row]
+        changed += [] if (key := _identity(row)) in gone else [row]
         gone.discard(key)
-    changed += [row for row, _ in read_list(listing, "tables") if hash(tuple(row[:-1])) in gone]
+    changed += [row for row, _ in read_list(listing, "tables") if _identity(row) in gone]
     write_lists(
         path,
         tables=(
             fields | {"found": found.get(index, "")}
             for index, (row, fields) in enumerate(read_list(listing, "tables"))
-            if hash(tuple(row[:-1])) not in gone
+            if _identity(row) not in gone
         ),
         changed=sorted({_name(row) for row in changed if row[3] == "InnoDB"}),
         sizes=([row[0], row[1], int(row[-1])] for row, _ in read_list(listing, "tables")),
     )
+
+
+def _identity(row: Sequence[str]) -> int:
+    """Stands for a row of `_TABLES` without the size, which changes without DDL."""
+    return hash(tuple(row[:-1]))
 
 
 def _name(row: Sequence[str]) -> str:
