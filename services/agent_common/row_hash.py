@@ -1,4 +1,4 @@
-"""The checksum of a table's rows. Backups store its results, so a change needs a new stored format."""
+"""The checksum of a table's rows, for the checks and replication. Backups store a CRC32 of their own."""
 
 from collections.abc import Iterable
 
