@@ -5,6 +5,7 @@ import json
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import dataclass, field
 from itertools import chain
 
 from client.accounts import has_inventory, take_inventory
@@ -13,24 +14,35 @@ from client.hosts import Host, hosts
 from client.members import query
 from client.stack import DeployedStack
 from operations.repair.accounts import repair_accounts
-from operations.repair.managers import revive_managers
+from operations.repair.engines import free_ports, has_leaked_port, revive_managers
 from providers.ssh import SshError, connect
 
 _SECONDS = 5
+
+
+@dataclass
+class _Findings:
+    """sees_leader: None if the server was not reached."""
+
+    host: Host
+    lines: list[str] = field(default_factory=list)
+    sees_leader: bool | None = None
+    has_leaked_port: bool = False
 
 
 def repair(stack: DeployedStack, *, revive: bool = True) -> Iterator[str]:
     """Yields a line for each repair, and the URNs of drifted services and users. Raises ToolError."""
     servers, declared = hosts(stack.outputs()).values(), read_declared(stack)
     root = functools.cache(lambda: _root_password(stack))
-    sees_leader: dict[str, bool] = {}
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
-        found = pool.map(lambda host: _on_server(host, declared, root, sees_leader), servers)
-        yield from dict.fromkeys(line for lines in found for line in lines)
-    if revive and not any(sees_leader.values()):
-        progress = revive_managers(host for host in servers if host.name in sees_leader)
-        if first := next(progress, ""):
-            yield from chain([first], progress, repair(stack, revive=False))
+        found = list(pool.map(lambda host: _on_server(host, declared, root), servers))
+    yield from dict.fromkeys(line for one in found for line in one.lines)
+    if any(one.sees_leader for one in found):
+        progress = free_ports((one.host for one in found if one.has_leaked_port), servers)
+    else:
+        progress = revive_managers(one.host for one in found if one.sees_leader is not None)
+    if revive and (first := next(progress, "")):
+        yield from chain([first], progress, repair(stack, revive=False))
 
 
 def _root_password(stack: DeployedStack) -> str:
@@ -40,19 +52,18 @@ def _root_password(stack: DeployedStack) -> str:
     return stack.outputs(show_secrets=True)["databaseRootPassword"]
 
 
-def _on_server(
-    host: Host, declared: Declared, root: Callable[[], str], sees_leader: dict[str, bool]
-) -> list[str]:
-    lines, drifted = [], []
+def _on_server(host: Host, declared: Declared, root: Callable[[], str]) -> _Findings:
+    found, drifted = _Findings(host), []
     with suppress(SshError), connect(host.target(), deadline_seconds=_SECONDS) as session:
         command = f"timeout {_SECONDS} docker service ls --format '{{{{.Name}}}}'"
         listed = session.run(command, timeout_seconds=3 * _SECONDS)
-        sees_leader[host.name] = listed.ok
+        found.sees_leader, found.has_leaked_port = listed.ok, has_leaked_port(session)
         drifted += [name for name in declared.services if listed.ok and name not in listed.stdout.split()]
         for member, service in host.members.items():
             if has_inventory(query(session, service)):
                 has = take_inventory(session, service, declared.users)
-                lines += [f"{member}: {text}" for text in repair_accounts(session, service, has, root)]
+                found.lines += [f"{member}: {text}" for text in repair_accounts(session, service, has, root)]
                 users = () if has.failure else declared.users.items()
                 drifted += [name for name, grants in users if has.lacks(name, grants)]
-    return [*lines, *(urn for name in drifted for urn in declared.urns.get(name, ()))]
+    found.lines += [urn for name in drifted for urn in declared.urns.get(name, ())]
+    return found

@@ -157,6 +157,14 @@ class Round:
                 site.repeat_up()
             elif scene.needs_up:
                 site.note_deployed()
+            await_condition(
+                "all members Synced",
+                lambda: site.cluster.synced() or site.has_refused_port(),
+                PATIENCE_SECONDS,
+                2,
+            )
+            if site.has_refused_port():
+                site.repeat_up()
             await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
             site.cluster.await_recovered(PATIENCE_SECONDS)
             self._await_writes()

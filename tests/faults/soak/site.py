@@ -97,6 +97,11 @@ class Site:
         ask = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
         return any("manager stopped" in server.run(ask) for server in self.servers())
 
+    def has_refused_port(self) -> bool:
+        """After a power cut, Docker may need `up` to release a port."""
+        ask = "docker ps -aqn 3 | xargs -r docker inspect -f '{{.State.Error}}' || true"
+        return any("port is already allocated" in server.run(ask) for server in self.servers())
+
     def _wanted(self) -> str:
         """A digest of the program and the configuration."""
         source = b"".join(

@@ -1,0 +1,112 @@
+"""Restarts Docker where it cannot recover by itself.
+
+A manager stops when its disk is full. Docker then tries to rejoin it, which needs a leader. If most managers
+have stopped there is none, even after a reboot.
+
+Docker stores a container's ports before it stores whose they are. After a crash between the two, it reserves
+the ports for nobody until its next start (libnetwork, cleanupLocalEndpoints).
+"""
+
+import re
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import suppress
+
+from client.hosts import Host
+from client.members import SSH_SECONDS, query
+from components.host.engine import restart_script
+from providers.patience import START_SECONDS, Patience
+from providers.ssh import Session, SshError, connect
+from providers.swarm.docker_view import LocalSwarm, local_swarm
+
+#: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
+_REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
+#: Docker would not start on a full disk, and its restart stops containers that are not ours.
+_OBSTACLE = """
+[ "$(df -Pm "$(docker info -f '{{.DockerRootDir}}')" | awk 'END { print $4 }')" -gt 256 ] ||
+  echo "free some disk space, and run up again"
+[ "$(docker ps -q)" = "$(docker ps -q --filter label=com.docker.swarm.task)" ] ||
+  echo "Docker has to restart, so stop your own containers there, and run up again"
+"""
+#: Why tasks failed to start within the last minute, and the ports of the running containers.
+_PORTS = """
+docker ps --filter status=created --filter label=com.docker.swarm.task --format '{{.ID}} {{.RunningFor}}' |
+  awk '/second/ { print $1 }' | xargs -r docker inspect --format '{{.State.Error}}'
+docker ps --format '{{.Ports}}'
+"""
+
+
+def has_leaked_port(server: Session) -> bool:
+    """Whether Docker keeps refusing a task a port that no container has."""
+    done = server.run("timeout 10 sh", stdin=_PORTS, timeout_seconds=30)
+    refused = Counter(map(int, re.findall(r":(\d+) failed: port is already allocated", done.stdout)))
+    used = [range(int(a), int(b or a) + 1) for a, b in re.findall(r":(\d+)(?:-(\d+))?->", done.stdout)]
+    return done.ok and any(n > 1 and all(port not in one for one in used) for port, n in refused.items())
+
+
+def free_ports(leaking: Iterable[Host], servers: Collection[Host]) -> Iterator[str]:
+    """Yields lines of progress. A member that serves is only restarted while all others serve."""
+    waiting = {host.name: host for host in leaking}
+    while waiting:
+        batch = [host for host in waiting.values() if not _serves(host)] or [next(iter(waiting.values()))]
+        restarted = []
+        for host in batch:
+            del waiting[host.name]
+            obstacle = _run(host, _OBSTACLE).strip()
+            if _serves(host) and not all(map(_serves, servers)):
+                obstacle = "run up again when all members are Synced"
+            yield f"{host.name}: Docker holds ports of a lost container; {obstacle or 'restarting Docker'}"
+            if not obstacle:
+                _run(host, restart_script(host.name))
+                restarted.append(host)
+        yield from _await(restarted, _serves)
+
+
+def _await(restarted: Collection[Host], is_back: Callable[[Host], bool]) -> Iterator[str]:
+    if restarted:
+        yield f"waiting for {', '.join(host.name for host in restarted)}"
+        if not any(all(map(is_back, restarted)) for _ in Patience(START_SECONDS).pauses()):
+            yield f"not all are back after {START_SECONDS} s; see docs/runbooks/index.md"
+
+
+def revive_managers(servers: Iterable[Host]) -> Iterator[str]:
+    """For a swarm without a leader: restart only as many as it needs. Yields lines of progress."""
+    views = [(host, _view_of(host)) for host in servers]
+    stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]
+    if any(view.is_manager for _, view in views):
+        return
+    running = sum(view.is_leaderless for _, view in views)
+    total = max([running + len(stopped), *(len(view.managers) for _, view in views)])
+    able = []
+    try:
+        for host in stopped:
+            obstacle = _run(host, _OBSTACLE).strip()
+            yield f"{host.name}: its swarm manager has stopped" + (obstacle and f"; {obstacle}")
+            able += [] if obstacle else [host]
+        if 2 * (running + len(able)) <= total:
+            return  # without a leader, no container would start again
+        for host in sorted(able, key=_serves):
+            yield f"{host.name}: restarting Docker"
+            _run(host, restart_script(host.name))
+            running += 1
+            if 2 * running > total:
+                yield from _await(able, lambda one: _view_of(one).is_manager and _serves(one))
+                return
+    except SshError as error:
+        yield str(error)
+
+
+def _run(host: Host, script: str) -> str:
+    with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
+        return session.must("bash -s", stdin=script, doing="restarting Docker", timeout_seconds=1800)
+
+
+def _view_of(host: Host) -> LocalSwarm:
+    with suppress(SshError), connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
+        if local := local_swarm(session):
+            return local
+    return LocalSwarm(state="unknown")
+
+
+def _serves(host: Host) -> bool:
+    return all(query(host, service).serves for service in host.members.values())

@@ -1,0 +1,64 @@
+"""States that Docker does not leave by itself, and that `up` repairs."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.e2e.stack import await_condition
+from tests.faults.soak.faults import full_disk, power_cut, undo
+from tests.faults.soak.site import Site
+
+pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
+
+#: Holds new containers at the moment at which their ports are reserved. The mount ends with the next boot.
+HOLD_STARTS = """
+cp "$(command -v runc)" /opt/runc
+printf '%s\\n' '#!/bin/sh' 'case "$*" in *" create "*) touch /opt/held; exec sleep 600;; esac' \\
+  'exec /opt/runc "$@"' >/opt/holding
+chmod +x /opt/holding && mount --bind /opt/holding "$(command -v runc)"
+docker kill $(docker ps -qf name=galera-)
+until [ -e /opt/held ]; do sleep 0.2; done
+"""
+
+
+@pytest.fixture(scope="module")
+def site(running_sandbox: None) -> Iterator[Site]:
+    made = Site("test-engines")
+    made.settings = {}
+    try:
+        made.deploy()
+        yield made
+    finally:
+        made.remove()
+
+
+def test_a_power_cut_while_a_container_starts(site: Site) -> None:
+    victim = site.servers()[0]
+    victim.run(HOLD_STARTS)
+    power_cut([victim], lambda: None)
+    undo([victim])
+    await_condition("Docker to refuse the member's port", site.has_refused_port, 180, every=2)
+    repaired = site.up()
+    assert repaired.returncode == 0, repaired.stdout + repaired.stderr
+    assert (repaired.stdout + repaired.stderr).count("restarting Docker") == 1
+    assert site.cluster.synced()
+    again = site.up()
+    assert "restarting Docker" not in again.stdout + again.stderr
+
+
+def test_most_managers_stop_on_full_disks(site: Site) -> None:
+    servers = site.servers()
+    asks_error = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
+    writes = "head -c 400000 /dev/urandom | timeout 5 docker config create c$(date +%s%N) - || true"
+
+    def most_have_stopped() -> bool:
+        return sum("manager stopped" in one.run(f"{writes}; {asks_error}") for one in servers) > 1
+
+    try:
+        full_disk(servers[1:], lambda: None)
+        await_condition("two managers to stop", most_have_stopped, 180)
+    finally:
+        undo(servers)
+    site.repeat_up()
+    assert site.cluster.synced()
+    assert all("Leader" in one.run("docker node ls") for one in servers)

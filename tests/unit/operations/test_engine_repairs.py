@@ -1,0 +1,95 @@
+"""Which servers `up` restarts Docker on."""
+
+from contextlib import nullcontext
+from dataclasses import dataclass, field
+from types import SimpleNamespace
+
+import pytest
+
+from operations.repair import engines
+
+REJOINS = "manager stopped: can't initialize raft node: failed to rejoin cluster"
+LOCKED = "manager stopped: can't initialize raft node: failed to open WAL: fileutil: file already locked"
+DAMAGED = "manager stopped: can't initialize raft node: irreparable WAL error: unexpected EOF"
+
+
+@dataclass
+class FakeServer:
+    error: str = ""
+    serves: bool = True
+    obstacle: str = ""
+    restarts: int = 0
+    name: str = "db"
+    members: dict = field(default_factory=lambda: {"galera": "galera"})
+
+    def target(self):
+        return self
+
+    def must(self, command, *, stdin="", **_):
+        if "restart_manager" in stdin:
+            self.error, self.serves, self.restarts = "", True, self.restarts + 1
+        return self.obstacle
+
+
+@pytest.mark.parametrize(
+    ("servers", "restarts"),
+    [
+        ([FakeServer(), FakeServer(REJOINS), FakeServer(LOCKED)], [0, 1, 0]),
+        ([FakeServer(), FakeServer(REJOINS), FakeServer(LOCKED, serves=False)], [0, 0, 1]),
+        ([FakeServer(), FakeServer(REJOINS, obstacle="free some space"), FakeServer(LOCKED)], [0, 0, 1]),
+        ([FakeServer(REJOINS), FakeServer(REJOINS), FakeServer(REJOINS)], [1, 1, 0]),
+        ([FakeServer(REJOINS), *[FakeServer(REJOINS, obstacle="free some space")] * 2], [0, 0, 0]),
+        ([FakeServer(), FakeServer(DAMAGED), FakeServer(DAMAGED)], [0, 0, 0]),
+    ],
+)
+def test_only_as_many_restart_as_a_leader_needs(monkeypatch, servers, restarts) -> None:
+    def view(server):
+        has_leader = sum(not one.error for one in servers) >= 2
+        return SimpleNamespace(
+            error=server.error, is_manager=has_leader, is_leaderless=not server.error, managers={}
+        )
+
+    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
+    monkeypatch.setattr(engines, "query", lambda server, _: server)
+    monkeypatch.setattr(engines, "local_swarm", view)
+    list(engines.revive_managers(servers))
+    assert [one.restarts for one in servers] == restarts
+
+
+REFUSED = "endpoint join on GW Network failed: Bind for 0.0.0.0:3306 failed: port is already allocated\n"
+
+
+@pytest.mark.parametrize(
+    ("output", "ok", "is_leaked"),
+    [
+        (REFUSED * 2 + "0.0.0.0:13306->3306/tcp\n", True, True),
+        (REFUSED * 2, False, False),
+        (REFUSED, True, False),
+        (REFUSED * 2 + "127.0.0.1:3306->80/tcp\n", True, False),
+        (REFUSED * 2 + "0.0.0.0:3305-3307->3305-3307/tcp\n", True, False),
+        ("listen tcp4 0.0.0.0:3306: bind: address already in use\n" * 2, True, False),
+    ],
+)
+def test_a_port_is_leaked_only_if_no_container_has_it(output, ok, is_leaked) -> None:
+    fake_session = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=output, ok=ok))
+    assert engines.has_leaked_port(fake_session) == is_leaked
+
+
+@pytest.mark.parametrize(
+    ("serving", "leaking", "foreign", "restarts"),
+    [
+        ("bc", "a", "", [1, 0, 0]),
+        ("", "ab", "", [1, 1, 0]),
+        ("ac", "ab", "", [1, 1, 0]),
+        ("ac", "a", "", [0, 0, 0]),
+        ("ac", "ab", "b", [0, 0, 0]),
+    ],
+)
+def test_freeing_ports_spares_a_member_that_is_needed(
+    monkeypatch, serving, leaking, foreign, restarts
+) -> None:
+    servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
+    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
+    monkeypatch.setattr(engines, "query", lambda server, _: server)
+    list(engines.free_ports([one for one in servers if one.name in leaking], servers))
+    assert [one.restarts for one in servers] == restarts
