@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from commands.command import JSON, YES, Command, option, switch
+from commands.command import JSON, YES, Command, option, stack_of, switch
 from commands.confirmation import agrees
 from tools.errors import ToolError
 
@@ -20,10 +20,9 @@ if TYPE_CHECKING:
 @contextmanager
 def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
     """The agents, which read the repository of `backup.restoreFrom` if there is one."""
-    from client.stack import DeployedStack
     from operations.backup.agents import agents_of, say
 
-    outputs = DeployedStack(options.stack).outputs()
+    outputs = stack_of(options).outputs()
     source = "" if options.own else (outputs.get("backup") or {}).get("restoreFrom")
     with agents_of(outputs, reads_source=bool(source)) as agents:
         if source:
@@ -32,10 +31,9 @@ def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
 
 
 def _backup(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.backup.agents import agents_of, whose_turn
 
-    with agents_of(DeployedStack(options.stack).outputs()) as agents:
+    with agents_of(stack_of(options).outputs()) as agents:
         if options.take_over:
             whose_turn(agents).ask("take-over")
         whose_turn(agents).run("take")
@@ -101,15 +99,13 @@ def _list(options: Namespace) -> None:
 
 
 def _verify(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.backup.agents import agents_of, whose_turn
 
-    with agents_of(DeployedStack(options.stack).outputs()) as agents:
+    with agents_of(stack_of(options).outputs()) as agents:
         whose_turn(agents).run("prove", options.backup or "-")
 
 
 def _copy(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.backup.agents import agents_of
     from operations.backup.copy import copy_backups
     from settings.model.backup import Backup
@@ -117,7 +113,7 @@ def _copy(options: Namespace) -> None:
     if not re.match(r"/|[a-z0-9]+:", options.to or ""):
         message = "--to needs an absolute path, or the URL of a restic repository"
         raise ToolError(message, "for example --to /srv/backups/shop, or --to sftp:vault:/srv/backups/shop")
-    stack = DeployedStack(options.stack)
+    stack = stack_of(options)
     outputs = stack.outputs(show_secrets=True)
     with agents_of(outputs) as agents:
         section = Backup.model_validate(stack.config().get("backup", {}))

@@ -3,7 +3,10 @@
 from argparse import Namespace
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from client.stack import DeployedStack
 
 
 @dataclass(frozen=True)
@@ -49,6 +52,13 @@ class Command:
     in_project: bool = True
     is_target: bool = True
     uses_ssh: bool = True
+
+
+def stack_of(options: Namespace) -> "DeployedStack":
+    """The selected stack. The client is imported only once a command runs."""
+    from client.stack import DeployedStack
+
+    return DeployedStack(options.stack)
 
 
 YES = switch("--yes", "do not ask for confirmation", "YES")

@@ -2,16 +2,15 @@
 
 from argparse import Namespace
 
-from commands.command import YES, Command, option, switch
+from commands.command import YES, Command, option, stack_of, switch
 from commands.confirmation import agrees
 
 
 def _check(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.consistency.check import check_consistency
     from operations.replication.agents import Agents
 
-    stack = DeployedStack(options.stack)
+    stack = stack_of(options)
     outputs = stack.outputs()
     if options.source:
         agents = Agents(outputs)
@@ -21,19 +20,17 @@ def _check(options: Namespace) -> int:
 
 
 def _resync(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.consistency.repair import resync
 
-    outputs = DeployedStack(options.stack).outputs()
+    outputs = stack_of(options).outputs()
     resync(outputs, options.member, options.donor, lambda member: agrees(options, member, "replace its data"))
 
 
 def _acknowledge(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.consistency.repair import acknowledge
 
     acknowledge(
-        DeployedStack(options.stack).outputs(),
+        stack_of(options).outputs(),
         options.member,
         delete_data=options.delete_data,
         confirm=lambda member: agrees(options, member, "delete its old data"),

@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import NoReturn
 
-from commands.command import VERBOSE, YES, Command, option, switch
+from commands.command import VERBOSE, YES, Command, option, stack_of, switch
 from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
 
 
@@ -71,19 +71,17 @@ def _recover_state(options: Namespace) -> None:
 
 
 def _rotate_key(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.rotation.ssh_key import rotate_key
 
     _review(options)
-    rotate_key(DeployedStack(options.stack))
+    rotate_key(stack_of(options))
 
 
 def _rotate_authority(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.rotation.authority import advance
 
     _review(options)
-    advance(DeployedStack(options.stack), to_the_end=options.all)
+    advance(stack_of(options), to_the_end=options.all)
 
 
 def _setup(options: Namespace) -> int:

@@ -4,7 +4,7 @@ import json
 from argparse import ArgumentTypeError, Namespace
 from pathlib import Path
 
-from commands.command import JSON, Command, option, switch
+from commands.command import JSON, Command, option, stack_of, switch
 
 
 def _positive(text: str) -> int:
@@ -15,17 +15,15 @@ def _positive(text: str) -> int:
 
 
 def _test_alert(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.monitoring.delivery import send_test_alert
 
-    return send_test_alert(DeployedStack(options.stack).outputs())
+    return send_test_alert(stack_of(options).outputs())
 
 
 def _top_queries(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.monitoring.top_queries import document, table, top_queries
 
-    outputs = DeployedStack(options.stack).outputs(show_secrets=True)
+    outputs = stack_of(options).outputs(show_secrets=True)
     password = outputs["databaseRootPassword"]
     found = top_queries(outputs, password, seconds=options.seconds, everything=options.all)
     print(
@@ -34,10 +32,9 @@ def _top_queries(options: Namespace) -> None:
 
 
 def _report(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.bug_report.archive import write_report
 
-    write_report(DeployedStack(options.stack), options.file, lines=options.lines)
+    write_report(stack_of(options), options.file, lines=options.lines)
 
 
 COMMANDS = (

@@ -5,13 +5,12 @@ import sys
 from argparse import Namespace
 from contextlib import redirect_stdout
 
-from commands.command import JSON, YES, Command, switch
+from commands.command import JSON, YES, Command, stack_of, switch
 from commands.confirmation import agrees
 from tools.errors import ToolError
 
 
 def _drill(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.drill import report
     from operations.drill.access import Access
     from operations.drill.plan import plan, warning
@@ -20,7 +19,7 @@ def _drill(options: Namespace) -> int:
     from settings.default_tls import member_environments
     from status.readiness import Watch
 
-    stack = DeployedStack(options.stack)
+    stack = stack_of(options)
     outputs = stack.outputs(show_secrets=True)
     watch = Watch(outputs)
     await_ready(lambda: watch.fitness(stack.name), SETTLE_SECONDS)

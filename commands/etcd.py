@@ -3,36 +3,33 @@
 from argparse import Namespace
 from pathlib import Path
 
-from commands.command import YES, Command, option, switch
+from commands.command import YES, Command, option, stack_of, switch
 from commands.confirmation import confirm_outside_sandbox
 
 
 def _snapshot(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.etcd.cluster import members_of
     from operations.etcd.snapshot import snapshot
 
-    with members_of(DeployedStack(options.stack).outputs(), skip_silent=True) as members:
+    with members_of(stack_of(options).outputs(), skip_silent=True) as members:
         snapshot(members, options.file, allow_stale=options.stale)
 
 
 def _restore(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.etcd.cluster import members_of
     from operations.etcd.restore import restore
 
-    with members_of(DeployedStack(options.stack).outputs()) as members:
+    with members_of(stack_of(options).outputs()) as members:
         consequence = f"This replaces all etcd data of stack {options.stack} with {options.file}."
         confirm_outside_sandbox(options, consequence)
         restore(members, options.file)
 
 
 def _defrag(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.etcd.cluster import members_of
     from operations.etcd.defrag import defragment
 
-    with members_of(DeployedStack(options.stack).outputs()) as members:
+    with members_of(stack_of(options).outputs()) as members:
         defragment(members)
 
 

@@ -3,12 +3,11 @@
 import json
 from argparse import REMAINDER, Namespace
 
-from commands.command import JSON, Command, option, switch
+from commands.command import JSON, Command, option, stack_of, switch
 from tools.errors import ToolError
 
 
 def _status(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from status.show import show
 
     if options.watch:
@@ -16,14 +15,13 @@ def _status(options: Namespace) -> int:
             message = "--watch and --json cannot be combined"
             raise ToolError(message)
         return _watch(options)
-    return show(DeployedStack(options.stack), json_format=options.json, members_only=options.members)
+    return show(stack_of(options), json_format=options.json, members_only=options.members)
 
 
 def _watch(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from status.show import watch
 
-    return watch(DeployedStack(options.stack))
+    return watch(stack_of(options))
 
 
 def _doctor(options: Namespace) -> int:
@@ -33,9 +31,8 @@ def _doctor(options: Namespace) -> int:
 
 
 def _output(options: Namespace) -> None:
-    from client.stack import DeployedStack
 
-    stack = DeployedStack(options.stack)
+    stack = stack_of(options)
     outputs = stack.all_outputs(show_secrets=options.show_secrets)
     if not outputs:
         raise stack.not_deployed()
@@ -55,20 +52,18 @@ def _output(options: Namespace) -> None:
 
 
 def _connect(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.connect.details import declared_users
     from operations.connect.show import Request, show
 
-    stack = DeployedStack(options.stack)
+    stack = stack_of(options)
     request = Request(**{name: value for name, value in vars(options).items() if value and name != "stack"})
     show(stack.outputs(), declared_users(stack.resources()), request)
 
 
 def _sql(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.shell.sql import run_sql
 
-    outputs = DeployedStack(options.stack).outputs()
+    outputs = stack_of(options).outputs()
     return run_sql(
         outputs,
         statement=options.execute,
@@ -79,24 +74,22 @@ def _sql(options: Namespace) -> int:
 
 
 def _ssh(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.shell.ssh import run_ssh
 
-    return run_ssh(DeployedStack(options.stack).outputs(), options.server, options.words)
+    return run_ssh(stack_of(options).outputs(), options.server, options.words)
 
 
 def _logs(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.shell.logs import parse_since, show_logs, show_server_log
 
     if kinds := [kind for kind in ("slow", "audit") if getattr(options, kind)]:
         if len(kinds) > 1 or options.since:
             problem = "--slow, --audit and --since cannot be combined; give only one"
             raise ToolError(problem)
-        outputs = DeployedStack(options.stack).outputs()
+        outputs = stack_of(options).outputs()
         return show_server_log(outputs, options.name, kinds[0], follow=options.follow)
     since = parse_since(options.since) if options.since else 0
-    return show_logs(DeployedStack(options.stack).outputs(), options.name, since=since, follow=options.follow)
+    return show_logs(stack_of(options).outputs(), options.name, since=since, follow=options.follow)
 
 
 COMMANDS = (

@@ -3,14 +3,13 @@
 from argparse import Namespace
 from dataclasses import replace
 
-from commands.command import Command, option, switch
+from commands.command import Command, option, stack_of, switch
 from tools.errors import ToolError
 
 
 def _patch(options: Namespace) -> None:
     from client.hosts import hosts
     from client.readiness import fragile
-    from client.stack import DeployedStack
     from operations.deploy.engine_run import EngineStack
     from operations.lifecycle.exclusive import locked
     from operations.patch.rolling import Patching
@@ -19,7 +18,7 @@ def _patch(options: Namespace) -> None:
     from operations.planned_work import planned_work
     from status.readiness import Watch
 
-    outputs = DeployedStack(options.stack).outputs()
+    outputs = stack_of(options).outputs()
     known = hosts(outputs)
     servers = {name: Server(host) for name, host in known.items()}
     if options.server and options.server not in servers:

@@ -2,16 +2,15 @@
 
 from argparse import Namespace
 
-from commands.command import YES, Command, option
+from commands.command import YES, Command, option, stack_of
 from commands.confirmation import agrees
 
 
 def _promote(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.galera.promote import promote, typed_password
 
     promote(
-        DeployedStack(options.stack).outputs(),
+        stack_of(options).outputs(),
         named=options.member,
         forced=options.force,
         confirm=lambda member: agrees(options, member, "promote it", destroys=bool(options.force)),
@@ -20,11 +19,10 @@ def _promote(options: Namespace) -> None:
 
 
 def _discard(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.galera.overrides import apply_override, discard
 
     apply_override(
-        DeployedStack(options.stack).outputs(),
+        stack_of(options).outputs(),
         discard,
         named=options.member,
         forced=options.force,
@@ -33,11 +31,10 @@ def _discard(options: Namespace) -> None:
 
 
 def _force_bootstrap(options: Namespace) -> None:
-    from client.stack import DeployedStack
     from operations.galera.overrides import apply_override, bootstrap
 
     apply_override(
-        DeployedStack(options.stack).outputs(),
+        stack_of(options).outputs(),
         bootstrap,
         named=options.member,
         forced=options.force,

@@ -3,15 +3,14 @@
 from argparse import Namespace
 from functools import partial
 
-from commands.command import YES, Command, option, switch
+from commands.command import YES, Command, option, stack_of, switch
 from commands.confirmation import agrees
 
 
 def _cutover(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.replication.cutover import cut_over, force
 
-    outputs, confirm = DeployedStack(options.stack).outputs(), partial(agrees, options, options.stack)
+    outputs, confirm = stack_of(options).outputs(), partial(agrees, options, options.stack)
     return (
         force(outputs, confirm)
         if options.force
@@ -20,10 +19,9 @@ def _cutover(options: Namespace) -> int:
 
 
 def _recopy(options: Namespace) -> int:
-    from client.stack import DeployedStack
     from operations.replication.cutover import recopy
 
-    outputs, confirm = DeployedStack(options.stack).outputs(), partial(agrees, options, options.stack)
+    outputs, confirm = stack_of(options).outputs(), partial(agrees, options, options.stack)
     return recopy(outputs, confirm, options.table or (), differing=options.differing)
 
 
