@@ -18,6 +18,8 @@ def exports(init_file: str) -> Callable[[str], object]:
     }
 
     def load(name: str) -> object:
+        if name == "__all__":
+            return sorted(modules.keys() - {"TYPE_CHECKING", "lazy"})
         if not (module := modules.get(name)):
             message = f"{init_file} exports no {name}"
             raise AttributeError(message)

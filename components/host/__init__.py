@@ -27,29 +27,3 @@ from components.host.plan import (
     required_features,
 )
 from components.host.scripts import settings_for
-
-__all__ = [
-    "DiskPlan",
-    "EnginePlan",
-    "EngineSettings",
-    "EngineSettingsArgs",
-    "ExistingPlan",
-    "Feature",
-    "Filesystem",
-    "FirewallPlan",
-    "Host",
-    "HostArgs",
-    "HostEntry",
-    "HostFacts",
-    "HostPlan",
-    "ImagePrefetch",
-    "ImagePrefetchArgs",
-    "KeptDirectory",
-    "KeptDirectoryArgs",
-    "Neighbours",
-    "NeighboursArgs",
-    "TimePlan",
-    "connection_to",
-    "required_features",
-    "settings_for",
-]

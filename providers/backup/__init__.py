@@ -1,5 +1,3 @@
 """What servers need before backups can be taken on them."""
 
 from providers.backup.tools import BackupTools, BackupToolsArgs, BackupToolsProvider
-
-__all__ = ["BackupTools", "BackupToolsArgs", "BackupToolsProvider"]

@@ -11,27 +11,3 @@ from providers.consul.restart_check import (
     ServerRestartCheckArgs,
     ServerRestartCheckProvider,
 )
-
-__all__ = [
-    "ROLE_LABEL",
-    "AclSystem",
-    "AclSystemArgs",
-    "AclSystemProvider",
-    "AclToken",
-    "AgentVolume",
-    "AgentVolumeArgs",
-    "AgentVolumeProvider",
-    "ConsulError",
-    "ServerResolver",
-    "ServerResolverArgs",
-    "ServerResolverProvider",
-    "ServerRestartCheck",
-    "ServerRestartCheckArgs",
-    "ServerRestartCheckProvider",
-    "WorkingAgent",
-    "WorkingAgentArgs",
-    "WorkingAgentProvider",
-    "WorkingConsul",
-    "WorkingConsulArgs",
-    "WorkingConsulProvider",
-]

@@ -6,20 +6,3 @@ from providers.etcd.member_provider import EtcdMember, EtcdMemberArgs, EtcdMembe
 from providers.etcd.peers import EtcdPeer
 from providers.etcd.release_provider import EtcdRelease, EtcdReleaseArgs, EtcdReleaseProvider
 from providers.etcd.restart_check import EtcdRestartCheck, EtcdRestartCheckArgs, EtcdRestartCheckProvider
-
-__all__ = [
-    "AddedMember",
-    "AddedMemberArgs",
-    "AddedMemberProvider",
-    "EtcdError",
-    "EtcdMember",
-    "EtcdMemberArgs",
-    "EtcdMemberProvider",
-    "EtcdPeer",
-    "EtcdRelease",
-    "EtcdReleaseArgs",
-    "EtcdReleaseProvider",
-    "EtcdRestartCheck",
-    "EtcdRestartCheckArgs",
-    "EtcdRestartCheckProvider",
-]

@@ -6,5 +6,3 @@ from providers.existing.server_provider import (
     ExistingServerArgs,
     ExistingServerProvider,
 )
-
-__all__ = ["UNINSTALL", "ExistingServer", "ExistingServerArgs", "ExistingServerProvider"]

@@ -7,12 +7,3 @@ from providers.load_balancer.serving_provider import (
     ServingBalancerProvider,
 )
 from providers.load_balancer.virtual_ip_provider import VirtualIp, VirtualIpArgs
-
-__all__ = [
-    "LoadBalancerError",
-    "ServingBalancer",
-    "ServingBalancerArgs",
-    "ServingBalancerProvider",
-    "VirtualIp",
-    "VirtualIpArgs",
-]

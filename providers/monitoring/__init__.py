@@ -8,16 +8,3 @@ from providers.monitoring.tried_receivers import (
     TriedReceiversProvider,
 )
 from providers.monitoring.tried_rules import TriedRules, TriedRulesArgs, TriedRulesProvider
-
-__all__ = [
-    "MonitoringError",
-    "TriedPorts",
-    "TriedPortsArgs",
-    "TriedPortsProvider",
-    "TriedReceivers",
-    "TriedReceiversArgs",
-    "TriedReceiversProvider",
-    "TriedRules",
-    "TriedRulesArgs",
-    "TriedRulesProvider",
-]

@@ -7,21 +7,3 @@ from providers.pki.expired import ExpiryLooks, waits_for_renewal_only
 from providers.pki.served import served_until, sql_served_until
 from providers.pki.succession import parted, step_of_this_run
 from providers.pki.validity import Validity
-
-__all__ = [
-    "Authority",
-    "AuthorityArgs",
-    "AuthorityProvider",
-    "Certificate",
-    "CertificateArgs",
-    "CertificateProvider",
-    "ExpiryLooks",
-    "Validity",
-    "mistimed",
-    "mistimed_of",
-    "parted",
-    "served_until",
-    "sql_served_until",
-    "step_of_this_run",
-    "waits_for_renewal_only",
-]

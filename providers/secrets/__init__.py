@@ -6,5 +6,3 @@ from providers.secrets.random_password import (
     RandomPasswordProvider,
     random_password,
 )
-
-__all__ = ["RandomPassword", "RandomPasswordArgs", "RandomPasswordProvider", "random_password"]

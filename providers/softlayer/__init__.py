@@ -5,15 +5,3 @@ from providers.softlayer.mark import mark_of
 from providers.softlayer.placement_group_provider import PlacementGroup, PlacementGroupArgs
 from providers.softlayer.security_group_provider import SecurityGroup, SecurityGroupArgs
 from providers.softlayer.ssh_key import SshKey, SshKeyArgs
-
-__all__ = [
-    "PlacementGroup",
-    "PlacementGroupArgs",
-    "SecurityGroup",
-    "SecurityGroupArgs",
-    "SshKey",
-    "SshKeyArgs",
-    "VirtualGuest",
-    "VirtualGuestArgs",
-    "mark_of",
-]

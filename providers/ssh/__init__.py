@@ -22,24 +22,3 @@ if TYPE_CHECKING:
     from providers.ssh.host_key import HostKey, HostKeyArgs, HostKeyProvider
 else:
     __getattr__ = lazy.exports(__file__)
-
-__all__ = [
-    "AccessDeniedError",
-    "CommandFailedError",
-    "CommandTimedOutError",
-    "Completed",
-    "ConnectionLostError",
-    "HostKey",
-    "HostKeyArgs",
-    "HostKeyChangedError",
-    "HostKeyProvider",
-    "Login",
-    "Session",
-    "SshError",
-    "SshInputs",
-    "Target",
-    "UnreachableError",
-    "connect",
-    "local_end",
-    "presented_host_key",
-]

@@ -23,35 +23,3 @@ if TYPE_CHECKING:
     from providers.swarm.task_count import TaskCount, TaskCountArgs, TaskCountProvider
 else:
     __getattr__ = lazy.exports(__file__)
-
-__all__ = [
-    "CLUSTER_LABEL",
-    "SERVER_LABEL",
-    "SILENT_ARE_GONE",
-    "SILENT_VARIABLE",
-    "HostNetwork",
-    "HostNetworkArgs",
-    "HostNetworkProvider",
-    "PinnedImage",
-    "PinnedImageArgs",
-    "PinnedImageProvider",
-    "Proof",
-    "ReadinessCheck",
-    "RunningService",
-    "RunningServiceArgs",
-    "RunningServiceProvider",
-    "SwarmError",
-    "SwarmHeartbeat",
-    "SwarmHeartbeatArgs",
-    "SwarmHeartbeatProvider",
-    "SwarmInit",
-    "SwarmInitArgs",
-    "SwarmInitProvider",
-    "SwarmNode",
-    "SwarmNodeArgs",
-    "SwarmNodeProvider",
-    "TaskCount",
-    "TaskCountArgs",
-    "TaskCountProvider",
-    "silent_are_gone",
-]

@@ -11,17 +11,3 @@ from providers.topology.guard import (
 )
 from providers.topology.settled import TopologySettled, TopologySettledArgs, TopologySettledProvider
 from providers.topology.verdict import Topology
-
-__all__ = [
-    "KeptCopies",
-    "ServerIdentity",
-    "Topology",
-    "TopologyArgs",
-    "TopologyGuard",
-    "TopologyGuardArgs",
-    "TopologyGuardProvider",
-    "TopologySettled",
-    "TopologySettledArgs",
-    "TopologySettledProvider",
-    "moves",
-]

@@ -2,10 +2,3 @@
 
 from providers.wordpress.errors import WordPressError
 from providers.wordpress.site_provider import InstalledSite, InstalledSiteArgs, InstalledSiteProvider
-
-__all__ = [
-    "InstalledSite",
-    "InstalledSiteArgs",
-    "InstalledSiteProvider",
-    "WordPressError",
-]

@@ -1,0 +1,13 @@
+"""Packages that import their resources on first use still export them to `import *`."""
+
+import pytest
+
+
+@pytest.mark.parametrize(
+    ("package", "name"), [("galera", "Database"), ("ssh", "HostKey"), ("swarm", "SwarmNode")]
+)
+def test_a_star_import_has_the_resources(package: str, name: str) -> None:
+    names: dict[str, object] = {}
+    exec(f"from providers.{package} import *", names)  # noqa: S102
+    assert name in names
+    assert "lazy" not in names
