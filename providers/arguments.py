@@ -3,10 +3,12 @@
 import inspect
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import fields
-from typing import Any
+from typing import Any, ClassVar, Generic, TypeVar
 
 import pulumi
-from pulumi.dynamic import Resource
+from pulumi.dynamic import Resource, ResourceProvider
+
+Args = TypeVar("Args")
 
 
 def inputs_of(args: type) -> tuple[str, ...]:
@@ -35,6 +37,21 @@ def props_of(args: Any, resource: type[Resource], *secrets: str) -> dict[str, An
     outputs = [name for name in inspect.get_annotations(resource) if name not in props]
     hidden = {name: pulumi.Output.secret(props[name]) for name in secrets}
     return {**props, **hidden, **dict.fromkeys(outputs)}
+
+
+class ResourceOf(Resource, Generic[Args]):
+    """A resource whose inputs are its arguments, and whose outputs are annotated beside its PROVIDER."""
+
+    PROVIDER: ClassVar[type[ResourceProvider]]
+    SECRET_INPUTS: ClassVar[tuple[str, ...]] = ()
+    SECRET_OUTPUTS: ClassVar[tuple[str, ...]] = ()
+
+    def __init__(self, name: str, args: Args, opts: pulumi.ResourceOptions | None = None) -> None:
+        if self.SECRET_OUTPUTS:
+            hidden = pulumi.ResourceOptions(additional_secret_outputs=list(self.SECRET_OUTPUTS))
+            opts = pulumi.ResourceOptions.merge(opts, hidden)
+        declared = next(one for one in type(self).__mro__ if "PROVIDER" in vars(one))
+        super().__init__(self.PROVIDER(), name, props_of(args, declared, *self.SECRET_INPUTS), opts)
 
 
 def _plain(value: Any) -> Any:

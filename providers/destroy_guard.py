@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckResult, ConfigureRequest, CreateResult, Resource
+from pulumi.dynamic import CheckResult, ConfigureRequest, CreateResult
 
-from providers.arguments import props_of
+from providers.arguments import ResourceOf
 from providers.lock.plain_run import SUPERVISED, PlainRun
 from providers.lock.server_lock import LockedError, operator
 from providers.lock.servers import Server
@@ -99,11 +99,10 @@ class DestroyGuardProvider(StatelessProvider):
                 raise
 
 
-class DestroyGuard(Resource, module="stack", name="DestroyGuard"):
+class DestroyGuard(ResourceOf[DestroyGuardArgs], module="stack", name="DestroyGuard"):
     """With `protect`, Pulumi itself refuses the destroy, also in its preview."""
 
-    def __init__(self, name: str, args: DestroyGuardArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(DestroyGuardProvider(), name, props_of(args, DestroyGuard), opts)
+    PROVIDER = DestroyGuardProvider
 
 
 def _is_own_program(holder: dict[str, Any]) -> bool:

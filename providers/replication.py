@@ -6,9 +6,9 @@ from dataclasses import dataclass, fields
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.containers import NOT_RUNNING, require_container
 from providers.patience import ANSWER_SECONDS, NotYet, Patience, size_text
 from providers.ssh import Session, SshError, SshInputs, Target, connect
@@ -121,13 +121,10 @@ class ReplicationStartedProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
 
-class ReplicationStarted(Resource, module="replication", name="ReplicationStarted"):
+class ReplicationStarted(ResourceOf[ReplicationStartedArgs], module="replication", name="ReplicationStarted"):
     """The source has passed its check, and is being copied or followed."""
 
-    def __init__(
-        self, name: str, args: ReplicationStartedArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(ReplicationStartedProvider(), name, props_of(args, ReplicationStarted), opts)
+    PROVIDER = ReplicationStartedProvider
 
 
 def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:

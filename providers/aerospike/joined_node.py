@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.nodes import NodeInputs, Nodes, NodeView, disagreement
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.containers import find_container
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs
@@ -69,7 +69,7 @@ class JoinedNodeProvider(StatelessProvider):
         return self.found(id_, {**props, **(_outputs(view) if view else {"state": "silent"})})
 
 
-class JoinedNode(Resource, module="aerospike", name="JoinedNode"):
+class JoinedNode(ResourceOf[JoinedNodeArgs], module="aerospike", name="JoinedNode"):
     """Waits until a node runs its service's current spec and forms one cluster with the other nodes."""
 
     state: pulumi.Output[str]
@@ -79,8 +79,7 @@ class JoinedNode(Resource, module="aerospike", name="JoinedNode"):
     build: pulumi.Output[str]
     """Version of the server."""
 
-    def __init__(self, name: str, args: JoinedNodeArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(JoinedNodeProvider(), name, props_of(args, JoinedNode), opts)
+    PROVIDER = JoinedNodeProvider
 
 
 class _Wait:

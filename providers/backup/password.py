@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar, Literal
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.backup_agent import ask_agent
 from providers.ssh import CommandFailedError, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
@@ -52,17 +52,13 @@ class RepositoryPasswordProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
 
-class RepositoryPassword(Resource, module="backup", name="RepositoryPassword"):
+class RepositoryPassword(ResourceOf[RepositoryPasswordArgs], module="backup", name="RepositoryPassword"):
     """One step of a change of the repository's password."""
 
     password: pulumi.Output[str | None]
 
-    def __init__(
-        self, name: str, args: RepositoryPasswordArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        secret = pulumi.ResourceOptions(additional_secret_outputs=["password", "former"])
-        options = pulumi.ResourceOptions.merge(opts, secret)
-        super().__init__(RepositoryPasswordProvider(), name, props_of(args, RepositoryPassword), options)
+    PROVIDER = RepositoryPasswordProvider
+    SECRET_OUTPUTS = ("password", "former")
 
 
 def _ask_any(props: Mapping[str, Any], password: str) -> None:

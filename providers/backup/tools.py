@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
 from providers.swarm.pinned_image import PULL_SECONDS
@@ -61,11 +61,10 @@ class BackupToolsProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
 
-class BackupTools(Resource, module="backup", name="BackupTools"):
+class BackupTools(ResourceOf[BackupToolsArgs], module="backup", name="BackupTools"):
     """The tools that a server needs before a backup agent starts there."""
 
-    def __init__(self, name: str, args: BackupToolsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(BackupToolsProvider(), name, props_of(args, BackupTools), opts)
+    PROVIDER = BackupToolsProvider
 
 
 def copy_commands(volume: str, image: str, python_image: str) -> list[list[str]]:

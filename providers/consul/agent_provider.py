@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.api import Api
 from providers.consul.errors import ConsulError, NoAnswerError
 from providers.consul.leaving import come_back, leave
@@ -108,7 +108,7 @@ class WorkingAgentProvider(StatelessProvider):
         leave(_props)
 
 
-class WorkingAgent(Resource, module="consul", name="WorkingAgent"):
+class WorkingAgent(ResourceOf[WorkingAgentArgs], module="consul", name="WorkingAgent"):
     """Waits until an agent runs its service's current spec and knows a leader.
 
     For a Consul server, all voters must also be healthy, so that the next one can restart safely.
@@ -117,8 +117,8 @@ class WorkingAgent(Resource, module="consul", name="WorkingAgent"):
     state: pulumi.Output[str]
     """As last seen: "leader", "follower", "client", "waits for its peers", "unreachable"."""
 
-    def __init__(self, name: str, args: WorkingAgentArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(WorkingAgentProvider(), name, props_of(args, WorkingAgent, "token"), opts)
+    PROVIDER = WorkingAgentProvider
+    SECRET_INPUTS = ("token",)
 
 
 class _Wait:

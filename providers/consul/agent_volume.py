@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.errors import ConsulError
 from providers.consul.leaving import MARK, come_back, leave
 from providers.patience import Patience
@@ -105,11 +105,11 @@ class AgentVolumeProvider(StatelessProvider):
             print(f"warning: the volume of {_props['node']} is left to its server: {exc}", file=sys.stderr)
 
 
-class AgentVolume(Resource, module="consul", name="AgentSeat"):
+class AgentVolume(ResourceOf[AgentVolumeArgs], module="consul", name="AgentSeat"):
     """The data volume of one agent, with the addresses by which it finds its peers."""
 
-    def __init__(self, name: str, args: AgentVolumeArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(AgentVolumeProvider(), name, props_of(args, AgentVolume, "token"), opts)
+    PROVIDER = AgentVolumeProvider
+    SECRET_INPUTS = ("token",)
 
 
 def _prepare(server: Session, props: Mapping[str, Any]) -> None:

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.api import Api, any_agent
 from providers.consul.errors import ConsulError
 from providers.consul.voters import voters
@@ -59,7 +59,7 @@ class WorkingConsulProvider(StatelessProvider):
         return self.found(id_, {**props, **facts})
 
 
-class WorkingConsul(Resource, module="consul", name="WorkingConsul"):
+class WorkingConsul(ResourceOf[WorkingConsulArgs], module="consul", name="WorkingConsul"):
     """Waits until the Consul cluster is healthy."""
 
     leader: pulumi.Output[str]
@@ -67,10 +67,8 @@ class WorkingConsul(Resource, module="consul", name="WorkingConsul"):
     version: pulumi.Output[str]
     """Version of the leader."""
 
-    def __init__(
-        self, name: str, args: WorkingConsulArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(WorkingConsulProvider(), name, props_of(args, WorkingConsul, "token"), opts)
+    PROVIDER = WorkingConsulProvider
+    SECRET_INPUTS = ("token",)
 
 
 def _await_work(props: Mapping[str, Any]) -> dict[str, Any]:

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.errors import ConsulError
 from providers.ssh import CommandFailedError, Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, gone, without_provider
@@ -74,13 +74,10 @@ class ServerResolverProvider(StatelessProvider):
             print(f"warning: the resolver of {_id} is left as it is: {exc}", file=sys.stderr)
 
 
-class ServerResolver(Resource, module="consul", name="ServerResolver"):
+class ServerResolver(ResourceOf[ServerResolverArgs], module="consul", name="ServerResolver"):
     """The resolver of one server."""
 
-    def __init__(
-        self, name: str, args: ServerResolverArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(ServerResolverProvider(), name, props_of(args, ServerResolver), opts)
+    PROVIDER = ServerResolverProvider
 
 
 def _set(props: Mapping[str, Any]) -> None:

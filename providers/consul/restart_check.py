@@ -5,9 +5,8 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import Resource
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.consul.api import Api
 from providers.consul.errors import ConsulError, NoAnswerError
 from providers.consul.voters import voters
@@ -60,12 +59,8 @@ class ServerRestartCheckProvider(RestartCheckProvider):
         return Voters(well=well, missing=[name for name in props["servers"] if name not in well])
 
 
-class ServerRestartCheck(Resource, module="consul", name="ServerLeeway"):
+class ServerRestartCheck(ResourceOf[ServerRestartCheckArgs], module="consul", name="ServerLeeway"):
     """The check that a Consul server's service waits for before it changes."""
 
-    def __init__(
-        self, name: str, args: ServerRestartCheckArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(
-            ServerRestartCheckProvider(), name, props_of(args, ServerRestartCheck, "token"), opts
-        )
+    PROVIDER = ServerRestartCheckProvider
+    SECRET_INPUTS = ("token",)

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.etcd.control import must
 from providers.etcd.decision import Decision, decide
 from providers.etcd.errors import EtcdError
@@ -86,14 +86,13 @@ class AddedMemberProvider(StatelessProvider):
             return self.unseen(id_, props, exc)
 
 
-class AddedMember(Resource, module="etcd", name="EtcdSeat"):
+class AddedMember(ResourceOf[AddedMemberArgs], module="etcd", name="EtcdSeat"):
     """Adds an etcd member. The program, not the user, chooses its `initial-cluster-state`."""
 
     initial: pulumi.Output[dict[str, Any]]
     """The chosen `initial-cluster` and `initial-cluster-state`."""
 
-    def __init__(self, name: str, args: AddedMemberArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(AddedMemberProvider(), name, props_of(args, AddedMember), opts)
+    PROVIDER = AddedMemberProvider
 
 
 def _added(inputs: Mapping[str, Any], server: Session) -> dict[str, str]:

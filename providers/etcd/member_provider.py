@@ -7,9 +7,9 @@ from typing import Any, ClassVar, NoReturn
 from urllib.parse import urlsplit
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.etcd.control import MemberStatus, etcdctl, last_words, member_status
 from providers.etcd.errors import EtcdError
 from providers.etcd.health import FULL, health_of_voters
@@ -84,7 +84,7 @@ class EtcdMemberProvider(StatelessProvider):
         leave(_props)
 
 
-class EtcdMember(Resource, module="etcd", name="EtcdMember"):
+class EtcdMember(ResourceOf[EtcdMemberArgs], module="etcd", name="EtcdMember"):
     """Exists when the member votes and every voter of the cluster is healthy."""
 
     state: pulumi.Output[str]
@@ -93,8 +93,7 @@ class EtcdMember(Resource, module="etcd", name="EtcdMember"):
     member_id: pulumi.Output[str]
     version: pulumi.Output[str]
 
-    def __init__(self, name: str, args: EtcdMemberArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(EtcdMemberProvider(), name, props_of(args, EtcdMember), opts)
+    PROVIDER = EtcdMemberProvider
 
 
 class _Wait:

@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.containers import list_containers
 from providers.etcd.control import member_status
 from providers.etcd.errors import EtcdError
@@ -83,11 +83,10 @@ class EtcdReleaseProvider(StatelessProvider):
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
 
-class EtcdRelease(Resource, module="etcd", name="EtcdRelease"):
+class EtcdRelease(ResourceOf[EtcdReleaseArgs], module="etcd", name="EtcdRelease"):
     """The check that the members may receive this image."""
 
-    def __init__(self, name: str, args: EtcdReleaseArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(EtcdReleaseProvider(), name, props_of(args, EtcdRelease), opts)
+    PROVIDER = EtcdReleaseProvider
 
 
 def not_ready(found: Sequence[Found]) -> list[Found]:

@@ -5,9 +5,8 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import Resource
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.etcd.control import Listed, member_list
 from providers.etcd.errors import EtcdError
 from providers.etcd.health import health_of_voters
@@ -59,10 +58,7 @@ def _is_healthy(one: Listed, sick: Mapping[str, str]) -> bool:
     return bool(one.client_urls) and not {*one.client_urls, one.name} & set(sick)
 
 
-class EtcdRestartCheck(Resource, module="etcd", name="EtcdLeeway"):
+class EtcdRestartCheck(ResourceOf[EtcdRestartCheckArgs], module="etcd", name="EtcdLeeway"):
     """The check that a member's service waits for before it changes."""
 
-    def __init__(
-        self, name: str, args: EtcdRestartCheckArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(EtcdRestartCheckProvider(), name, props_of(args, EtcdRestartCheck), opts)
+    PROVIDER = EtcdRestartCheckProvider

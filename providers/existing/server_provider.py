@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.existing.mirrors import add_mirrors
 from providers.existing.mounts import note_encrypted_disk, wait_for_mounts
 from providers.ssh import (
@@ -114,13 +114,10 @@ class ExistingServerProvider(StatelessProvider):
                 print(f"warning: a firewall still lets {_props['name']} in: {exc}", file=sys.stderr)
 
 
-class ExistingServer(Resource, module="existing", name="ExistingServer"):
+class ExistingServer(ResourceOf[ExistingServerArgs], module="existing", name="ExistingServer"):
     """A server that this stack has claimed. Its `id` is the `server_id`."""
 
-    def __init__(
-        self, name: str, args: ExistingServerArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(ExistingServerProvider(), name, props_of(args, ExistingServer), opts)
+    PROVIDER = ExistingServerProvider
 
 
 def _claim(props: Mapping[str, Any]) -> None:

@@ -5,10 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.galera.birth_provider import MemberVolume
 from providers.galera.errors import GaleraError
 from providers.galera.volume_state import locating
@@ -52,13 +51,10 @@ class AbsentMembersProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
 
-class AbsentMembers(Resource, module="galera", name="AbsentMembers"):
+class AbsentMembers(ResourceOf[AbsentMembersArgs], module="galera", name="AbsentMembers"):
     """The operator's override that declares members permanently lost."""
 
-    def __init__(
-        self, name: str, args: AbsentMembersArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(AbsentMembersProvider(), name, props_of(args, AbsentMembers), opts)
+    PROVIDER = AbsentMembersProvider
 
 
 def _write_absent(members: Sequence[Mapping[str, Any]], absent: Sequence[str]) -> None:

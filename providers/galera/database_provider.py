@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.galera.errors import GaleraError
 from providers.galera.sql import any_member, execute, identifier, rows
 from providers.ssh import SshError, SshInputs
@@ -108,13 +108,13 @@ class DatabaseProvider(StatelessProvider):
         execute(props, f"database {props['database']}", apply)
 
 
-class Database(Resource, module="galera", name="Database"):
+class Database(ResourceOf[DatabaseArgs], module="galera", name="Database"):
     """A database. An existing one is adopted."""
 
     database: pulumi.Output[str]
 
-    def __init__(self, name: str, args: DatabaseArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(DatabaseProvider(), name, props_of(args, Database, "root_password"), opts)
+    PROVIDER = DatabaseProvider
+    SECRET_INPUTS = ("root_password",)
 
 
 def _is_name(name: str) -> bool:

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.galera.accounts import is_mariadb, set_passwords
 from providers.galera.errors import GaleraError
 from providers.galera.sql import SqlDeniedError, execute, rows
@@ -81,8 +81,8 @@ def _grant_session_kill(connection: "SqlConnection") -> None:
         rows(connection, "GRANT CREATE TEMPORARY TABLES ON mysql.* TO mysql@localhost")
 
 
-class RootAccount(Resource, module="galera", name="RootAccount"):
+class RootAccount(ResourceOf[RootAccountArgs], module="galera", name="RootAccount"):
     """The database's root accounts. Every resource that receives the password must depend on this."""
 
-    def __init__(self, name: str, args: RootAccountArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(RootAccountProvider(), name, props_of(args, RootAccount, "root_password"), opts)
+    PROVIDER = RootAccountProvider
+    SECRET_INPUTS = ("root_password",)

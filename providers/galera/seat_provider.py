@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.galera.errors import GaleraError
 from providers.galera.member_view import SqlView, expected_size, sql_view
 from providers.galera.sql import sql
@@ -103,11 +103,11 @@ class MemberSeatProvider(StatelessProvider):
             _await_rest(_props, patience, leaving=0)
 
 
-class MemberSeat(Resource, module="galera", name="MemberSeat"):
+class MemberSeat(ResourceOf[MemberSeatArgs], module="galera", name="MemberSeat"):
     """Adds one member. Deleting it removes the member gracefully and waits for the others to notice."""
 
-    def __init__(self, name: str, args: MemberSeatArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(MemberSeatProvider(), name, props_of(args, MemberSeat, "password"), opts)
+    PROVIDER = MemberSeatProvider
+    SECRET_INPUTS = ("password",)
 
 
 def _seat(props: Mapping[str, Any], *, is_first: bool) -> None:

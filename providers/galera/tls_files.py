@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.galera.errors import GaleraError
 from providers.pki import mistimed, step_of_this_run
 from providers.ssh import Session, SshError, SshInputs, Target, UnreachableError, connect
@@ -125,11 +125,11 @@ class TlsFilesProvider(StatelessProvider):
             print(message, file=sys.stderr)
 
 
-class TlsFiles(Resource, module="galera", name="TlsFiles"):
+class TlsFiles(ResourceOf[TlsFilesArgs], module="galera", name="TlsFiles"):
     """The files that a server needs before a member with TLS starts there."""
 
-    def __init__(self, name: str, args: TlsFilesArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(TlsFilesProvider(), name, props_of(args, TlsFiles, "files"), opts)
+    PROVIDER = TlsFilesProvider
+    SECRET_INPUTS = ("files",)
 
 
 class TlsDemandProvider(TlsFilesProvider):
@@ -145,11 +145,10 @@ class TlsDemandProvider(TlsFilesProvider):
             )
 
 
-class TlsDemand(Resource, module="galera", name="TlsDemand"):
+class TlsDemand(ResourceOf[TlsFilesArgs], module="galera", name="TlsDemand"):
     """Makes members refuse clients without TLS, for as long as it exists and the settings require TLS."""
 
-    def __init__(self, name: str, args: TlsFilesArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(TlsDemandProvider(), name, props_of(args, TlsDemand), opts)
+    PROVIDER = TlsDemandProvider
 
 
 def verified_by(server: Session) -> str:

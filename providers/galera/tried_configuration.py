@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, Final
 
 import pulumi
-from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, DiffResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.galera.backup_first import ensure_backup
 from providers.galera.birth_provider import MemberVolume
 from providers.galera.errors import GaleraError
@@ -70,18 +70,14 @@ class TriedConfigurationProvider(StatelessProvider):
         return UpdateResult(outs={**without_provider(_news), "writer": writer})
 
 
-class TriedConfiguration(Resource, module="galera", name="TriedConfiguration"):
+class TriedConfiguration(ResourceOf[TriedConfigurationArgs], module="galera", name="TriedConfiguration"):
     """Every resource that starts or restarts a member must depend on this validation."""
 
     writer: pulumi.Output[str | None]
     """The member that was the writer during the validation; None if there was none yet."""
 
-    def __init__(
-        self, name: str, args: TriedConfigurationArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(
-            TriedConfigurationProvider(), name, props_of(args, TriedConfiguration, "my_cnf"), opts
-        )
+    PROVIDER = TriedConfigurationProvider
+    SECRET_INPUTS = ("my_cnf",)
 
 
 def _validate(

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.containers import find_container
 from providers.galera.errors import GaleraError
 from providers.galera.sql import SqlDeniedError, sql, values
@@ -78,16 +78,14 @@ class ServingBalancerProvider(StatelessProvider):
         return self.found(id_, {**props, "writer": writer})
 
 
-class ServingBalancer(Resource, module="load-balancer", name="ServingBalancer"):
+class ServingBalancer(ResourceOf[ServingBalancerArgs], module="load-balancer", name="ServingBalancer"):
     """Waits until a load balancer runs its service's current spec, with SQL behind both ports."""
 
     writer: pulumi.Output[str]
     """The member behind the writer port when that was last seen; empty if a refresh found none."""
 
-    def __init__(
-        self, name: str, args: ServingBalancerArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(ServingBalancerProvider(), name, props_of(args, ServingBalancer, "password"), opts)
+    PROVIDER = ServingBalancerProvider
+    SECRET_INPUTS = ("password",)
 
 
 class _Wait:

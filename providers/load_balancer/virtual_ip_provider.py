@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar, NoReturn, TypedDict
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.load_balancer.errors import LoadBalancerError
 from providers.load_balancer.virtual_ip import PROGRAM, View, broken, unfit, views
 from providers.patience import NotYet, Patience
@@ -67,11 +67,10 @@ class VirtualIpProvider(StatelessProvider):
         _remove(_props["servers"])
 
 
-class VirtualIp(Resource, module="load-balancer", name="VirtualIp"):
+class VirtualIp(ResourceOf[VirtualIpArgs], module="load-balancer", name="VirtualIp"):
     """An address that is on one server with a healthy load balancer."""
 
-    def __init__(self, name: str, args: VirtualIpArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(VirtualIpProvider(), name, props_of(args, VirtualIp), opts)
+    PROVIDER = VirtualIpProvider
 
 
 def _set_up(props: Mapping[str, Any]) -> None:

@@ -5,10 +5,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.monitoring.errors import MonitoringError
 from providers.ssh import SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
@@ -50,11 +49,10 @@ class TriedPortsProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
 
-class TriedPorts(Resource, module="monitoring", name="TriedPorts"):
+class TriedPorts(ResourceOf[TriedPortsArgs], module="monitoring", name="TriedPorts"):
     """The port check. Members that change for the sake of monitoring wait for it."""
 
-    def __init__(self, name: str, args: TriedPortsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(TriedPortsProvider(), name, props_of(args, TriedPorts), opts)
+    PROVIDER = TriedPortsProvider
 
 
 def _ensure_free(props: Mapping[str, Any]) -> None:

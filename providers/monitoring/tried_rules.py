@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.monitoring.errors import MonitoringError
 from providers.ssh import SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
@@ -46,11 +46,10 @@ class TriedRulesProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
 
-class TriedRules(Resource, module="monitoring", name="TriedRules"):
+class TriedRules(ResourceOf[TriedRulesArgs], module="monitoring", name="TriedRules"):
     """The validation of the rules. Every resource that gives them to Prometheus must depend on it."""
 
-    def __init__(self, name: str, args: TriedRulesArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(TriedRulesProvider(), name, props_of(args, TriedRules), opts)
+    PROVIDER = TriedRulesProvider
 
 
 def _validate(props: Mapping[str, Any]) -> None:

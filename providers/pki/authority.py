@@ -11,9 +11,9 @@ from datetime import UTC, datetime
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, DiffResult, Resource, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, DiffResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.pki.succession import parted, step_due, step_of_this_run, taken
 from providers.pki.validity import Validity, failures, is_due
 from providers.stateless import StatelessProvider, without_provider
@@ -80,7 +80,7 @@ class AuthorityProvider(StatelessProvider):
         return UpdateResult(outs=outs)
 
 
-class Authority(Resource, module="pki", name="Authority"):
+class Authority(ResourceOf[AuthorityArgs], module="pki", name="Authority"):
     """One certificate authority."""
 
     certificate: pulumi.Output[str]
@@ -95,10 +95,8 @@ class Authority(Resource, module="pki", name="Authority"):
     expires: pulumi.Output[str]
     """When the certificate expires, in ISO 8601."""
 
-    def __init__(self, name: str, args: AuthorityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        hidden = pulumi.ResourceOptions(additional_secret_outputs=["private_key", "heir_key"])
-        options = pulumi.ResourceOptions.merge(opts, hidden)
-        super().__init__(AuthorityProvider(), name, props_of(args, Authority), options)
+    PROVIDER = AuthorityProvider
+    SECRET_OUTPUTS = ("private_key", "heir_key")
 
 
 def _signed(inputs: Mapping[str, Any], key: str) -> dict[str, Any]:

@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, DiffResult, Resource, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, DiffResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.pki.validity import Validity, failures, is_due
 from providers.stateless import StatelessProvider, holds_unknown, without_provider
 
@@ -68,7 +68,7 @@ class CertificateProvider(StatelessProvider):
         return UpdateResult(outs={**outs, **_issued(outs)})
 
 
-class Certificate(Resource, module="pki", name="Certificate"):
+class Certificate(ResourceOf[CertificateArgs], module="pki", name="Certificate"):
     """One certificate and its key."""
 
     certificate: pulumi.Output[str]
@@ -78,10 +78,9 @@ class Certificate(Resource, module="pki", name="Certificate"):
     expires: pulumi.Output[str]
     """When the certificate expires, in ISO 8601."""
 
-    def __init__(self, name: str, args: CertificateArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        hidden = pulumi.ResourceOptions(additional_secret_outputs=["private_key"])
-        options = pulumi.ResourceOptions.merge(opts, hidden)
-        super().__init__(CertificateProvider(), name, props_of(args, Certificate, "authority_key"), options)
+    PROVIDER = CertificateProvider
+    SECRET_INPUTS = ("authority_key",)
+    SECRET_OUTPUTS = ("private_key",)
 
 
 def _issued(inputs: Mapping[str, Any]) -> dict[str, Any]:

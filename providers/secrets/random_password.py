@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, Resource
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.stateless import StatelessProvider, holds_unknown, whole, without_provider
 
 #: No character that is special in a shell, a URL, SQL or a configuration file.
@@ -48,18 +48,14 @@ class RandomPasswordProvider(StatelessProvider):
         return CreateResult(secrets.token_hex(8), outs=outs)
 
 
-class RandomPassword(Resource, module="secrets", name="RandomPassword"):
+class RandomPassword(ResourceOf[RandomPasswordArgs], module="secrets", name="RandomPassword"):
     """One generated password."""
 
     result: pulumi.Output[str]
     """The password, a secret."""
 
-    def __init__(
-        self, name: str, args: RandomPasswordArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        hidden = pulumi.ResourceOptions(additional_secret_outputs=["result"])
-        options = pulumi.ResourceOptions.merge(opts, hidden)
-        super().__init__(RandomPasswordProvider(), name, props_of(args, RandomPassword), options)
+    PROVIDER = RandomPasswordProvider
+    SECRET_OUTPUTS = ("result",)
 
 
 def random_password(length: int) -> str:

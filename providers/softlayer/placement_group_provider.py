@@ -15,7 +15,7 @@ from typing import Any, ClassVar
 import pulumi
 from pulumi.dynamic import CheckFailure, CheckResult, ConfigureRequest, CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.softlayer import client, values
 from providers.softlayer.client import Api
 from providers.softlayer.credentials import CONFIG_KEY, from_config
@@ -137,15 +137,12 @@ class PlacementGroupProvider(StatelessProvider):
         return {**without_provider(props), "group_id": int(group["id"])}
 
 
-class PlacementGroup(pulumi.dynamic.Resource, module="softlayer", name="PlacementGroup"):
+class PlacementGroup(ResourceOf[PlacementGroupArgs], module="softlayer", name="PlacementGroup"):
     """A placement group of the rule SPREAD."""
 
     group_id: pulumi.Output[int]
 
-    def __init__(
-        self, name: str, args: PlacementGroupArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(PlacementGroupProvider(), name, props_of(args, PlacementGroup), opts)
+    PROVIDER = PlacementGroupProvider
 
 
 def _rule(api: Api) -> int:

@@ -16,7 +16,7 @@ from typing import Any, ClassVar
 import pulumi
 from pulumi.dynamic import CheckFailure, CheckResult, ConfigureRequest, CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.softlayer import client, values
 from providers.softlayer.client import Api
 from providers.softlayer.credentials import CONFIG_KEY, from_config
@@ -172,15 +172,12 @@ class SecurityGroupProvider(StatelessProvider):
         removed_when_free(api, SERVICE, int(_id), _BOUND_MASK, is_free)
 
 
-class SecurityGroup(pulumi.dynamic.Resource, module="softlayer", name="SecurityGroup"):
+class SecurityGroup(ResourceOf[SecurityGroupArgs], module="softlayer", name="SecurityGroup"):
     """A security group with all its rules."""
 
     group_id: pulumi.Output[int]
 
-    def __init__(
-        self, name: str, args: SecurityGroupArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(SecurityGroupProvider(), name, props_of(args, SecurityGroup), opts)
+    PROVIDER = SecurityGroupProvider
 
 
 def _align(api: Api, group_id: int, wanted: Iterable[Mapping[str, Any]]) -> None:

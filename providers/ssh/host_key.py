@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh.connection import connect, presented_host_key
 from providers.ssh.errors import AccessDeniedError, SshError, UnreachableError
 from providers.ssh.session import Session
@@ -98,14 +98,14 @@ class HostKeyProvider(StatelessProvider):
         return self.found(id_, props)
 
 
-class HostKey(Resource, module="ssh", name="HostKey"):
+class HostKey(ResourceOf[HostKeyArgs], module="ssh", name="HostKey"):
     """A server that has finished booting, and its SSH host key."""
 
     host_key: pulumi.Output[str]
     """"<type> <base64>", such as "ssh-ed25519 AAAA..."."""
 
-    def __init__(self, name: str, args: HostKeyArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(HostKeyProvider(), name, props_of(args, HostKey, "private_key"), opts)
+    PROVIDER = HostKeyProvider
+    SECRET_INPUTS = ("private_key",)
 
 
 def _target(props: dict[str, Any], host_key: str | None = None) -> Target:

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import inputs_of, props_of
+from providers.arguments import ResourceOf, inputs_of
 from providers.ssh import Session, SshError, SshInputs
 from providers.stateless import StatelessProvider, whole, without_provider
 from providers.swarm.election import must_when_led
@@ -59,13 +59,10 @@ class SwarmHeartbeatProvider(StatelessProvider):
         return self.found(id_, {**props, "seconds": seconds})
 
 
-class SwarmHeartbeat(Resource, module="swarm", name="SwarmHeartbeat"):
+class SwarmHeartbeat(ResourceOf[SwarmHeartbeatArgs], module="swarm", name="SwarmHeartbeat"):
     """The swarm's dispatcher heartbeat period. Deleting the resource does not reset it."""
 
-    def __init__(
-        self, name: str, args: SwarmHeartbeatArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(SwarmHeartbeatProvider(), name, props_of(args, SwarmHeartbeat), opts)
+    PROVIDER = SwarmHeartbeatProvider
 
 
 def _period(manager: Session) -> int:

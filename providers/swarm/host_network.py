@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import SshInputs
 from providers.stateless import StatelessProvider, without_provider
 from providers.swarm.engine_api import get
@@ -44,14 +44,13 @@ class HostNetworkProvider(StatelessProvider):
         return UpdateResult(outs={**self.taken_over(_olds, _news), "network_id": _network_id(_news)})
 
 
-class HostNetwork(Resource, module="swarm", name="HostNetwork"):
+class HostNetwork(ResourceOf[HostNetworkArgs], module="swarm", name="HostNetwork"):
     """The swarm's `host` network."""
 
     network_id: pulumi.Output[str]
     """The network id to put in a service's spec."""
 
-    def __init__(self, name: str, args: HostNetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(HostNetworkProvider(), name, props_of(args, HostNetwork), opts)
+    PROVIDER = HostNetworkProvider
 
 
 def _network_id(props: Mapping[str, Any]) -> str:

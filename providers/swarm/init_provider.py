@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import Session, SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, whole, without_provider
 from providers.swarm.docker_view import LocalSwarm, docker_swarm
@@ -99,7 +99,7 @@ class SwarmInitProvider(StatelessProvider):
         dissolve(_props["ssh"], _id)
 
 
-class SwarmInit(Resource, module="swarm", name="SwarmInit"):
+class SwarmInit(ResourceOf[SwarmInitArgs], module="swarm", name="SwarmInit"):
     """A swarm, which exists for as long as any of its managers does."""
 
     swarm_id: pulumi.Output[str]
@@ -111,10 +111,8 @@ class SwarmInit(Resource, module="swarm", name="SwarmInit"):
     worker_token: pulumi.Output[str]
     """The join token for workers; a secret."""
 
-    def __init__(self, name: str, args: SwarmInitArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        hidden = pulumi.ResourceOptions(additional_secret_outputs=["manager_token", "worker_token"])
-        options = pulumi.ResourceOptions.merge(opts, hidden)
-        super().__init__(SwarmInitProvider(), name, props_of(args, SwarmInit), options)
+    PROVIDER = SwarmInitProvider
+    SECRET_OUTPUTS = ("manager_token", "worker_token")
 
 
 def _initialise(server: Session, props: Mapping[str, Any]) -> dict[str, Any]:

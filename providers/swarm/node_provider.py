@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import Session, SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, whole, without_provider
 from providers.swarm.docker_view import SERVER_LABEL, LocalSwarm, Node, docker_swarm, node_by_id
@@ -139,14 +139,14 @@ class SwarmNodeProvider(StatelessProvider):
         return self.found(id_, props)
 
 
-class SwarmNode(Resource, module="swarm", name="SwarmNode"):
+class SwarmNode(ResourceOf[SwarmNodeArgs], module="swarm", name="SwarmNode"):
     """A node in the state Ready."""
 
     node_id: pulumi.Output[str]
     """Id of the node in the swarm."""
 
-    def __init__(self, name: str, args: SwarmNodeArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(SwarmNodeProvider(), name, props_of(args, SwarmNode, "join_token"), opts)
+    PROVIDER = SwarmNodeProvider
+    SECRET_INPUTS = ("join_token",)
 
 
 def _change_role(node_id: str, props: Mapping[str, Any]) -> None:

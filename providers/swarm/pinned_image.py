@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
 from providers.swarm.errors import SwarmError
@@ -48,14 +48,13 @@ class PinnedImageProvider(StatelessProvider):
         return UpdateResult(outs=_resolved(_news))
 
 
-class PinnedImage(Resource, module="swarm", name="PinnedImage"):
+class PinnedImage(ResourceOf[PinnedImageArgs], module="swarm", name="PinnedImage"):
     """An image by its digest."""
 
     reference: pulumi.Output[str]
     """"mariadb:10.11@sha256:..."; the bare name where the image comes from no registry."""
 
-    def __init__(self, name: str, args: PinnedImageArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(PinnedImageProvider(), name, props_of(args, PinnedImage), opts)
+    PROVIDER = PinnedImageProvider
 
 
 def pinned(image: str, repo_digests: Sequence[str]) -> str:

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs
 from providers.stateless import StatelessProvider, whole, without_provider
@@ -80,7 +80,7 @@ class RunningServiceProvider(StatelessProvider):
         return self.found(id_, {**props, **seen})
 
 
-class RunningService(Resource, module="swarm", name="RunningService"):
+class RunningService(ResourceOf[RunningServiceArgs], module="swarm", name="RunningService"):
     """A service that has passed its readiness check."""
 
     state: pulumi.Output[str]
@@ -88,10 +88,7 @@ class RunningService(Resource, module="swarm", name="RunningService"):
     running: pulumi.Output[int]
     """How many containers run with the current spec."""
 
-    def __init__(
-        self, name: str, args: RunningServiceArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(RunningServiceProvider(), name, props_of(args, RunningService), opts)
+    PROVIDER = RunningServiceProvider
 
 
 class Restarts:

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, DiffResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import SshInputs
 from providers.stateless import StatelessProvider, changed, without_provider
 from providers.swarm.docker_view import nodes, wanted_tasks
@@ -67,13 +67,12 @@ class TaskCountProvider(StatelessProvider):
         return self.found(id_, _counted(without_provider(props)))
 
 
-class TaskCount(Resource, module="swarm", name="TaskCount"):
+class TaskCount(ResourceOf[TaskCountArgs], module="swarm", name="TaskCount"):
     """The number of tasks that a service has just before a change; 1 if it does not exist yet."""
 
     tasks: pulumi.Output[int]
 
-    def __init__(self, name: str, args: TaskCountArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__(TaskCountProvider(), name, props_of(args, TaskCount), opts)
+    PROVIDER = TaskCountProvider
 
 
 def seat_label(service: str) -> str:

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from providers.arguments import all_but, inputs_of, props_of
+from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.ssh import SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, whole, without_provider
@@ -70,16 +70,14 @@ class InstalledSiteProvider(StatelessProvider):
         return self.found(id_, props)
 
 
-class InstalledSite(Resource, module="wordpress", name="InstalledSite"):
+class InstalledSite(ResourceOf[InstalledSiteArgs], module="wordpress", name="InstalledSite"):
     """Waits until the replicas run their current spec, and the site is installed and answers everywhere."""
 
     version: pulumi.Output[str]
     """Version of WordPress; empty if a refresh found no replica."""
 
-    def __init__(
-        self, name: str, args: InstalledSiteArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
-        super().__init__(InstalledSiteProvider(), name, props_of(args, InstalledSite, "admin_password"), opts)
+    PROVIDER = InstalledSiteProvider
+    SECRET_INPUTS = ("admin_password",)
 
 
 def _installed(props: Mapping[str, Any]) -> str:
