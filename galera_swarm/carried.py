@@ -45,21 +45,6 @@ CARRIED = frozenset(
         "tools",
     }
 )
-#: The top-level entries that only the repository has.
-LEFT_THERE = frozenset(
-    {
-        ".ci",
-        ".github",
-        ".shellcheckrc",
-        "bench",
-        "examples",
-        "galera_swarm",
-        "mkdocs.yml",
-        "pyproject.toml",
-        "requirements-dev.txt",
-        "tests",
-    }
-)
 
 _PACKAGE = Path(__file__).resolve().parent
 _IN_A_WHEEL = _PACKAGE / "project"

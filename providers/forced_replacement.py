@@ -39,6 +39,11 @@ def watch(provider: type) -> None:
             setattr(provider, name, functools.partialmethod(wrapper, vars(provider)[name]))
 
 
+def is_unknown(value: Any) -> bool:
+    """Unknowns arrive as SDK objects or, from older plugin hosts, as the SDK's marker string."""
+    return isinstance(value, Unknown) or bool(value == UNKNOWN)
+
+
 def _check(provider: Any, check: Callable[..., CheckResult], olds: Any, news: dict[str, Any]) -> CheckResult:
     inputs = dict(news)
     name = inputs.pop(DEPLOYED_AS, None)
@@ -72,7 +77,7 @@ def _requested_name() -> str:
 def _diff(provider: Any, diff: Callable[..., DiffResult], id_: str, olds: Any, news: Any) -> DiffResult:
     result = diff(provider, id_, olds, news)
     # Pulumi makes a dependent's inputs unknown. A refresh also calls `diff`, and exempts nothing by that.
-    if result.replaces and any(isinstance(one, Unknown) or one == UNKNOWN for one in news.values()):
+    if result.replaces and any(is_unknown(one) for one in news.values()):
         _expected.add(_requested_name())
     return result
 

@@ -10,10 +10,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
 from pulumi.dynamic import CheckResult, DiffResult, ReadResult, ResourceProvider, UpdateResult
-from pulumi.output import Unknown
-from pulumi.runtime.rpc import UNKNOWN
 
-from providers.forced_replacement import watch
+from providers.forced_replacement import is_unknown, watch
 
 
 class StatelessProvider(ResourceProvider):
@@ -108,12 +106,7 @@ def holds_unknown(value: Any) -> bool:
         return any(holds_unknown(item) for item in value.values())
     if isinstance(value, list | tuple):
         return any(holds_unknown(item) for item in value)
-    return _unknown(value)
-
-
-def _unknown(value: Any) -> bool:
-    """Unknowns arrive as SDK objects or, from older plugin hosts, as the SDK's marker string."""
-    return isinstance(value, Unknown) or bool(value == UNKNOWN)
+    return is_unknown(value)
 
 
 def changed(old: Any, new: Any) -> bool:
@@ -121,7 +114,7 @@ def changed(old: Any, new: Any) -> bool:
 
     Unknown parts count as equal, 1 equals 1.0, and a missing key equals None, because Pulumi drops None.
     """
-    if _unknown(old) or _unknown(new):
+    if is_unknown(old) or is_unknown(new):
         return False
     if isinstance(old, Mapping) and isinstance(new, Mapping):
         return any(changed(old.get(key), new.get(key)) for key in {*old, *new})

@@ -2,6 +2,7 @@
 
 import json
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -28,11 +29,11 @@ def ssh_key_file_of(file: Path) -> str:
     return str(_section(file, "cloud").get("sshKeyFile") or "")
 
 
-def _config(file: Path) -> Any:
+@cache
+def _config(raw: bytes) -> Any:
     """What precedes the first syntax error, so that a typo does not select another backend."""
     import yaml  # type: ignore[import-untyped]
 
-    raw = file.read_bytes() if file.is_file() else b""
     text = raw.decode("utf-16" if b"\0" in raw else "utf-8-sig", errors="replace")
     lines = text.replace("\t", " ").splitlines()  # Pulumi allows tabs within a line
     for end in range(len(lines), 0, -1):
@@ -42,7 +43,7 @@ def _config(file: Path) -> Any:
 
 
 def _section(file: Path, name: str) -> dict[str, Any]:
-    config = _config(file)
+    config = _config(file.read_bytes() if file.is_file() else b"")
     for key in (f"galera-swarm:{name}", f"galera-swarm:config:{name}", name):
         with suppress(KeyError, TypeError, ValueError):
             return dict(json.loads(config[key]) if isinstance(config[key], str) else config[key])

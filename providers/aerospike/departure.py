@@ -25,8 +25,6 @@ from providers.patience import NotYet, Patience
 from providers.ssh import Session, SshError
 from providers.swarm.manager_link import any_manager
 
-#: Where the mesh listens inside the containers.
-MESH_PORT = 3002
 #: Timeouts for a docker command, and for a manager to answer.
 DOCKER_SECONDS = 60.0
 MANAGER_SECONDS = 30.0

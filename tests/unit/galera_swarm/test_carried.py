@@ -23,6 +23,22 @@ LOCAL: dict[str, str | None] = {
 }
 OF_A_PROJECT = sorted(set(FILES) - {"tests/test_it.py"})
 
+#: The top-level entries that only the repository has.
+LEFT_THERE = frozenset(
+    {
+        ".ci",
+        ".github",
+        ".shellcheckrc",
+        "bench",
+        "examples",
+        "galera_swarm",
+        "mkdocs.yml",
+        "pyproject.toml",
+        "requirements-dev.txt",
+        "tests",
+    }
+)
+
 
 def test_a_clone_contributes_only_tracked_files(tmp_path: Path) -> None:
     clone(tmp_path)
@@ -62,7 +78,7 @@ def test_a_broken_clone_is_an_error_and_not_guessed_at(tmp_path: Path) -> None:
 
 def test_each_top_level_entry_is_either_carried_or_left_out() -> None:
     top = {path.split("/")[0] for path in carried.own_files(ROOT)}
-    assert top == carried.CARRIED | carried.LEFT_THERE, "say in galera_swarm/carried.py which of both it is"
+    assert top == carried.CARRIED | LEFT_THERE, "add the new entry to one of them"
 
 
 def test_a_project_has_its_own_name_and_is_no_template(tmp_path: Path) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import os
 import signal
 import subprocess
@@ -13,8 +12,6 @@ from tools.plugins.command.cancellation import Cancellation
 from tools.plugins.command.errors import CommandError
 from tools.plugins.command.output import Capture, Stream
 from tools.plugins.command.values import Properties
-
-_CHUNK_BYTES = 65536
 
 
 def run(
@@ -81,11 +78,8 @@ def _feed(pipe: IO[bytes] | None, stdin: str) -> None:
 def _drain(pipe: IO[bytes] | None, stream: Stream, capture: Capture) -> None:
     if pipe is None:
         return
-    decoder = codecs.getincrementaldecoder("utf-8")(errors="replace")
     with pipe:
-        while chunk := os.read(pipe.fileno(), _CHUNK_BYTES):
-            capture.write(stream, decoder.decode(chunk))
-    capture.write(stream, decoder.decode(b"", final=True))
+        capture.drain(lambda size: os.read(pipe.fileno(), size), stream)
 
 
 def _end_group(process: subprocess.Popen[bytes]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Literal
@@ -45,6 +46,13 @@ class Capture:
         self._chunks: dict[Stream, list[str]] = {"stdout": [], "stderr": []}
         self._both: list[str] = []
         self._partial: dict[Stream, str] = {"stdout": "", "stderr": ""}
+
+    def drain(self, receive: Callable[[int], bytes], stream: Stream) -> None:
+        """Read a stream to its end."""
+        decoder = codecs.getincrementaldecoder("utf-8")(errors="replace")
+        while chunk := receive(65536):
+            self.write(stream, decoder.decode(chunk))
+        self.write(stream, decoder.decode(b"", final=True))
 
     def write(self, stream: Stream, text: str) -> None:
         """Take the next piece of a stream."""

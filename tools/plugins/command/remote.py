@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import codecs
 import threading
-from collections.abc import Callable
 
 import paramiko
 
 from tools.plugins.command.cancellation import Cancellation
 from tools.plugins.command.connection import connect
 from tools.plugins.command.errors import CommandError
-from tools.plugins.command.output import Capture, Stream
+from tools.plugins.command.output import Capture
 from tools.plugins.command.values import Properties
-
-_CHUNK_BYTES = 65536
 
 
 def run(
@@ -58,11 +54,11 @@ def _execute(
         channel.exec_command(command)
         threads = [
             threading.Thread(target=_feed, args=(channel, properties.get("stdin") or ""), daemon=True),
-            threading.Thread(target=_drain, args=(channel.recv_stderr, "stderr", capture), daemon=True),
+            threading.Thread(target=capture.drain, args=(channel.recv_stderr, "stderr"), daemon=True),
         ]
         for thread in threads:
             thread.start()
-        _drain(channel.recv, "stdout", capture)
+        capture.drain(channel.recv, "stdout")
         threads[1].join()
         return channel.recv_exit_status()
 
@@ -74,13 +70,6 @@ def _feed(channel: paramiko.Channel, stdin: str) -> None:
     except OSError:
         # A command may close its input or exit without reading all of it.
         return
-
-
-def _drain(receive: Callable[[int], bytes], stream: Stream, capture: Capture) -> None:
-    decoder = codecs.getincrementaldecoder("utf-8")(errors="replace")
-    while chunk := receive(_CHUNK_BYTES):
-        capture.write(stream, decoder.decode(chunk))
-    capture.write(stream, decoder.decode(b"", final=True))
 
 
 def _failure(status: int, properties: Properties, cancellation: Cancellation) -> str:
