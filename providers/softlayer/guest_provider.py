@@ -24,7 +24,8 @@ from pulumi.dynamic import (
 
 from providers.softlayer import changes, client
 from providers.softlayer.account import ensure_same_account
-from providers.softlayer.credentials import CONFIG_KEY, config_object, from_config
+from providers.softlayer.cloud_provider import CloudProvider
+from providers.softlayer.credentials import config_object
 from providers.softlayer.drift import apart, noted, warnings
 from providers.softlayer.errors import NotFoundError, OwnershipError, RefusedError
 from providers.softlayer.guest_diff import Effect, compare, fields_with
@@ -41,7 +42,7 @@ from providers.softlayer.readiness import (
 )
 from providers.softlayer.replacement import ensure_orderable
 from providers.softlayer.roll_call import roll_call
-from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
+from providers.stateless import gone, holds_unknown, without_provider
 
 #: An input that is true when a run changes a server but skips the topology guard; not stored.
 UNJUDGED = "unjudged"
@@ -49,20 +50,15 @@ UNJUDGED = "unjudged"
 _CANCEL_ATTEMPTS = 5
 
 
-class VirtualGuestProvider(StatelessProvider):
+class VirtualGuestProvider(CloudProvider):
     """Stateless except for what `configure` reads: the config's `cloud` object and Pulumi's process id."""
 
-    _cloud: Any = None
     _pulumi_pid: int | None = None
 
     def configure(self, req: ConfigureRequest) -> None:
         """Keep the credentials; they are validated when a call needs them."""
-        self._cloud = req.config.get(CONFIG_KEY)
+        super().configure(req)
         self._pulumi_pid = os.getppid()
-
-    def connect(self, props: Mapping[str, Any], subject: str) -> client.Api:
-        """The API client for one operation. Raises CredentialsError when the credentials are incomplete."""
-        return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Refuse invalid inputs, and changes that bypass the topology guard. Makes no API call."""

@@ -13,17 +13,17 @@ from datetime import datetime
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, ConfigureRequest, CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, UpdateResult
 
 from providers.arguments import ResourceOf, inputs_of
-from providers.softlayer import client, values
+from providers.softlayer import values
 from providers.softlayer.client import Api
-from providers.softlayer.credentials import CONFIG_KEY, from_config
+from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import RefusedError
 from providers.softlayer.free_objects import made_once, removed_when_free
 from providers.softlayer.guest_inputs import endpoint_problem
 from providers.softlayer.guest_wire import is_going
-from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
+from providers.stateless import gone, holds_unknown, without_provider
 
 SERVICE = "Virtual_PlacementGroup"
 _RULE = "SPREAD"
@@ -55,23 +55,13 @@ class _InUseError(Exception):
     """A group has guests that are not being reclaimed. The message lists them."""
 
 
-class PlacementGroupProvider(StatelessProvider):
+class PlacementGroupProvider(CloudProvider):
     """Stateless except for the config's `cloud` object."""
 
     INPUTS: ClassVar = inputs_of(PlacementGroupArgs)
     IDENTITY: ClassVar = ("datacenter", "vlan_id")
     COMPARED: ClassVar = INPUTS
-
-    _cloud: Any = None
-
-    def configure(self, req: ConfigureRequest) -> None:
-        """Keep the credentials; they are validated when a call needs them."""
-        self._cloud = req.config.get(CONFIG_KEY)
-
-    def connect(self, props: Mapping[str, Any]) -> Api:
-        """The API client for one operation. Raises CredentialsError when the credentials are incomplete."""
-        subject = f"placement group {props.get('group_name')}"
-        return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
+    SUBJECT = "placement group {group_name}"
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Refuse an invalid endpoint. Makes no API call."""

@@ -14,18 +14,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, ConfigureRequest, CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, UpdateResult
 
 from providers.arguments import ResourceOf, inputs_of
-from providers.softlayer import client, values
+from providers.softlayer import values
 from providers.softlayer.client import Api
-from providers.softlayer.credentials import CONFIG_KEY, from_config
+from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import NotFoundError, RefusedError
 from providers.softlayer.free_objects import made_once, removed_when_free
 from providers.softlayer.guest_inputs import endpoint_problem
 from providers.softlayer.guest_wire import is_cancelled
 from providers.softlayer.mark import carries
-from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
+from providers.stateless import gone, holds_unknown, without_provider
 
 SERVICE = "Network_SecurityGroup"
 SSH_PORT = 22
@@ -81,22 +81,12 @@ class SecurityGroupArgs:
     rules: Sequence[Mapping[str, str | int]]
 
 
-class SecurityGroupProvider(StatelessProvider):
+class SecurityGroupProvider(CloudProvider):
     """Stateless except for the config's `cloud` object."""
 
     INPUTS: ClassVar = inputs_of(SecurityGroupArgs)
     COMPARED: ClassVar = INPUTS
-
-    _cloud: Any = None
-
-    def configure(self, req: ConfigureRequest) -> None:
-        """Keep the credentials; they are validated when a call needs them."""
-        self._cloud = req.config.get(CONFIG_KEY)
-
-    def connect(self, props: Mapping[str, Any]) -> Api:
-        """The API client for one operation. Raises CredentialsError when the credentials are incomplete."""
-        subject = f"security group {props.get('group_name')}"
-        return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
+    SUBJECT = "security group {group_name}"
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Refuse rules that would lock this program out. Makes no API call."""

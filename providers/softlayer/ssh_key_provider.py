@@ -13,20 +13,19 @@ from typing import Any
 from pulumi.dynamic import (
     CheckFailure,
     CheckResult,
-    ConfigureRequest,
     CreateResult,
     DiffResult,
     ReadResult,
     UpdateResult,
 )
 
-from providers.softlayer import client, values
+from providers.softlayer import values
 from providers.softlayer.client import Api
-from providers.softlayer.credentials import CONFIG_KEY, from_config
+from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import InputError, NotFoundError, OwnershipError
 from providers.softlayer.free_objects import made_once
 from providers.softlayer.guest_inputs import endpoint_problem, text_problem
-from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
+from providers.stateless import gone, holds_unknown, without_provider
 
 _MASK = "id,label,key,fingerprint,notes"
 _PUBLIC_KEY = re.compile(
@@ -97,18 +96,8 @@ def _public_key_problem(value: str) -> str | None:
     )
 
 
-class SshKeyProvider(StatelessProvider):
+class SshKeyProvider(CloudProvider):
     """Stateless except for the config's `cloud` object."""
-
-    _cloud: Any = None
-
-    def configure(self, req: ConfigureRequest) -> None:
-        """Keep the credentials; they are validated when a call needs them."""
-        self._cloud = req.config.get(CONFIG_KEY)
-
-    def connect(self, props: Mapping[str, Any], subject: str) -> Api:
-        """The API client for one operation. Raises CredentialsError when the credentials are incomplete."""
-        return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Refuse anything but a public key. Makes no API call."""

@@ -7,14 +7,14 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, TypedDict
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, ConfigureRequest, CreateResult, Resource
+from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, Resource
 
 from providers.arguments import all_but, inputs_of
-from providers.softlayer.credentials import CONFIG_KEY
+from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import CloudError
 from providers.softlayer.replacement import ensure_orderable
 from providers.softlayer.traces import second_state
-from providers.stateless import StatelessProvider, changed, holds_unknown, without_provider
+from providers.stateless import changed, holds_unknown, without_provider
 from providers.topology.budget import moves, too_dear
 from providers.topology.fixed import fixed
 from providers.topology.verdict import Topology, judge, replaced
@@ -111,14 +111,8 @@ class TopologyGuardArgs(TopologyArgs):
     max_monthly_cost: int | None = None
 
 
-class TopologyGuardProvider(StatelessProvider):
+class TopologyGuardProvider(CloudProvider):
     """Validates in `check`, which Pulumi calls in preview and in up before it changes anything."""
-
-    _cloud: Any = None
-
-    def configure(self, req: ConfigureRequest) -> None:
-        """Keep the cloud credentials, which are needed to verify the orders of replacements."""
-        self._cloud = req.config.get(CONFIG_KEY)
 
     INPUTS: ClassVar = (
         *inputs_of(TopologyArgs),

@@ -14,7 +14,11 @@ STORED = json.loads(FILE.read_text())
 #: The paths by which states of earlier releases import their providers.
 PROVIDERS = FILE.with_name("stored_providers.txt").read_text().split()
 #: Base classes, which no state names.
-BASES = {"providers.stateless.StatelessProvider", "providers.restart_check.RestartCheckProvider"}
+BASES = {
+    "providers.softlayer.cloud_provider.CloudProvider",
+    "providers.stateless.StatelessProvider",
+    "providers.restart_check.RestartCheckProvider",
+}
 
 
 @pytest.mark.parametrize("name", STORED)
