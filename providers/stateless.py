@@ -6,10 +6,11 @@ marker of a value that is unknown until the deployment runs.
 """
 
 import sys
+from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
-from pulumi.dynamic import CheckResult, DiffResult, ReadResult, ResourceProvider, UpdateResult
+from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, ResourceProvider, UpdateResult
 
 from providers.forced_replacement import is_unknown, watch
 
@@ -88,6 +89,24 @@ class StatelessProvider(ResourceProvider):
 
 
 watch(StatelessProvider)
+
+
+class RepeatedProvider(StatelessProvider):
+    """For a step or readiness check that runs at creation, and in the same way at every update."""
+
+    ID: ClassVar[str]
+    """The resource's id, with inputs in braces."""
+
+    @abstractmethod
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any] | None:
+        """Run the step, and return its outputs, if any."""
+
+    def create(self, props: dict[str, Any]) -> CreateResult:
+        found = self.apply(props) or {}
+        return CreateResult(self.ID.format_map(props), outs={**without_provider(props), **found})
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        return UpdateResult(outs={**self.taken_over(_olds, _news), **(self.apply(_news) or {})})
 
 
 def gone() -> ReadResult:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.nodes import NodeInputs, Nodes, NodeView, disagreement
@@ -15,7 +15,7 @@ from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.containers import find_container
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs
-from providers.stateless import StatelessProvider, whole, without_provider
+from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import NoServiceError, SwarmError
 from providers.swarm.manager_link import any_manager
 from providers.swarm.task_view import MOST_RESTARTS, task_view
@@ -47,19 +47,16 @@ class JoinedNodeArgs:
     timeout_seconds: int = DATA_SECONDS
 
 
-class JoinedNodeProvider(StatelessProvider):
+class JoinedNodeProvider(RepeatedProvider):
     """Creates nothing: it is the readiness check that the next node waits for."""
 
+    ID: ClassVar = "{node}"
     INPUTS: ClassVar = inputs_of(JoinedNodeArgs)
     COMPARED: ClassVar = all_but(INPUTS, "nodes", "managers", "timeout_seconds")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait until the node has joined. Raises AerospikeError if progress stops."""
-        return CreateResult(str(props["node"]), outs={**without_provider(props), **_await(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again: something that restarts the node has changed."""
-        return UpdateResult(outs={**self.taken_over(_olds, _news), **_await(_news)})
+        return _await(props)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Record the current state. A node that is down is neither an error nor a change to apply."""

@@ -11,11 +11,10 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import SshInputs, Target, connect
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider
 from providers.swarm.pinned_image import PULL_SECONDS
 
 #: Seconds for a server to answer.
@@ -45,20 +44,16 @@ class BackupToolsArgs:
     source: str | None = None
 
 
-class BackupToolsProvider(StatelessProvider):
+class BackupToolsProvider(RepeatedProvider):
     """Copies the tools again when an image or the server changes. Never removes a directory."""
 
+    ID: ClassVar = "tools-{volume}"
     INPUTS: ClassVar = inputs_of(BackupToolsArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> None:
         """Install the tools. Raises SshError with Docker's message if an image cannot be pulled."""
         _install(props)
-        return CreateResult(f"tools-{props['volume']}", outs=without_provider(props))
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _install(_news)
-        return UpdateResult(outs=without_provider(_news))
 
 
 class BackupTools(ResourceOf[BackupToolsArgs], module="backup", name="BackupTools"):

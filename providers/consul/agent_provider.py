@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.api import Api
@@ -17,7 +17,7 @@ from providers.containers import find_container
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.pki import ExpiryLooks
 from providers.ssh import Session, SshError, SshInputs, Target, connect
-from providers.stateless import StatelessProvider, whole, without_provider
+from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import NoServiceError, SwarmError
 from providers.swarm.manager_link import any_manager
 from providers.swarm.task_view import MOST_RESTARTS, task_view
@@ -63,9 +63,10 @@ class WorkingAgentArgs:
     timeout_seconds: int = START_SECONDS
 
 
-class WorkingAgentProvider(StatelessProvider):
+class WorkingAgentProvider(RepeatedProvider):
     """Changes nothing until it is deleted: it is the readiness check that the next agent waits for."""
 
+    ID: ClassVar = "{node}"
     INPUTS: ClassVar = inputs_of(WorkingAgentArgs)
     IDENTITY: ClassVar = ("server_id", "node")
     GOES_WITH: ClassVar = ("server_id",)
@@ -84,13 +85,9 @@ class WorkingAgentProvider(StatelessProvider):
     DUE: ClassVar = ("restarts",)
     DELETE_FIRST: ClassVar = True
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait until the agent works. Raises ConsulError, with the end of its log, if progress stops."""
-        return CreateResult(str(props["node"]), outs={**without_provider(props), "state": _await_work(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again: something that restarts the agent has changed."""
-        return UpdateResult(outs={**self.taken_over(_olds, _news), "state": _await_work(_news)})
+        return {"state": _await_work(props)}
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Record the current state. An agent that is down is neither an error nor a change to apply."""

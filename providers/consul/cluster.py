@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.api import Api, any_agent
@@ -14,7 +14,7 @@ from providers.consul.errors import ConsulError
 from providers.consul.voters import voters
 from providers.patience import ANSWER_SECONDS, NotYet, Patience
 from providers.ssh import SshError, SshInputs
-from providers.stateless import StatelessProvider, whole, without_provider
+from providers.stateless import RepeatedProvider, whole
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,18 +36,16 @@ class WorkingConsulArgs:
     timeout_seconds: int = ANSWER_SECONDS
 
 
-class WorkingConsulProvider(StatelessProvider):
+class WorkingConsulProvider(RepeatedProvider):
     """Creates nothing: it is the final readiness check, which must pass before anything is removed."""
 
+    ID: ClassVar = "consul"
     INPUTS: ClassVar = inputs_of(WorkingConsulArgs)
     COMPARED: ClassVar = all_but(INPUTS, "servers", "timeout_seconds")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait. Raises ConsulError, naming what is missing, if progress stops."""
-        return CreateResult("consul", outs={**without_provider(props), **_await_work(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        return UpdateResult(outs={**self.taken_over(_olds, _news), **_await_work(_news)})
+        return _await_work(props)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Record the current leader, if any server answers."""

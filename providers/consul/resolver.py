@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.errors import ConsulError
 from providers.ssh import CommandFailedError, Session, SshError, SshInputs, Target, connect
-from providers.stateless import StatelessProvider, gone, without_provider
+from providers.stateless import RepeatedProvider, gone
 
 #: Seconds for a server to answer.
 PATIENCE_SECONDS = 60.0
@@ -35,20 +35,16 @@ class ServerResolverArgs:
     script: str
 
 
-class ServerResolverProvider(StatelessProvider):
+class ServerResolverProvider(RepeatedProvider):
     """Runs the resolver script, whose subcommands are all idempotent."""
 
+    ID: ClassVar = "{node}"
     INPUTS: ClassVar = inputs_of(ServerResolverArgs)
     COMPARED: ClassVar = all_but(INPUTS, "node")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> None:
         """Raises ConsulError, after reverting, if the server then cannot resolve Consul's own name."""
         _set(props)
-        return CreateResult(str(props["node"]), outs=without_provider(props))
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _set(_news)
-        return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Report the resource as gone if the resolver was overwritten, so that the next `up` sets it."""

@@ -17,7 +17,6 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, UpdateResult
 
 from providers.arguments import ResourceOf, inputs_of
 from providers.containers import list_containers
@@ -27,7 +26,7 @@ from providers.etcd.peers import PEER_SECONDS, EtcdPeer
 from providers.etcd.volume import DATA, INSIDE, look
 from providers.release_numbers import numbers_in
 from providers.ssh import Session, SshError, Target, connect
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider
 
 Release = tuple[int, ...]
 
@@ -67,20 +66,16 @@ class Found:
         return f"{self.member} ({has})"
 
 
-class EtcdReleaseProvider(StatelessProvider):
+class EtcdReleaseProvider(RepeatedProvider):
     """Checks when etcd is enabled, and whenever its image changes."""
 
+    ID: ClassVar = "etcd-release"
     INPUTS: ClassVar = inputs_of(EtcdReleaseArgs)
     COMPARED: ClassVar = ("image",)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> None:
         """Raises EtcdError if the image cannot follow what the members run."""
         _check_image(props)
-        return CreateResult("etcd-release", outs=without_provider(props))
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _check_image(_news)
-        return UpdateResult(outs=self.taken_over(_olds, _news))
 
 
 class EtcdRelease(ResourceOf[EtcdReleaseArgs], module="etcd", name="EtcdRelease"):

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import CheckFailure, CheckResult, ReadResult
 
 from providers.arguments import ResourceOf, inputs_of
 from providers.galera.errors import GaleraError
 from providers.galera.sql import any_member, execute, identifier, rows
 from providers.ssh import SshError, SshInputs
-from providers.stateless import StatelessProvider, gone, holds_unknown, without_provider
+from providers.stateless import RepeatedProvider, gone, holds_unknown, without_provider
 
 if TYPE_CHECKING:
     from providers.galera.sql import SqlConnection
@@ -45,9 +45,10 @@ class DatabaseArgs:
     allow_drop: bool = False
 
 
-class DatabaseProvider(StatelessProvider):
+class DatabaseProvider(RepeatedProvider):
     """The name is the identity. Character set and collation change in place, and apply to new tables."""
 
+    ID: ClassVar = "{database}"
     INPUTS: ClassVar = inputs_of(DatabaseArgs)
     IDENTITY: ClassVar = ("database",)
     COMPARED: ClassVar = INPUTS
@@ -63,15 +64,6 @@ class DatabaseProvider(StatelessProvider):
             if not holds_unknown(value) and not _WORD.fullmatch(str(value)):
                 failures.append(CheckFailure(key, f"{value!r} is not the name of a {key}"))
         return CheckResult(inputs, failures)
-
-    def create(self, props: dict[str, Any]) -> CreateResult:
-        """Create the database, or adopt an existing one."""
-        self._apply(props)
-        return CreateResult(str(props["database"]), outs=without_provider(props))
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        self._apply(_news)
-        return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Report a missing database as gone. Keep the recorded state if no member accepts SQL."""
@@ -93,11 +85,12 @@ class DatabaseProvider(StatelessProvider):
         drop = f"DROP DATABASE IF EXISTS {identifier(name)}"
         execute(_props, f"database {name}", lambda connection: rows(connection, drop), or_its_own=True)
 
-    def _apply(self, props: dict[str, Any]) -> None:
+    def apply(self, props: dict[str, Any]) -> None:
+        """Create the database, or adopt an existing one."""
         name = identifier(str(props["database"]))
         form = f"CHARACTER SET {props['charset']} COLLATE {props['collation']}"
 
-        def apply(connection: "SqlConnection") -> None:
+        def define(connection: "SqlConnection") -> None:
             # Even for an existing database, this DDL deadlocks with a session that writes under LOCK TABLES.
             if not rows(connection, _SELECT, str(props["database"])):
                 rows(connection, f"CREATE DATABASE IF NOT EXISTS {name} {form}")
@@ -105,7 +98,7 @@ class DatabaseProvider(StatelessProvider):
             if (charset, collation) != (props["charset"], props["collation"]):
                 rows(connection, f"ALTER DATABASE {name} {form}")
 
-        execute(props, f"database {props['database']}", apply)
+        execute(props, f"database {props['database']}", define)
 
 
 class Database(ResourceOf[DatabaseArgs], module="galera", name="Database"):

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.containers import find_container
@@ -15,7 +15,7 @@ from providers.galera.sql import SqlDeniedError, sql, values
 from providers.load_balancer.errors import LoadBalancerError
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs, Target, connect
-from providers.stateless import StatelessProvider, whole, without_provider
+from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import SwarmError
 from providers.swarm.manager_link import any_manager
 from providers.swarm.task_view import MOST_RESTARTS, TaskView, task_view
@@ -52,19 +52,16 @@ class ServingBalancerArgs:
     timeout_seconds: int = START_SECONDS
 
 
-class ServingBalancerProvider(StatelessProvider):
+class ServingBalancerProvider(RepeatedProvider):
     """Creates nothing: it is the readiness check that the next load balancer's update waits for."""
 
+    ID: ClassVar = "{service}"
     INPUTS: ClassVar = inputs_of(ServingBalancerArgs)
     COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait until it serves. Raises LoadBalancerError, with the end of its log, if progress stops."""
-        return CreateResult(str(props["service"]), outs={**without_provider(props), "writer": _await(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again, because the load balancer restarts or its connection settings have changed."""
-        return UpdateResult(outs={**self.taken_over(_olds, _news), "writer": _await(_news)})
+        return {"writer": _await(props)}
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Record the current writer. A load balancer that is down is neither an error nor a change."""

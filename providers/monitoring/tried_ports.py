@@ -5,12 +5,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-from pulumi.dynamic import CreateResult, UpdateResult
-
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.monitoring.errors import MonitoringError
 from providers.ssh import SshInputs, Target, connect
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider
 from providers.swarm.docker_view import READ_SECONDS
 
 #: Seconds for the server to answer.
@@ -33,20 +31,16 @@ class TriedPortsArgs:
     ports: Mapping[str, int]
 
 
-class TriedPortsProvider(StatelessProvider):
+class TriedPortsProvider(RepeatedProvider):
     """Checks again only when the ports or the server change."""
 
+    ID: ClassVar = "tried"
     INPUTS: ClassVar = inputs_of(TriedPortsArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> None:
         """Raises MonitoringError naming a taken port and its owner, or SshError if the check cannot run."""
         _ensure_free(props)
-        return CreateResult("tried", outs=without_provider(props))
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _ensure_free(_news)
-        return UpdateResult(outs=without_provider(_news))
 
 
 class TriedPorts(ResourceOf[TriedPortsArgs], module="monitoring", name="TriedPorts"):

@@ -12,11 +12,11 @@ from typing import Any, ClassVar
 from urllib.parse import quote, urlsplit
 
 import pulumi
-from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
+from pulumi.dynamic import DiffResult, Resource
 
 from providers.arguments import all_but, inputs_of, props_of
 from providers.ssh import Session, SshError, SshInputs, Target, connect, local_end
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider
 
 #: Timeouts for the server, for each reply of a receiver, and for its whole test, which members wait for.
 PATIENCE_SECONDS, REPLY_SECONDS, WHOLE_SECONDS = 60.0, 10.0, 30.0
@@ -43,9 +43,10 @@ class TriedReceiversArgs:
     services: Mapping[str, str] | None = None
 
 
-class TriedReceiversProvider(StatelessProvider):
+class TriedReceiversProvider(RepeatedProvider):
     """Warns of receivers that do not answer. It never fails, since the stack itself is healthy."""
 
+    ID: ClassVar = "tried"
     INPUTS: ClassVar = inputs_of(TriedReceiversArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
@@ -55,12 +56,9 @@ class TriedReceiversProvider(StatelessProvider):
             return DiffResult(changes=True, replaces=[])
         return super().diff(_id, _olds, _news)
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Test the receivers without sending anything."""
-        return CreateResult("tried", outs={**without_provider(props), "troubles": _test_receivers(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        return UpdateResult(outs={**without_provider(_news), "troubles": _test_receivers(_news)})
+        return {"troubles": _test_receivers(props)}
 
 
 class TriedReceivers(Resource, module="monitoring", name="TriedReceivers"):

@@ -7,12 +7,11 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.monitoring.errors import MonitoringError
 from providers.ssh import SshInputs, Target, connect
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider
 from providers.swarm.pinned_image import PULL_SECONDS
 
 #: Seconds for the server to answer.
@@ -30,20 +29,16 @@ class TriedRulesArgs:
     rules: str
 
 
-class TriedRulesProvider(StatelessProvider):
+class TriedRulesProvider(RepeatedProvider):
     """Validates again only when the rules or the image change."""
 
+    ID: ClassVar = "tried"
     INPUTS: ClassVar = inputs_of(TriedRulesArgs)
     COMPARED: ClassVar = all_but(INPUTS, "ssh")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> None:
         """Raises MonitoringError with promtool's message, or SshError if the validation cannot run."""
         _validate(props)
-        return CreateResult("tried", outs=without_provider(props))
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        _validate(_news)
-        return UpdateResult(outs=without_provider(_news))
 
 
 class TriedRules(ResourceOf[TriedRulesArgs], module="monitoring", name="TriedRules"):

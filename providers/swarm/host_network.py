@@ -9,11 +9,10 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 import pulumi
-from pulumi.dynamic import CreateResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.ssh import SshInputs
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider
 from providers.swarm.engine_api import get
 from providers.swarm.manager_link import any_manager
 
@@ -29,19 +28,16 @@ class HostNetworkArgs:
     managers: Sequence[SshInputs]
 
 
-class HostNetworkProvider(StatelessProvider):
+class HostNetworkProvider(RepeatedProvider):
     """Looks the id up once per swarm."""
 
+    ID: ClassVar = "host"
     INPUTS: ClassVar = inputs_of(HostNetworkArgs)
     COMPARED: ClassVar = all_but(INPUTS, "managers")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Raises SshError if no manager answers."""
-        return CreateResult("host", outs={**without_provider(props), "network_id": _network_id(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The swarm has changed, so look the id up again."""
-        return UpdateResult(outs={**self.taken_over(_olds, _news), "network_id": _network_id(_news)})
+        return {"network_id": _network_id(props)}
 
 
 class HostNetwork(ResourceOf[HostNetworkArgs], module="swarm", name="HostNetwork"):

@@ -8,12 +8,12 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs
-from providers.stateless import StatelessProvider, whole, without_provider
+from providers.stateless import RepeatedProvider, whole
 from providers.swarm.docker_view import READ_SECONDS
 from providers.swarm.errors import NoServiceError, SwarmError
 from providers.swarm.manager_link import any_manager
@@ -54,19 +54,16 @@ class RunningServiceArgs(ReadinessCheck):
     triggers: Sequence[pulumi.Input[Any]] = field(default_factory=tuple)
 
 
-class RunningServiceProvider(StatelessProvider):
+class RunningServiceProvider(RepeatedProvider):
     """Creates nothing. Other resources depend on it to wait for the service."""
 
+    ID: ClassVar = "{service}"
     INPUTS: ClassVar = inputs_of(RunningServiceArgs)
     COMPARED: ClassVar = all_but(INPUTS, "timeout_seconds", "restarts")
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait. Raises SwarmError with the last state if there is no progress, or containers crash-loop."""
-        return CreateResult(str(props["service"]), outs={**without_provider(props), **_await(props)})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Wait again, because the triggers or the managers have changed."""
-        return UpdateResult(outs={**self.taken_over(_olds, _news), **_await(_news)})
+        return _await(props)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Read the current state. A service that is down is an output, never an error or a diff."""

@@ -6,12 +6,12 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.ssh import SshError, SshInputs, Target, connect
-from providers.stateless import StatelessProvider, whole, without_provider
+from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import SwarmError
 from providers.swarm.manager_link import any_manager
 from providers.swarm.running_service import Restarts
@@ -48,22 +48,18 @@ class InstalledSiteArgs:
     timeout_seconds: int = START_SECONDS
 
 
-class InstalledSiteProvider(StatelessProvider):
+class InstalledSiteProvider(RepeatedProvider):
     """The installer is safe to repeat, since it leaves an existing site unchanged."""
 
+    ID: ClassVar = "site"
     INPUTS: ClassVar = inputs_of(InstalledSiteArgs)
     COMPARED: ClassVar = all_but(
         INPUTS, "title", "admin_user", "admin_email", "admin_password", "timeout_seconds"
     )
 
-    def create(self, props: dict[str, Any]) -> CreateResult:
+    def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Raises WordPressError if progress stops."""
-        version = _installed(props)
-        return CreateResult("site", outs={**without_provider(props), "version": version})
-
-    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Check again, because replicas have restarted or servers were added."""
-        return UpdateResult(outs={**self.taken_over(_olds, _news), "version": _installed(_news)})
+        return {"version": _installed(props)}
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Keep the recorded state. A site that is down is no drift; `galera-swarm status` shows it."""

@@ -15,6 +15,7 @@ STORED = json.loads(FILE.read_text())
 PROVIDERS = FILE.with_name("stored_providers.txt").read_text().split()
 #: Base classes, which no state names.
 BASES = {
+    "providers.stateless.RepeatedProvider",
     "providers.softlayer.cloud_provider.CloudProvider",
     "providers.stateless.StatelessProvider",
     "providers.restart_check.RestartCheckProvider",
