@@ -1,6 +1,6 @@
 """Prints docs/reference/commands.md: `python -m commands.reference`."""
 
-from commands.command import VERBOSE, YES, Option
+from commands.command import JSON, VERBOSE, YES, Option
 from commands.tree import GROUPS, parser_of
 
 _HEAD = """\
@@ -12,7 +12,8 @@ _HEAD = """\
 
 `galera-swarm` works in any directory of a project, and runs the project's own version of a command.
 `--stack NAME` selects the stack; the default is `$STACK`, or `dev`. The commands `new`, `update`, `convert`,
-`run` and `completion` manage [projects](../how-to/project.md). `--verbose` shows Pulumi's full output.
+`run` and `completion` manage [projects](../how-to/project.md). `--verbose` shows Pulumi's full output,
+and `--json` a [stable format](json.md).
 
 ## Exit codes
 
@@ -60,7 +61,7 @@ def markdown() -> str:
             usage = " ".join(parser_of(command).format_usage().split()[1:])
             if command.options:
                 parts.append(f"```text\n{usage.replace(' [-h]', '').replace(' [-s NAME]', '')}\n```\n")
-            if own := [one for one in command.options if one not in (YES, VERBOSE)]:
+            if own := [one for one in command.options if one not in (YES, VERBOSE, JSON)]:
                 parts.append("".join(f"- `{_name(one)}`: {one.settings['help']}\n" for one in own))
     return "\n".join(parts)
 
