@@ -93,6 +93,7 @@ nav:
       - explanation/guarantees.md
       - explanation/failover.md
       - explanation/recovery.md
+      - explanation/backups.md
       - explanation/discovery.md
       - explanation/security.md
       - explanation/architecture.md
