@@ -137,7 +137,7 @@ MODULES = (
         f"{_AGENT} providers/backup/ tests/e2e/galera_service/random_sql.py",
     ),
     Module("galera_service/backup_faults", 12, 3, f"{_AGENT} providers/galera/backup_first.py"),
-    Module("galera_service/backup_history", 7, 29, _AGENT),
+    Module("galera_service/backup_history", 9, 29, _AGENT),
     Module("galera_service/backup_proof", 4, 11, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),

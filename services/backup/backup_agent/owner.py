@@ -40,13 +40,13 @@ def seen_by(catalogue: Catalogue, switch: str) -> Catalogue:
 
 
 def require_own(catalogue: Catalogue, own: Owner, notes: Notes, place: str) -> None:
-    """Raises ForeignError. A repository of an earlier release belongs to the cluster that has used it."""
+    """Raises ForeignError. A repository of an earlier release belongs to the cluster that it backs up."""
     if owner := catalogue.owner:
         is_ours = owner.uuid == own.uuid or owner.switch == own.switch
     else:
         lines = [one.line.split(".") for one in catalogue.backups]
         is_known = any(line[0] == notes["line"].text or line[-1] == own.switch for line in lines)
-        is_ours = not (lines or catalogue.is_shared) or is_known or "" != place == notes["place"].text
+        is_ours = is_known if lines else not catalogue.is_shared or "" != place == notes["place"].text
         is_ours &= not other_stacks(catalogue, own.switch)  # only the operator knows which is production
     if not is_ours:
         message = (

@@ -1,12 +1,18 @@
-"""The archive through a cluster's history: lost transactions, a restore, no backups, and an upgrade."""
+"""The archive through a cluster's history: a shared repository, lost writes, no backups, and an upgrade."""
+
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
 
 import pytest
 
 from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.backups import Agents, restored, survives_a_crash
-from tests.e2e.galera_service.members import Members, eventually
+from tests.e2e.galera_service.backups import BESIDE, Agents, restored, survives_a_crash
+from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.unit.galera_swarm.repository import released
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
@@ -27,6 +33,88 @@ def line(agents: Agents) -> str:
     """The current GTID timeline."""
     notes = (line.split("\t") for line in agents.do(1, "ask", "notebook").splitlines())
     return next(words[3] for words in notes if words[0] == "line")
+
+
+@pytest.fixture
+def sharing(tmp_path: Path) -> Iterator[list[Agents]]:
+    """Production and staging: one member each, with the same cluster name and repository."""
+    build_image(image := Database().effective_image)
+    with ExitStack() as stack:
+        made = []
+        for name in ("production", "staging"):
+            (scratch := tmp_path / name).mkdir()
+            members = Members(scratch, image=image, entrypoint="/opt/beside", mounts=[BESIDE])
+            stack.callback(members.close)
+            (scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
+            made.append(stack.enter_context(closing(Agents(members))))
+            made[-1].secret("line", name)
+            made[-1].secret("place", "s3 bucket")
+            members.bootstrap(1)
+        (tmp_path / "staging/store").rmdir()
+        (tmp_path / "staging/store").symlink_to(tmp_path / "production/store")
+        yield made
+
+
+def snapshots(agents: Agents) -> dict[str, str]:
+    """The tags of the snapshots in the cluster's timeline, by their ID."""
+    restic = "/opt/restic/restic -r /store -p /run/secrets/backup_password --no-lock snapshots --json"
+    listed, own = json.loads(docker("exec", agents.name(1), *restic.split())), f"line={line(agents)}."
+    return {one["id"]: tags for one in listed if own in (tags := " ".join(one["tags"]))}
+
+
+def is_refused(agents: Agents) -> bool:
+    status, output = agents.run(1, "take")
+    return status == "1" and "its own backup.to" in output and "backup --take-over" in output
+
+
+def test_released_stacks_that_share_a_repository_keep_to_their_own_snapshots(
+    sharing: list[Agents], tmp_path: Path
+) -> None:
+    production, staging = sharing
+    old, new = released("39b5e9bc", tmp_path / "source") / "services", production.services
+
+    def start(agents: Agents, services: Path) -> None:
+        agents.services = services
+        agents.start(1, more=["BACKUP_ARCHIVE_SECONDS=3600"])  # so only on request
+
+    def archive(agents: Agents) -> None:
+        agents.members.sql(1, "CREATE OR REPLACE DATABASE written")
+        agents.do(1, "ask", "archive")
+
+    def restores_its_own(agents: Agents) -> bool:
+        with agents.fetched("-") as data, data.cursor() as cursor:
+            return bool(cursor.execute(f"SHOW DATABASES LIKE '{agents.members.scratch.name}'"))
+
+    for one in sharing:
+        one.members.sql(1, f"CREATE DATABASE {one.members.scratch.name}")
+    start(production, old)
+    production.await_first_test()
+    start(staging, old)
+    archive(staging)
+    staging.until("its first log", lambda: bool(snapshots(staging)), 120)
+    start(staging, new)
+    assert is_refused(staging), "without tables it has had no backup, and is updated first"
+
+    start(staging, old)
+    staging.succeeds(1, "take")
+    for one in (staging, production, staging, production):
+        archive(one)
+    for one in sharing:
+        start(one, new)
+    ours, theirs = map(snapshots, sharing)
+    assert sum("logs" in tags for tags in theirs.values()) > 1, "retention would remove a superseded log"
+    assert [is_refused(one) for one in sharing] == [True, True]
+    assert "backup --take-over" in production.do(1, "ask", "health")
+    assert restores_its_own(production), "although the newest backup is staging's"
+
+    production.do(1, "ask", "take-over")
+    production.succeeds(1, "take")
+    pending = "ls /var/lib/mysql/.galera-swarm/backup"
+    production.until("the cleanup", lambda: "untidy" not in production.members.inside(1, pending), 240)
+    assert ours.keys() - snapshots(production).keys()
+    assert is_refused(staging)
+    assert snapshots(staging) == theirs
+    assert restores_its_own(staging)
 
 
 def test_no_restore_mixes_what_was_lost_with_what_came_after(

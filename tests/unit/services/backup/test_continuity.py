@@ -281,3 +281,10 @@ def test_ddl_on_a_lone_member_explains_exactly_one_skip(
         rounds(world, clock, 1, archivers)
     rounds(world, clock, 2, archivers)
     assert state(world, clock) == expected
+
+
+def test_having_archived_into_a_repository_does_not_make_its_backups_ours() -> None:
+    found = catalogue("a full at=1 line=theirs.1.t\nl logs at=2 first=0 last=1 line=ours.1.s")
+    notes = Notes(line=Note("m", 1, "ours"), place=Note("m", 1, "s3 bucket"))
+    with pytest.raises(ForeignError):
+        require_own(found, Owner(0, "u", "s"), notes, "s3 bucket")
