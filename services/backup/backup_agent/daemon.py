@@ -63,14 +63,15 @@ def serve(agent: Agent) -> None:
 
 def repeat(step: Callable[[], float]) -> None:
     """Repeats a step, which returns the seconds until the next. Logs a failure once, and continues."""
-    last_error = ""
+    pause, last_error = 0.0, ""
     while True:
         try:
             pause, last_error = step(), ""
         except (BackupError, OSError) as exc:
             if str(exc) != last_error:
                 say(str(exc))
-            pause, last_error = 5, str(exc)
+            backs_off = last_error and not isinstance(exc, SqlError)  # the archive resumes with the cluster
+            pause, last_error = min(2 * pause, 40) if backs_off else 5, str(exc)
         except Exception:  # noqa: BLE001 -- a bug in one loop must not end backups
             traceback.print_exc()
             pause = 60
@@ -153,7 +154,7 @@ class Scheduler:
                 remove(untidy)
             self._tidy_failures = 0
             remove(error)
-        except BackupError as exc:
+        except (BackupError, OSError) as exc:
             say(f"old backups could not be removed, and stay for now: {exc}")
             self._tidy_again = time.monotonic() + (_TIDY_SECONDS << min(self._tidy_failures, 4))
             self._tidy_failures += 1

@@ -44,7 +44,7 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
             catalogue, backup = _awaited(agent, wanted)
             counts, test = backup == catalogue.backups[-1], _Test(agent, catalogue, data)
             passed = f"{test.run(backup, with_windows=wanted == '-')}; {_read_part(agent)}"
-        except (BackupError, OSError) as exc:
+        except Exception as exc:  # a bug too, or the test would start over at once
             if counts:
                 _note(agent, "untested" if isinstance(exc, NoSpaceError) else "unproven", str(exc))
             if counts and test and test.needs_backup:

@@ -48,7 +48,7 @@ def take(agent: Agent) -> None:
     with agent.notebook.claim("job"):
         try:
             _back_up(agent)
-        except (BackupError, OSError) as exc:
+        except Exception as exc:  # a bug too, or it would drain a member every minute
             with suppress(SqlError):
                 if (notes := agent.notebook.read())["line"] == first_timeline:  # else a restore has ended it
                     agent.notebook.write("failure", f"{notes.failures + 1} {exc}")

@@ -9,11 +9,12 @@ import pytest
 
 from services.agent_common.gtid import Gtid
 from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import daemon, prover, stream, tables, take, timeline
+from services.backup.backup_agent import daemon, prover, restore_test, stream, tables, take, timeline
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.notebook import TakenError, after_restore
 from services.backup.backup_agent.schedule import Note, latest_due, may_retry
+from services.backup.backup_agent.sql import SqlError
 from tests.unit.services.backup.fakes import FakeClock, World
 
 
@@ -208,7 +209,7 @@ def test_a_failing_cleanup_backs_off_and_is_reported_until_it_succeeds(
     world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     world.notes["proof"] = Note("galera-3", clock.now)
-    monkeypatch.setattr(daemon, "tidy", Mock(side_effect=[*[BackupError("denied")] * 3, True]))
+    monkeypatch.setattr(daemon, "tidy", Mock(side_effect=[*[BackupError("denied")] * 2, OSError(), True]))
     monkeypatch.setattr(daemon, "time", Mock(monotonic=lambda: clock.now))
     scheduler, found = daemon.Scheduler(world.agent(3)), []
     for _ in range(8):
@@ -243,3 +244,21 @@ def test_a_failed_restore_test_ends_the_pause_after_late_failures(world: World, 
     world.notes.update(failure=Note("", clock.now, "3 killed"), lasted=Note("", clock.now, "14400"))
     world.notes["due"] = Note("", clock.now)
     assert may_retry(world.notes, clock.now + 300)
+
+
+def test_an_unexpected_error_counts_as_a_failure(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(stream, "save", Mock(side_effect=KeyError))
+    monkeypatch.setattr(restore_test, "plan", Mock(side_effect=KeyError))
+    with pytest.raises(KeyError):
+        poll(world)
+    with pytest.raises(KeyError):
+        restore_test.run_test(world.agent(3), world.root / "data", "-")
+    assert (world.notes.failures, states(world)["proof"]) == (1, "failed")
+
+
+def test_a_failing_step_backs_off_unless_the_cluster_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
+    pauses, denied = list[float](), BackupError("denied")
+    monkeypatch.setattr(daemon, "time", Mock(sleep=pauses.append))
+    with pytest.raises(SystemExit):
+        daemon.repeat(Mock(side_effect=[*[denied] * 5, 120, denied, *[SqlError("down")] * 2, SystemExit]))
+    assert pauses == [5, 10, 20, 40, 40, 120, 5, 5, 5]
