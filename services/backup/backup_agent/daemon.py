@@ -252,6 +252,12 @@ def health_now(agent: Agent) -> list[health.Health]:
         lines.append(health.Health("cleanup", 0, "failed", error))
     if warning := text_of(config.spool / purge.WARNING):
         lines.append(health.Health("binlog", 0, "warning", warning))
+    with suppress(OSError):  # restic replaces these files
+        index = sum(path.stat().st_size for path in config.spool.glob("cache/*/index/*/*"))
+        # Two restics hold it, each at 1.5 times its stored size, and Go needs as much again for garbage.
+        if (needed := 192 + (6 * index >> 20)) > config.memory_mb:
+            advice = f"restic is short of memory: raise backup.memoryMb above {needed}, or lower backup.keep"
+            lines.append(health.Health("index", 0, "warning", advice))
     if archived := text_of(config.spool / ARCHIVED):
         at, _, trouble = archived.partition("\t")
         if not trouble and now() - int(at) >= health.GRACE_LOG:  # restic is still trying

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from .notebook import is_claimed
 from .schedule import MANY_FAILURES, Notes, latest_due
 
 #: Seconds after their due time at which a backup, a restore test and the archived log are late.
@@ -11,12 +12,16 @@ GRACE_BACKUP, GRACE_TEST, GRACE_LOG = 21600, 86400, 120
 _ROOM_HOLDS = 900
 #: Seconds after which the second copy counts as old.
 _GRACE_COPY = 2 * 86400
+_TOO_SLOW = {
+    "job": "a backup is running; if it takes over 6 hours, choose a faster backup.to",
+    "reading": "a test or a restore is running; if tests take over a day, raise backup.memoryMb",
+}
 
 
 class Health(NamedTuple):
-    """what: backup, `proof` (restore test), log, binlog, cleanup, copy, restore or space. at: 0 for never.
+    """what: backup, `proof` (restore test), log, binlog, cleanup, copy, index, restore or space.
 
-    state: good, none, late or failed; or warning, which fails nothing.
+    at: 0 for never. state: good, none, late or failed; or warning, which fails nothing.
     """
 
     what: str
@@ -50,6 +55,9 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     lines = [Health("backup", full, state(full, latest_due(now - GRACE_BACKUP, schedule)), trouble), test]
     if notes.failures >= MANY_FAILURES and lines[0].state != "late":
         lines[0] = lines[0]._replace(state="failed")
+    for index, (claim, advice) in enumerate(_TOO_SLOW.items()):
+        if lines[index].state == "late" and not lines[index].trouble and is_claimed(notes, claim):
+            lines[index] = lines[index]._replace(trouble=advice)
     if "copied" in notes:
         copy = Health("copy", notes["copied"].number, "good")
         old = copy._replace(state="warning", trouble="`galera-swarm backup-copy` has not succeeded since")

@@ -262,3 +262,18 @@ def test_a_failing_step_backs_off_unless_the_cluster_is_down(monkeypatch: pytest
     with pytest.raises(SystemExit):
         daemon.repeat(Mock(side_effect=[*[denied] * 5, 120, denied, *[SqlError("down")] * 2, SystemExit]))
     assert pauses == [5, 10, 20, 40, 40, 120, 5, 5, 5]
+
+
+@pytest.mark.parametrize(("mib", "state"), [(50, None), (60, "warning")])
+def test_an_index_that_outgrows_the_memory_is_reported(world: World, mib: int, state: str | None) -> None:
+    (cached := world.agent(3).config.spool / "cache/0123/index/ab").mkdir(parents=True)
+    with (cached / "abcd").open("w") as file:
+        file.truncate(mib << 20)
+    assert states(world).get("index") == state
+
+
+@pytest.mark.parametrize(("claim", "what"), [("job", "backup"), ("reading", "proof")])
+def test_late_work_that_still_runs_says_so(world: World, clock: FakeClock, claim: str, what: str) -> None:
+    clock.now += 3 * 86400
+    world.notes[claim] = Note("galera-3", clock.now)
+    assert [one.what for one in daemon.health_now(world.agent(3)) if "is running" in one.trouble] == [what]
