@@ -188,15 +188,12 @@ class Archiver:
         if occasion != self._examined or is_overdue:
             catalogue = agent.repository.owned()
             backups = [one for one in catalogue.backups if one.line == self._line]
-            self._examined = occasion
+            self._examined, point = occasion, timeline.last_point(agent)
             self._unreached = self._fill_gaps(catalogue, notes, is_overdue=is_overdue)
             if backups and (skip := walk(catalogue, backups[-1]).unknown()):
                 self._unreached = str(skip)
-            elif backups and (why := timeline.bootstrap_since(agent, backups[-1])) not in (
-                "",
-                notes["due"].text,
-            ):
-                agent.notebook.write("due", why)
+            elif backups and point not in ("-", backups[-1].point, notes.due_point):
+                agent.notebook.write("due", f"the cluster was bootstrapped again ({point})")
             elif not backups and full.at and not is_young:
                 self._unreached = "the cluster's GTIDs do not continue those of any backup"
         if self._unreached and not notes.has_gap and agent.notebook.read()["full"] == full:
@@ -207,31 +204,26 @@ class Archiver:
     def _fill_gaps(self, catalogue: Catalogue, notes: Notes, *, is_overdue: bool) -> str:
         """Fills gaps, or asks the other agents to. Returns one that is given up and needs a backup."""
         for gap in reversed(gaps(catalogue, self._line, now())):
-            wanted = f"{gap.line} {gap.after} {gap.until}"
-            if wanted == notes["missing"].text and is_overdue:
+            if gap == notes.missing and is_overdue:
                 say(f"{gap} are in no member's binary log any more")
                 self._lost = gap
                 self._agent.notebook.delete("missing")
             if gap == self._lost:
                 return f"{gap} could not be archived" if needs_backup(catalogue, gap) else ""
-            if wanted != notes["missing"].text:
+            if gap != notes.missing:
                 self._examined = ()
                 if self._fill(gap):
                     continue
-                self._agent.notebook.write("missing", wanted)
+                self._agent.notebook.write("missing", f"{gap.line} {gap.after} {gap.until}")
             return ""
         if is_overdue:
             self._agent.notebook.delete("missing")
         return ""
 
     def _help_out(self, notes: Notes) -> None:
-        missing = notes["missing"]
-        if not missing.at or missing == self._offered:
-            return
-        line, after, until = missing.text.split()
-        if self._fill(Gap(line, int(after), int(until))):
+        if notes.missing and notes["missing"] != self._offered and self._fill(notes.missing):
             self._agent.notebook.delete("missing")
-        self._offered = missing
+        self._offered = notes["missing"]
 
     def _fill(self, gap: Gap) -> bool:
         """Archives the gap from this member's log. Returns whether the log had it."""

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from .catalogue import series
+from .gaps import Gap
 
 _DAY = 86400
 _SYNCED = 4
@@ -65,6 +66,17 @@ class Notes(dict[str, Note]):
     def failures(self) -> int:
         """How many backups have failed since the last one that succeeded."""
         return self["failure"].number
+
+    @property
+    def missing(self) -> Gap | None:
+        """The gap that any member may fill."""
+        words = self["missing"].text.split()
+        return Gap(words[0], int(words[1]), int(words[2])) if words else None
+
+    @property
+    def due_point(self) -> str:
+        """The lineage point in brackets at the end of `due`, if a bootstrap made that backup due."""
+        return self["due"].text.rpartition("(")[2].removesuffix(")")
 
     @property
     def has_gap(self) -> bool:

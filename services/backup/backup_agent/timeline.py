@@ -19,7 +19,7 @@ from services.agent_common.quoting import literal
 
 from . import peers
 from .agent import Agent
-from .catalogue import Catalogue, Entry
+from .catalogue import Catalogue
 from .config import Config
 from .notebook import TABLE, replacing
 from .options import cluster_domain
@@ -62,14 +62,12 @@ def has_left(catalogue: Catalogue, line: str, lineage: str) -> bool:
 
 def place_tags(agent: Agent) -> list[str]:
     """Tags for the cluster's current seqno and lineage point."""
-    seqno, lineage = agent.cluster.own.status("wsrep_last_committed"), _lineage(agent.config)
-    return [f"seqno={int(seqno)}", f"point={lineage.rpartition('/')[2]}"]
+    return [f"seqno={int(agent.cluster.own.status('wsrep_last_committed'))}", f"point={last_point(agent)}"]
 
 
-def bootstrap_since(agent: Agent, backup: Entry) -> str:
-    """Names a later bootstrap. Its data may hold part of a DDL statement that no log has."""
-    point = _lineage(agent.config).rpartition("/")[2]
-    return "" if point in ("-", backup.point) else f"the cluster was bootstrapped again ({point})"
+def last_point(agent: Agent) -> str:
+    """The last bootstrap's lineage point, or `-`. Its data may hold part of a DDL statement in no log."""
+    return _lineage(agent.config).rpartition("/")[2]
 
 
 def _lineage(config: Config) -> str:
