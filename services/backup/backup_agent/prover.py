@@ -23,14 +23,17 @@ from .agent import Agent
 from .config import Config
 from .errors import BackupError
 from .space import SPARE_BYTES
-from .sql import SqlError
-from .system import is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of
+from .sql import Client, SqlError
+from .system import bytes_read, is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of
 from .throttle import Throttle
 
 #: Space that a test leaves free in the volume. Tests are unattended, and a full disk stops the member.
 TEST_SPARE_BYTES = 1 << 30
 _START_SECONDS = 90
 _SLICE_SECONDS = 0.1
+#: A test that does no work for this long is ended, since nothing is pruned while it runs.
+_HUNG_SECONDS = 3600
+_PAGES = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '_read_requests$|^Innodb_data_(read|written)$'"
 #: Locks in the spool. The volume may have room for only one more copy of the data, and a restore comes first.
 _VOLUME, _RESTORING = "volume.lock", "restoring.lock"
 
@@ -94,6 +97,7 @@ def failure(config: Config, status: str) -> str:
         "absent": f"no container for restore tests and partial restores runs beside {config.member}:"
         " `galera-swarm status` names its service",
         "stopped": "the job was ended by a restore, or because its container was stopped",
+        "hung": "it made no progress for an hour, and was ended",
         "full": f"the job was ended because the volume of {config.member} was nearly full",
     }.get(
         status,
@@ -157,7 +161,12 @@ def serve_one(agent: Agent, run: Callable[[Sequence[str], Path], int]) -> None:
 def _supervise(agent: Agent, test: Path, worker: int, *, is_test: bool) -> str:
     """Waits until the job ends or must be ended. Returns the status for a job that has written none."""
     throttle, spare = Throttle(agent.cluster.own), TEST_SPARE_BYTES if is_test else SPARE_BYTES
+    done, sampled = dict[str, float](), time.monotonic()
     while not os.waitpid(worker, os.WNOHANG)[0] and is_locked(test / "asking"):
+        if is_test and time.monotonic() - sampled > _HUNG_SECONDS:
+            before, done, sampled = done, _work_done(agent.config, test, worker), time.monotonic()
+            if done.keys() == before.keys() and all(abs(done[key] - before[key]) < 1 for key in done):
+                return "hung"
         if (test / "data").exists() and shutil.disk_usage(test).free < spare:
             return "full"
         time.sleep(_SLICE_SECONDS)
@@ -166,6 +175,23 @@ def _supervise(agent: Agent, test: Path, worker: int, *, is_test: bool) -> str:
             time.sleep(_SLICE_SECONDS * (1 / share - 1))
             os.killpg(worker, signal.SIGCONT)
     return "lost"
+
+
+def _work_done(config: Config, test: Path, worker: int) -> dict[str, float]:
+    """Counters of a job's work, in units that an hour of waiting and polling does not reach."""
+    done = dict[str, float]()
+    for pid in (int(path.name) for path in Path("/proc").glob("[0-9]*")):
+        with suppress(OSError):
+            name, _, fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")
+            if os.getpgid(pid) == worker and not name.endswith(b"(mariadb"):  # the client only polls or waits
+                done[f"CPU minutes of {pid}"] = sum(map(int, fields.split()[11:13])) / 6000
+                done[f"MiB read by {pid}"] = 0 if pid == worker else bytes_read(pid) / 2**20
+    with suppress(OSError):
+        done["write times"] = sum(int(path.stat().st_mtime) for path in test.glob("data/**/*"))
+    with suppress(SqlError, OSError):  # /proc hides the reads of the server, which has another user
+        server = Client("the restored server", [f"--defaults-file={config.run_dir}/restored.cnf"])
+        done |= {counter: float(value) for counter, value in server.query(_PAGES)}
+    return done
 
 
 def _end(test: Path, worker: int, status: str) -> None:

@@ -1,10 +1,13 @@
 """What restores and restore tests do in a member's volume."""
 
+import itertools
 import os
 import shutil
+import subprocess
 import threading
 from contextlib import suppress
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -148,7 +151,8 @@ def test_the_agent_relays_the_provers_output_and_status(
 
 
 @pytest.mark.parametrize(
-    ("status", "words", "fails"), [(None, "raise backup.memoryMb", True), ("stopped", "was stopped", False)]
+    ("status", "words", "fails"),
+    [(None, "raise backup.memoryMb", True), ("hung", "no progress", True), ("stopped", "was stopped", False)],
 )
 def test_a_prover_that_dies_fails_the_test_and_one_that_is_stopped_does_not(
     world: World, config: Config, status: str | None, words: str, fails: bool
@@ -179,3 +183,29 @@ def test_a_restore_ends_a_test_that_is_under_way(world: World, config: Config) -
         thread.join()
     assert "unproven" not in world.notes
     assert not (config.backup_dir / "proof").exists()
+
+
+@pytest.mark.parametrize("work", ["nothing", "reads", "writes", "pages"])
+def test_only_a_test_without_progress_is_ended(
+    world: World, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, work: str
+) -> None:
+    """The job is a real process. Each pause of its supervisor lasts a fake hour."""
+    hours, pages = list[float](), itertools.count(step=int(work == "pages"))
+    lay(tmp_path, "data/shop/t.ibd")
+    job = subprocess.Popen(["sh", "-c", "cat >/dev/null; :"], stdin=subprocess.PIPE, process_group=0)
+
+    def pause(seconds: float) -> None:
+        assert job.stdin
+        hours.append(seconds)
+        job.stdin.write(bytes(2 << 20 if work == "reads" or len(hours) == 1 else 0))
+        os.utime(tmp_path / "data/shop/t.ibd", (0, len(hours) * (work == "writes")))
+        if len(hours) == 6:
+            (tmp_path / "asking").unlink()
+
+    monkeypatch.setattr(prover, "time", Mock(sleep=pause, monotonic=lambda: 3601 * len(hours)))
+    monkeypatch.setattr(prover, "TEST_SPARE_BYTES", 0)
+    monkeypatch.setattr(prover, "Throttle", lambda _: Mock(share=lambda: 1))
+    monkeypatch.setattr(prover, "Client", lambda *_: Mock(query=lambda _: [["pages", next(pages)]]))
+    with job, locked(tmp_path / "asking"):
+        status = prover._supervise(world.agent(1), tmp_path, job.pid, is_test=True)
+    assert (status == "hung") == (work == "nothing")
