@@ -1,5 +1,6 @@
 """SQL through the image's own client, which knows the authentication plugins and TLS of its server."""
 
+import os
 import re
 import socket
 import subprocess
@@ -84,6 +85,8 @@ class Client:
             done = subprocess.run(
                 ["mariadb", *self.options, *_as(user), *_BATCH, *["--force"] * force],
                 input=(_SESSION + statements).encode(errors="surrogateescape"),
+                # The system's CAs verify no member, and loading them nearly doubles the cost of a call.
+                env={**os.environ, "SSL_CERT_FILE": os.devnull},
                 capture_output=True,
                 timeout=seconds,
                 check=False,
