@@ -81,7 +81,8 @@ class Server(pulumi.ComponentResource):
         """What restarts everything on the server when it changes."""
         engine = settings_for(args.plan, datacenter=self.datacenter, instance_type=args.source.instance_type)
         now = {"shape": args.source.shape, "engine": engine.restart_key}
-        return Revisions(f"{name}-revisions", now, pulumi.ResourceOptions(parent=self))
+        # The protected machine depends on it, which keeps it. Protecting it too only lengthens the diff.
+        return Revisions(f"{name}-revisions", now, pulumi.ResourceOptions(parent=self, protect=False))
 
     def _prepare(self, name: str, args: ServerArgs) -> None:
         """Prepare the host over SSH. Docker's settings are only described here; see `engine`."""

@@ -52,7 +52,7 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infra
     safeguards = Safeguards(settings)
     # The stack's own outputs record what the last deployment achieved.
     here = f"{pulumi.get_organization()}/{pulumi.get_project()}/{settings.stack}"
-    hidden = pulumi.ResourceOptions(additional_secret_outputs=["outputs"])  # or each diff would list them
+    hidden = pulumi.ResourceOptions(additional_secret_outputs=["outputs", "secretOutputNames"])  # from diffs
     deployed = pulumi.StackReference("deployed", here, hidden)
     fleet = (
         existing_fleet(settings) if settings.config.servers.existing else ordered_fleet(settings, deployed)

@@ -79,6 +79,9 @@ class TestNames:
         engine = stacks.deployed({"servers.overrides.db-2.protect": True})
         assert {one.name for one in engine.of_type(GUEST) if one.protect} == {"db-2"}
         assert not any(one.protect for one in engine.of_type(SERVICE, NODE, NETWORK))
+        revisions = engine["pulumi-python:dynamic/changes:Revisions", "db-2-revisions"]
+        assert not revisions.protect
+        assert revisions.urn in engine[GUEST, "db-2"].dependencies
 
 
 class TestOutputs:
