@@ -10,7 +10,6 @@ from operations.deploy.engine_run import EngineStack
 from operations.deploy.silence import Silence
 from operations.deploy.status_check import StatusCheck
 from operations.lifecycle.exclusive import changing
-from operations.repair.drift import repair
 from tools.errors import ToolError
 from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
@@ -64,6 +63,8 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
 
 def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> bool:
     """Repair our accounts, and let Pulumi see what was removed by hand. Returns whether there was any."""
+    from operations.repair.drift import repair  # loads Pulumi's SDK, which `preview` does not need
+
     lines = []
     try:
         for line in repair(DeployedStack(stack.name, stack.environment)):

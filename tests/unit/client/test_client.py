@@ -118,7 +118,8 @@ def test_outputs_are_read_from_a_state_file_as_pulumi_prints_them(stack, tmp_pat
     assert deployed.all_outputs() == {"from": "pulumi"}
 
 
-def test_the_quick_commands_load_neither_pulumi_nor_the_settings():
-    code = "import sys; from operations.shell import logs, sql, ssh; print(*sys.modules)"
+@pytest.mark.parametrize("commands", ["shell import logs, sql, ssh", "lifecycle.up import preview"])
+def test_the_quick_commands_load_neither_pulumi_nor_the_settings(commands):
+    code = f"import sys; from operations.{commands}; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True).split()
     assert {"pulumi", "settings", "paramiko"} & set(loaded) == set()

@@ -104,7 +104,7 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
     monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
     monkeypatch.delenv("STACK", raising=False)
-    monkeypatch.setattr(up, "repair", lambda _stack: [])
+    monkeypatch.setattr("operations.repair.drift.repair", lambda _stack: [])
     monkeypatch.setattr(down, "left", stack.left)
     monkeypatch.setattr(up, "chosen", lambda *_: [])
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))
