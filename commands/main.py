@@ -1,5 +1,7 @@
 """Runs one command: enters the project's environment, and turns errors into messages and exit codes."""
 
+import atexit
+import gc
 import os
 import sys
 from argparse import Namespace
@@ -30,6 +32,8 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
     if words[0] == COMPLETE:
         print("\n".join(_completions(words[1:])))
         return 0
+    gc.set_threshold(50_000)  # imports create many objects and little garbage
+    atexit.register(gc.freeze)  # skips the collection at exit, 0.2 s after `status`
     who = "galera-swarm"
     try:
         command, options = parse(words)

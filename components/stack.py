@@ -1,5 +1,6 @@
 """Declares a whole stack, in order: servers, swarm, overlay network, database, other services, outputs."""
 
+import gc
 import os
 from collections import Counter
 from collections.abc import Callable
@@ -48,6 +49,7 @@ Onlooker = PlanCallback  # The former name.
 @renamed_keyword("onlooker", "on_plan")
 def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infrastructure:
     """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
+    gc.set_threshold(50_000)  # outputs live until the program ends, so collections find little
     refuse_hindrances(os.environ)
     safeguards = Safeguards(settings)
     # The stack's own outputs record what the last deployment achieved.
