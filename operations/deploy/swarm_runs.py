@@ -16,7 +16,7 @@ LEADER_SECONDS = 180
 Resources = Sequence[Mapping[str, Any]]
 
 
-def refresh(stack: EngineStack, *, verbose: bool, targets: Sequence[str] = ()) -> Mapping[str, int]:
+def refresh(stack: EngineStack, *options: str, verbose: bool) -> Mapping[str, int]:
     """`pulumi refresh`; returns the changes by operation. Raises ToolError.
 
     The Docker provider mistakes a lost connection for a deleted config, secret or network. The next `up`
@@ -24,7 +24,7 @@ def refresh(stack: EngineStack, *, verbose: bool, targets: Sequence[str] = ()) -
     """
     before = stack.ask("stack", "export", "--stack", stack.name)
     try:
-        return stack.change("refresh", *(f"--target={urn}" for urn in targets), verbose=verbose)
+        return stack.change("refresh", *options, verbose=verbose)
     finally:
         deployment = json.loads(before).get("deployment") or {}
         if lost := forgotten(deployment, stack.resources(), is_gone):

@@ -21,6 +21,8 @@ from tools.progress import say
 
 #: The Docker provider's error when a container needs its whole grace period. The service is gone by then.
 _SLOW_CONTAINER = "error on wait for container"
+#: Resource types that are slow to read and delete nothing, so a destroy needs no refresh of them.
+CHECKS = ("galera:SyncedMember", "swarm:RunningService", "load-balancer:ServingBalancer")
 
 Resources = Sequence[Mapping[str, Any]]
 
@@ -174,7 +176,7 @@ def _refresh_and_destroy(
     stack: EngineStack, resources: Resources, *, verbose: bool, retries: int = 2
 ) -> None:
     try:
-        swarm_runs.refresh(stack, verbose=verbose)
+        swarm_runs.refresh(stack, *(f"--exclude=**/{one}::*" for one in CHECKS), verbose=verbose)
         stack.change("destroy", verbose=verbose)
     except ToolError as exc:
         if retries and _SLOW_CONTAINER in exc.problem:

@@ -77,7 +77,7 @@ def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> 
     except Exception as exc:  # noqa: BLE001 - a damaged stack needs its `up` all the more
         say(f"warning: accounts and services were not checked: {exc!r}")
     if urns := [line for line in lines if line.startswith("urn:")]:
-        swarm_runs.refresh(stack, verbose=verbose, targets=urns)
+        swarm_runs.refresh(stack, *(f"--target={urn}" for urn in urns), verbose=verbose)
     return bool(lines)
 
 

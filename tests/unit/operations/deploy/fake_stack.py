@@ -64,7 +64,7 @@ class FakeStack:
         self.log.append("look for leftovers")
         return ["db-1: running and billed"] * (self.failing == "leftovers")
 
-    def change(self, verb: str, *, verbose: bool = False, on_change: object = None) -> dict[str, int]:
+    def change(self, verb: str, *_: str, verbose: bool = False, on_change: object = None) -> dict[str, int]:
         self.log.append(verb)
         if verb == "destroy" and self.errors:
             raise ToolError(self.errors.pop(0))

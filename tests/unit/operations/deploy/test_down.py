@@ -2,12 +2,15 @@
 
 import io
 import json
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import pytest
+from pulumi.dynamic import ResourceProvider
 
 from commands.main import main
+from operations.lifecycle.down import CHECKS
 from tests.unit.operations.deploy.fake_stack import playing
 
 HOLDING: dict[str, Any] = {"resources": [{"urn": "urn:pulumi:any::galera-swarm::a:b:C::db-1"}]}
@@ -238,3 +241,10 @@ def test_a_protection_that_a_failed_up_has_lifted_stops_nothing(
     with playing(monkeypatch, tmp_path, protected=["destroy-guard"]) as log:
         assert main(["down"]) == 0
     assert log.index("state unprotect urn::destroy-guard dev") < log.index("destroy")
+
+
+@pytest.mark.parametrize("kind", CHECKS)
+def test_what_is_not_refreshed_deletes_nothing(kind: str) -> None:
+    package, name = kind.replace("-", "_").split(":")
+    resource = getattr(import_module(f"providers.{package}"), name)
+    assert getattr(import_module(resource.__module__), f"{name}Provider").delete is ResourceProvider.delete
