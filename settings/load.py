@@ -68,9 +68,8 @@ def load(
     if outcome.note and pulumi.runtime.is_dry_run():
         pulumi.log.info(outcome.note)
     server_id = binary_log.server_id(deployed, is_replica=outcome.database.replicate_from is not None)
-    return replace(
-        outcome, pending=pending, server_id=server_id, deployed=deployed, renamed_from=first_name(deployed)
-    )
+    outcome = replace(outcome, deployed=deployed, is_state_read=True, renamed_from=first_name(deployed))
+    return replace(outcome, pending=pending, server_id=server_id)
 
 
 def _refuse_another_file(raw: dict[str, Any], stack: str, root: Path) -> None:

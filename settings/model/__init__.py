@@ -124,6 +124,11 @@ class Settings:
     given: str = field(default="{}", repr=False, compare=False)
     """The record of the keys that are set (`settings/changes.py`)."""
     renamed_from: str = ""
+    is_state_read: bool = False
+
+    def lacks(self, resource_type: str) -> bool:
+        """Whether the state is known to have no resource of this type."""
+        return self.is_state_read and all(one["type"] != resource_type for one in self.deployed)
 
     @property
     def first_name(self) -> str:

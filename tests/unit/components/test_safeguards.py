@@ -41,11 +41,12 @@ def _new_run(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def again(
-    stacks: Stacks, before: FakeEngine, changes: dict[str, Any], name: str = "dev", **how: Any
+    stacks: Stacks, before: FakeEngine | None, changes: dict[str, Any], name: str = "dev", **how: Any
 ) -> FakeEngine:
     def program() -> None:
         found = deployed_resources()
-        deploy(replace(stacks.settings(changes), stack=name, deployed=found, renamed_from=first_name(found)))
+        settings = replace(stacks.settings(changes), stack=name, deployed=found, is_state_read=True)
+        deploy(replace(settings, renamed_from=first_name(found)))
 
     return run(program, previous=before, stack=name, **how)
 
