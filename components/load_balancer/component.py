@@ -37,6 +37,7 @@ from settings.model.load_balancer import ALIAS
 from settings.my_cnf import longest_idle_seconds
 from settings.renamed import renamed_keyword
 
+_TYPE = "galera-swarm:load-balancer:LoadBalancer"
 _SERVICE_FILES = Path(__file__).resolve().parents[2] / "services" / "load_balancer"
 _INSIDE = "/opt/galera-swarm"
 _CONFIG = "/usr/local/etc/haproxy"
@@ -55,6 +56,7 @@ class LoadBalancerArgs:
     metrics: whether Prometheus scrapes them. health: whether keepalived checks them.
     segments: the Galera segment of each host by its name; empty in one datacenter.
     exchange_token: the members' token, from which the token for passing client addresses is derived.
+    is_new: none is deployed yet, so they start together.
     """
 
     image: pulumi.Input[str]
@@ -72,6 +74,7 @@ class LoadBalancerArgs:
     health: bool = False
     segments: Mapping[str, int] = field(default_factory=dict)
     exchange_token: pulumi.Input[str] = ""
+    is_new: bool = False
 
 
 class LoadBalancer(pulumi.ComponentResource):
@@ -85,13 +88,13 @@ class LoadBalancer(pulumi.ComponentResource):
     """The readiness checks, in the order of the servers."""
 
     def __init__(self, name: str, args: LoadBalancerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("galera-swarm:load-balancer:LoadBalancer", name, None, opts)
+        super().__init__(_TYPE, name, None, opts)
         self._name, self._args = name, args
         self.stats_password = self._stats_password()
         self._files = self._container_files()
         self.serving = []
         for host in args.hosts:
-            before = self.serving[-1:]
+            before = [] if args.is_new else self.serving[-1:]
             service = self._service(host.number, host, before)
             self.serving.append(self._readiness_check(f"{name}-{host.number}", host, service, before))
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
@@ -248,6 +251,7 @@ def declare_load_balancer(
             health=bool(balancer.address),
             segments=segments,
             exchange_token=galera.exchange_token,
+            is_new=settings.lacks(_TYPE),
         ),
         pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
     )

@@ -6,6 +6,7 @@ from components.load_balancer.config import BalancerPlan, SitePlan, configuratio
 from components.server_plan import host_plan
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.stacks import CONFIG, GUEST, NODE, SECRET, SERVICE, SYNCED, Stacks, numbered
+from tests.unit.components.test_safeguards import again
 
 READINESS_CHECK = "pulumi-python:dynamic/load-balancer:ServingBalancer"
 ON = {"loadBalancer": {"enabled": True}}
@@ -148,3 +149,13 @@ def test_readers_wait_for_a_starting_load_balancer_unless_that_would_restart_an_
 ) -> None:
     text = configuration(BalancerPlan(members_name="m", members=3, image=f"haproxy:{tag}"))
     assert ("accept if { nbsrv(reader) gt 0 }" in text) == waits
+
+
+def test_new_ones_start_together_and_their_next_change_rolls(stacks: Stacks) -> None:
+    new = again(stacks, stacks.first(), ON)
+    changed = again(stacks, new, {"loadBalancer": {"enabled": True, "maxConnections": 99}})
+    for engine, expected in ((new, [0, 0, 0]), (changed, [0, 1, 2])):
+        checks = {one.urn for one in engine.of_type(READINESS_CHECK)}
+        services = numbered(engine, SERVICE, "load-balancer-#")
+        assert [len(checks & engine.before(one)) for one in services] == expected
+        assert all(engine[SYNCED, "galera-3-synced"].urn in engine.before(one) for one in services)
