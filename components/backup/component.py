@@ -45,6 +45,7 @@ class BackupArgs:
     generated. figures: whether to write metrics.
     authority: the CA certificate with which the agents verify the members.
     source: another stack's repository, to restore from. source_host: its server, if it is a directory.
+    database: what the agents wait for, but their tools, files and repository do not need.
     """
 
     cluster_name: str
@@ -70,6 +71,7 @@ class BackupArgs:
     authority: pulumi.Input[str] | None = None
     source: BackupSource | None = None
     source_host: ServiceHost | None = None
+    database: Sequence[pulumi.Resource] = ()
 
 
 class Backup(pulumi.ComponentResource):
@@ -90,7 +92,7 @@ class Backup(pulumi.ComponentResource):
             else args.password
         )
         self._salt = self._secret("file-salt")
-        self._accepted = self._password_step("add", ())
+        self._accepted = self._password_step("add", args.database)
         tools = {
             host.hostname: self._tools(host)
             for host in {one.hostname: one for one in self._all_hosts()}.values()
@@ -115,7 +117,7 @@ class Backup(pulumi.ComponentResource):
     def _password_step(
         self,
         step: Literal["add", "retire"],
-        after: Sequence[SwarmService],
+        after: Sequence[pulumi.Resource],
         former: pulumi.Input[str | None] = None,
     ) -> RepositoryPassword:
         ssh = [host.ssh for host in self._args.hosts]
@@ -293,7 +295,8 @@ class Backup(pulumi.ComponentResource):
             server=host.hostname,
             volumes=[Volume(name=_TOOLS, target="/opt/restic"), _directory(self._args.store, _DISK)],
         )
-        return SwarmService(name, watch, pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools]))
+        after = [*host.ready, tools, *self._args.database]
+        return SwarmService(name, watch, pulumi.ResourceOptions(parent=self, depends_on=after))
 
     def _beside_member(
         self, index: int, name: str, files: Sequence[SwarmFile], *arguments: str

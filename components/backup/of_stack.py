@@ -39,6 +39,9 @@ def declare_backup(
     store_host = section.to.server or settings.servers[0].name
     source = section.restore_from
     source_host = (source.server or settings.servers[0].name) if source and source.kind == "directory" else ""
+    # On all but newly ordered servers, Docker may restart before each member changes.
+    is_new = not settings.config.servers.existing and settings.lacks("galera-swarm:server:Server")
+    before = [ordered.services[settings.members[0].name]] if is_new else [galera, *after]
     backup = Backup(
         "backup",
         BackupArgs(
@@ -65,8 +68,9 @@ def declare_backup(
             figures=settings.monitoring.enabled,
             source=source,
             source_host=infra.hosts.get(source_host),
+            database=[galera, *after],
         ),
-        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera, *after])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=before)),
     )
     _export(settings, backup, store_host, source_host)
     return backup

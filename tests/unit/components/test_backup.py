@@ -21,6 +21,7 @@ from tests.unit.components.stacks import (
     numbered,
     touched,
 )
+from tests.unit.components.test_safeguards import again
 
 TOOLS = "pulumi-python:dynamic/backup:BackupTools"
 ON: dict[str, Any] = {
@@ -202,3 +203,13 @@ def test_both_bundles_begin_where_they_have_to(on: FakeEngine, tmp_path: Path) -
     laid = bundles["galera-scripts"].replace("/opt/galera-swarm", str(tmp_path))
     subprocess.run(["bash", "-c", "sed '$d' | bash"], input=laid, text=True, check=True, timeout=30)
     assert (tmp_path / "flavor.sh").exists()
+
+
+def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_members(stacks: Stacks) -> None:
+    changes = {"backup.enabled": True}
+    new = again(stacks, None, changes)
+    early = {"backup-store", *(f"backup-tools-db-{number}" for number in (1, 2, 3))}
+    for engine, expected in ((new, early), (again(stacks, new, changes), set())):
+        last = engine[SYNCED, "galera-3-synced"].urn
+        parts = [one for one in engine.of_type(SERVICE, TOOLS) if one.name.startswith("backup")]
+        assert {one.name for one in parts if last not in engine.before(one)} == expected
