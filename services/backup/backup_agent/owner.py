@@ -4,7 +4,7 @@ The `owner` snapshot with the highest `turn` names the cluster's UUID and the SW
 identifies it: the UUID outlasts a time without backups, and SWITCH a cluster that its stack had to recreate.
 """
 
-from .catalogue import Catalogue, Owner
+from .catalogue import Backup, Catalogue, Owner
 from .errors import BackupError
 from .schedule import Notes
 
@@ -24,6 +24,14 @@ def other_stacks(catalogue: Catalogue, switch: str) -> set[str]:
     identities = tuple(f"{one.line.partition('.')[0]}." for one in own)
     found = {line.rpartition(".")[2] for line in later if not line.startswith(identities)}
     return found.union(catalogue.owner.others.split("+") if catalogue.owner else ()) - {switch, ""}
+
+
+def rivals(catalogue: Catalogue, backup: Backup) -> list[Backup]:
+    """The newest backup of each stack that overlaps with this backup's, unless an owner was recorded."""
+    newest = {one.line.rpartition(".")[2]: one for one in catalogue.backups}
+    switch = backup.line.rpartition(".")[2]
+    later = [] if catalogue.owner else sorted(other_stacks(catalogue, switch))
+    return [newest[one] for one in later if switch in other_stacks(catalogue, one)]
 
 
 def seen_by(catalogue: Catalogue, switch: str) -> Catalogue:

@@ -7,6 +7,7 @@ from services.agent_common.gtid import Gtid, Position, number_in, parse_gtid, po
 
 from .catalogue import Backup, Catalogue, Log, Skip
 from .errors import BackupError
+from .owner import rivals
 
 #: A member logs a peer's transaction when it applies it, which may be up to this many seconds later.
 APPLY_LAG = 60
@@ -127,6 +128,10 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
     Only from a named backup does it cross transactions that may be missing, or end at a gap.
     """
     route = _route(catalogue, wanted, target)
+    if wanted == "-" and (others := rivals(catalogue, route.backup)):
+        choice = " or ".join(f"--backup {one.short}" for one in [route.backup, *others])
+        message = f"several stacks wrote to this repository at the same time. Choose one with {choice}"
+        raise PlanError(message)
     if wanted == "-" and (skip := route.unknown(target)):
         message = (
             f"{gap_after(catalogue, route)}. Restore --to {route.reached._replace(number=skip.after)}, or"

@@ -254,6 +254,17 @@ def test_whose_repository_it_is(store: str, is_ours: bool) -> None:
             require_own(*asked)
 
 
+def test_a_new_stack_does_not_guess_between_two_that_shared_the_repository() -> None:
+    successive = """p1 full name=p1 at=1 gtid=1-1-1 line=x.1.s
+        s1 full name=s1 at=2 gtid=1-1-1 line=y.1.t
+        s2 full name=s2 at=4 gtid=1-1-1 line=y.1.t"""
+    assert plan(seen_by(catalogue(successive), "new"), "-", NEWEST).backup.id == "s2"
+    found = seen_by(catalogue(f"{successive}\np2 full name=p2 at=3 gtid=1-1-1 line=x.1.s"), "new")
+    with pytest.raises(PlanError, match="--backup s2 or --backup p2"):
+        plan(found, "-", NEWEST)
+    assert plan(found, "p2", NEWEST).backup.id == "p2"
+
+
 def test_inherited_backups_stay_visible_if_their_stack_still_writes_after_a_takeover() -> None:
     found = catalogue("""a full at=1 line=x.1.old
         o owner turn=2 uuid=u switch=new
