@@ -12,7 +12,7 @@ done
 client=$(program mariadb mysql) || exit 1
 own_answer
 printf '\nphase=%s\nreason=%s\nview_now=%s\n' "$(noted "$run_dir/phase")" "$(noted "$run_dir/reason")" "$(noted "$run_dir/view_now")"
-printf 'incident=%s\n' "$(noted "$run_dir/incident")"
+printf 'incident=%s\nworked=%s\n' "$(noted "$run_dir/incident")" "$(noted "$run_dir/worked")"
 [[ ! -x $program_dir/consistency ]] || "$program_dir/consistency" show </dev/null | sed 's/^/finding=/'
 [[ ! -e ${read_only_table-} ]] || echo read_only=yes
 [[ ! -e $run_dir/writer ]] || echo writer=yes

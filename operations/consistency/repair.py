@@ -1,19 +1,18 @@
 """`galera-swarm resync` and `galera-swarm acknowledge`."""
 
 import shlex
-import time
 from collections.abc import Callable, Mapping, Sequence
 
 from client.consistency import PROGRAM, Incident
 from client.members import SSH_SECONDS, Answer, Member, failure_of, in_member, members_of, query_all
 from client.outputs import Outputs
 from operations.errors import OperationError
+from providers.patience import Patience
 from providers.ssh import connect
 from services.agent_common.masking import printable
 
 #: For a member to hand over its clients, stop, and come back as a joiner.
 RESTART_SECONDS = 600
-_POLL_SECONDS = 2.0
 _COMMAND_SECONDS = 600
 
 #: Asks the operator about a member, by its name.
@@ -60,9 +59,9 @@ def require_donor(name: str, donor: str, answers: Mapping[str, Answer]) -> None:
 
 
 def _await_return(member: Member, former_start: str | None) -> Answer:
-    """No limit while it receives its data, which takes as long as the data is large."""
-    deadline, shown = time.monotonic() + RESTART_SECONDS, ""
-    while time.monotonic() < deadline:
+    """No limit while it shuts down, recovers or receives data, which take as long as the data is large."""
+    patience, shown = Patience(RESTART_SECONDS), ""
+    for _ in patience.pauses():
         (answer,) = query_all([member])
         has_restarted = answer.notes.get("epoch", former_start) != former_start
         if has_restarted and answer.serves:
@@ -72,8 +71,9 @@ def _await_return(member: Member, former_start: str | None) -> Answer:
             print(f"{member.name}: {state}", flush=True)
             shown = state
         if answer.facts.get("phase") == "joining" and has_restarted:
-            deadline = time.monotonic() + RESTART_SECONDS
-        time.sleep(_POLL_SECONDS)
+            patience.saw("joining", patience.elapsed)
+        if worked := answer.facts.get("worked", "").lstrip("0"):
+            patience.saw("worked", worked)
     message = f"{member.name} is still {shown}; `galera-swarm status` shows what it is waiting for"
     raise OperationError(message)
 

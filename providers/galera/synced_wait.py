@@ -18,6 +18,7 @@ from providers.galera.member_view import (
 )
 from providers.galera.rolled_member import RolledMember
 from providers.galera.sql import NoSqlError, SqlDeniedError, sql
+from providers.galera.work import recent_work
 from providers.patience import Found, NotYet, Patience, size_text
 from providers.ssh import Session, SshError, Target, connect
 from providers.stateless import whole
@@ -52,6 +53,7 @@ class SyncedWait:
         self._phase = "not seen yet"
         self._failed_tries = ""
         self._rolled = RolledMember()
+        self._work: set[tuple[str, str, str]] = set()
         self._node_id = str(props.get("node_id") or "")
 
     def is_there(self) -> bool:
@@ -192,8 +194,17 @@ class SyncedWait:
         if len(self._tasks) > MOST_RESTARTS:
             raise GaleraError(self._failure(f"started {len(self._tasks)} times, and exited each time"))
 
+    def _track_work(self, manager: Session) -> None:
+        """Any member's work counts, since this one may wait for it, unless that member keeps restarting."""
+        for text, member, start in recent_work(manager, str(self._props["cluster_name"])):
+            if len({one[2] for one in self._work if one[1] == member}) <= MOST_RESTARTS:
+                self._work.add((text, member, start))
+        self._patience.saw("work", len(self._work))
+
     def _progress_text(self, reason: str) -> str:
         text = reason
+        if self._manager is not None and self._patience.elapsed > self._patience.seconds / 2:
+            self._track_work(self._manager)
         if self._server is not None and self._task is not None and self._task.container:
             kilobytes = data_kilobytes(self._server, self._task.container)
             if reason.startswith(UPGRADES) or not reason.startswith("Synced"):

@@ -151,7 +151,7 @@ MODULES = (
     Module("galera_service/schema_sync", 1, 0, _members("schema_sync")),
     Module("galera_service/disk_states", 15, 9, f"{_RECOVERY} operations/galera/"),
     Module("galera_service/parked_states", 5, 29, f"{_RECOVERY} operations/galera/"),
-    Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst")),
+    Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst", "work")),
     Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),
     Module("galera_service/init_scripts", 2, 8, f"{_members('birth', 'scripts')} settings/sql_script.py"),
     Module(

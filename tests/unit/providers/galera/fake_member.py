@@ -1,7 +1,7 @@
 """A fake member whose state follows a timeline. It replaces its server, its manager and its SQL."""
 
 import dataclasses
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -63,6 +63,7 @@ class FakeMember:
         self.ssh: list[tuple[float, Exception | None]] = [(0, None)]
         self.services = 3
         self.kilobytes = lambda: 1024
+        self.work: Callable[[], list[tuple[str, str, str]]] = lambda: [("1 MiB", "galera-1", "start")]
         self.spec = "spec-1"
         self.tables: list[tuple[float, str]] = [(0, "fit")]
         self.to_be_upgraded: list[str] = []
@@ -84,6 +85,7 @@ class FakeMember:
             "RolledMember": lambda: self.rolled,
             "awaits_upgrade": lambda *_asked: self.to_be_upgraded,
             "data_kilobytes": lambda _server, _container: self.kilobytes(),
+            "recent_work": lambda _manager, _cluster: self.work(),
             "last_words": lambda _server, _service: ["SST: 5 KiB received"],
             "evidence": lambda _server, _service: "\n  galera-swarm: parked for 9 s: galera-1 is silent",
         }.items():

@@ -100,6 +100,21 @@ def test_a_state_transfer_that_stops_is_given_up(member: FakeMember, clock: Fake
     assert 350.0 < clock.now < 380.0
 
 
+def test_a_recovery_is_awaited_for_as_long_as_it_works(member: FakeMember, clock: FakeClock) -> None:
+    member.sql = [(0, NoSqlError("recovering"))]
+    member.work = lambda: [(f"{min(clock.now, 3000)} MiB", "galera-1", "start")]
+    with pytest.raises(GaleraError, match="there was no progress"):
+        created()
+    assert 3050.0 < clock.now < 3080.0
+
+
+def test_work_that_keeps_starting_over_is_no_progress(member: FakeMember, clock: FakeClock) -> None:
+    member.sql = [(0, like(size=2)), (3000, SYNCED)]
+    member.work = lambda: [(f"{clock.now} MiB", "galera-1", str(clock.now // 50))]
+    with pytest.raises(GaleraError, match="there was no progress"):
+        created()
+
+
 def test_a_busy_cluster_does_not_hide_that_a_member_is_missing(member: FakeMember, clock: FakeClock) -> None:
     member.sql = [(0, like(size=2))]
     member.kilobytes = lambda: 1024 * int(clock.now)

@@ -1,0 +1,17 @@
+"""The members' progress in crash recovery, rollback, SST and shutdown (services/galera/work.sh)."""
+
+import re
+import shlex
+
+from providers.galera.rolled_member import LOG_SECONDS, READ_SECONDS
+from providers.ssh import Session
+from providers.swarm.docker_view import CLUSTER_LABEL
+
+
+def recent_work(manager: Session, cluster: str) -> list[tuple[str, str, str]]:
+    """What the cluster's members have just logged: the text, the member and the ID of its start."""
+    label = shlex.quote(f"label={CLUSTER_LABEL}={cluster}")
+    logs = f"timeout {LOG_SECONDS} docker service logs --raw --since 2m --tail 400"
+    command = f"docker service ls -q --filter {label} | xargs -r -n 1 -P 0 {logs}"
+    done = manager.run(command, timeout_seconds=READ_SECONDS)
+    return re.findall(r"galera-swarm: (.*) \[v1 working (\S+) (\w+)", done.stdout)

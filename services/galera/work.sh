@@ -1,0 +1,53 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
+# Crash recovery, rollback, SST and shutdown answer no SQL, and take as long as the data is large. The kernel's
+# counters show their progress. $run_dir/worked holds the time of the last.
+
+readonly worked_file=$run_dir/worked
+
+keep_reporting_work() {
+    local computing=0
+    local -A bytes_of=() ticks_of=() # by PID
+    note "$worked_file" 0
+    while pause 10; do
+        report_work
+    done
+}
+
+report_work() {
+    local result place now
+    read_phase
+    now=$result
+    if [[ $now == failed || ($now == *primary && ! -e $run_dir/step_down) ]]; then
+        bytes_of=() ticks_of=() computing=0
+        return
+    fi
+    for place in "$proc_dir"/[0-9]*; do
+        read_note "$place/comm" 2>/dev/null
+        case $result in
+        mariadbd | mysqld) [[ ! -d $data_dir/$transfer_dir ]] || continue ;; # it caches write sets even if the SST hangs
+        mariadb-backup | mariabackup | xtrabackup | [mx]bstream) ;;
+        *) continue ;;
+        esac
+        process_works "${place##*/}" || continue
+        note "$worked_file" "$EPOCHSECONDS"
+        report "working $GALERA_MEMBER $(noted "$run_dir/epoch")" \
+            "$result is working: $((bytes_of[${place##*/}] >> 20)) MiB read or written, $((ticks_of[${place##*/}] / 100)) s of CPU"
+    done
+}
+
+# Another MiB of disk I/O counts. So does 3 % of a core, but alone for only ten minutes, since a hung thread may spin.
+process_works() { # PID
+    local bytes=0 name value before=${ticks_of[$1]-}
+    local -a stat
+    { read -ra stat <"$proc_dir/$1/stat"; } 2>/dev/null || return 1
+    ticks_of[$1]=$((stat[13] + stat[14]))
+    while read -r name value; do
+        [[ $name != @(read|write)_bytes: ]] || ((bytes += value))
+    done < <(as_mysql cat "$proc_dir/$1/io" 2>/dev/null) # a container's root may not read it
+    if ((bytes - ${bytes_of[$1]:=$bytes} >= 1 << 20)); then
+        bytes_of[$1]=$bytes computing=0
+    else
+        [[ -n $before ]] && ((ticks_of[$1] - before >= 30 && ++computing <= 60))
+    fi
+}

@@ -1,0 +1,28 @@
+"""Commands wait for a member for as long as it works."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from client.members import Answer
+from operations.consistency import repair
+from operations.errors import OperationError
+from providers import patience
+from tests.unit.providers.galera.fake_server import FakeClock
+
+
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> FakeClock:
+    fake = FakeClock()
+    monkeypatch.setattr(patience, "time", fake.module())
+    return fake
+
+
+def test_resync_outlasts_a_long_shutdown(clock: FakeClock, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fake_query(_members: object) -> list[Answer]:
+        return [Answer(facts={"phase": "stopping", "worked": str(min(int(clock.now), 3000))})]
+
+    monkeypatch.setattr(repair, "query_all", fake_query)
+    with pytest.raises(OperationError, match="is still restarting"):
+        repair._await_return(Mock(), "start")
+    assert 3600 < clock.now < 3610
