@@ -66,6 +66,9 @@ def _await_return(member: Member, former_start: str | None) -> Answer:
         has_restarted = answer.notes.get("epoch", former_start) != former_start
         if has_restarted and answer.serves:
             return answer
+        if (reason := answer.report("reason")) and reason.code == "sst-backoff":
+            message = f"{member.name} is {reason.text}. It retries; see `galera-swarm logs {member.name}`"
+            raise OperationError(message)
         state = answer.state if has_restarted else "restarting"
         if state != shown:
             print(f"{member.name}: {state}", flush=True)

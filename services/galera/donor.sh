@@ -142,6 +142,25 @@ can_leave() {
     ((count))
 }
 
+# ---- a joiner that keeps failing -----------------------------------------------------------------------------------------
+
+count_failed_transfer() { # after the server has exited
+    local count
+    [[ $action == join && ! -e $run_dir/was_primary ]] && met_primary || return 0
+    read -r count _ <<<"$(noted "$failed_transfers")"
+    note "$failed_transfers" "$((count + 1)) $EPOCHSECONDS"
+}
+
+# Each attempt loads a donor. From the third failure on, the member waits 30 s, doubling up to 8 minutes; it still votes.
+may_retry_transfer() { # otherwise sets verdict
+    local count at
+    read -r count at <<<"$(noted "$failed_transfers")"
+    ((count >= 3 && EPOCHSECONDS >= at && EPOCHSECONDS - at < 30 << (count < 7 ? count - 3 : 4))) || return 0
+    verdict=$'verdict=park\ncode=sst-backoff\nreason=its state transfer failed '"$count times in a row"
+    verdict+=$'\nuntil=a delay of at most 8 minutes has passed' action=park
+    return 1
+}
+
 # ---- the choice of a donor -----------------------------------------------------------------------------------------------
 
 # Prints wsrep_sst_donor for a joiner: all Primary members but one, so that they are never all donors at once. Busy

@@ -14,6 +14,7 @@
 readonly exchange_port=4569 peers_dir=$keep_dir/peers
 readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only # read_only.sh
 readonly crowded_file=$run_dir/crowded.cnf # writer.sh
+readonly failed_transfers=$keep_dir/sst-failures # COUNT TIME of consecutive failures (donor.sh)
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000
 readonly uuid_pattern='[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'

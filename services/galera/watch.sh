@@ -46,7 +46,7 @@ watch_change() { # PHASE
         report primary "This member is Primary: $(noted "$run_dir/status")"
         permit=$(noted "$run_dir/permit")
         [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
-        rm -f "$keep_dir/vote"
+        rm -f "$keep_dir/vote" "$failed_transfers"
         [[ $(noted "$mark_file") != bootstrap* ]] || rm -f "$mark_file"
         { renew_tables; load_time_zones; } &
         [[ $action != join ]] ||
@@ -215,10 +215,11 @@ leave_to_vote() { # [SECONDS allowed for a graceful stop]
 }
 
 tell_transfer() {
-    local kilobytes
+    local kilobytes failures
     [[ -d $data_dir/$transfer_dir ]] || return 0
     kilobytes=$(du -sk "$data_dir/$transfer_dir" 2>/dev/null) || return 0
-    set_reason sst-progress "SST: ${kilobytes%%[!0-9]*} KiB received"
+    failures=$(noted "$failed_transfers")
+    set_reason sst-progress "SST: ${kilobytes%%[!0-9]*} KiB received${failures:+; failed attempts: ${failures% *}}"
 }
 
 tell_room() { # warns of a filling disk before it causes a failure

@@ -26,15 +26,22 @@ groups:
     rules:
       # There is no mysql_up for a member that accepts connections and never answers, or whose server is gone. A
       # member that is in the cluster while another is or recently was a donor is receiving an SST, which may take
-      # hours.
+      # hours. Its prepare step has no donor.
       - alert: MemberDown
         expr: >-
           (mysql_up == 0 or up{job="member"} == 0 and on () max(up{job="member"}) == 1)
           unless on () (max(mysql_global_status_wsrep_cluster_size) >= count(up{job="member"})
           and count(min_over_time(mysql_global_status_wsrep_local_state[15m]) == 2))
+          unless on (instance) galera_swarm_sst_working
         for: 5m
         annotations:
           summary: "{{ $labels.instance }} on {{ $labels.server }} does not answer SQL"
+          help: docs/runbooks/cluster.md#a-member-is-down-or-parked
+      - alert: TransferKeepsFailing
+        expr: last_over_time(galera_swarm_sst_failures[5m]) >= 3
+        for: 1m
+        annotations:
+          summary: "The state transfer to {{ $labels.instance }} failed {{ $value }} times in a row"
           help: docs/runbooks/cluster.md#a-member-is-down-or-parked
       # One exporter queries all members. If it reports none of them, it is usually the exporter that is down.
       - alert: MembersUnseen

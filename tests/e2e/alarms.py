@@ -22,6 +22,7 @@ _GAP = (
 #: For each alert, what makes it fire against real programs, and in which test.
 FIRED = {
     "MemberDown": ("a member killed", _MEMBERS, "test_members_are_lost_and_come_back"),
+    "TransferKeepsFailing": ("three failed transfers are noted", _MEMBERS, "test_transfers_keep_failing"),
     "MembersUnseen": (
         "the program that asks the members paused",
         _MEMBERS,

@@ -155,6 +155,15 @@ def a_locked_table(members: Members) -> Iterator[None]:
         client.result()
 
 
+def test_transfers_keep_failing(watching: Watching, diary: Diary) -> None:
+    diary.caused("three failed transfers are noted", "TransferKeepsFailing")
+    watching.members.inside(2, f"echo 3 0 >{NOTES}/sst-failures")
+    diary.await_came("TransferKeepsFailing")
+    watching.members.inside(2, f"rm {NOTES}/sst-failures")
+    diary.healed("TransferKeepsFailing")
+    diary.await_gone("TransferKeepsFailing")
+
+
 def test_a_member_is_voted_out(watching: Watching, diary: Diary) -> None:
     members = watching.members
     members.sql(1, "CREATE DATABASE odd")

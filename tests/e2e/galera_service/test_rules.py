@@ -130,6 +130,16 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {series("mysql_up", 3): "0x600", series(f"{_STATUS}local_state", 2): "4x500 2x100"},
         set(),
     ),
+    "a long prepare after an SST": (
+        {series("mysql_up", 3): "0x600", "galera_swarm_sst_working{instance='galera-3'}": "1x600"},
+        set(),
+    ),
+    "a prepare that hangs": (
+        {series("mysql_up", 3): "0x600", "galera_swarm_sst_working{instance='galera-3'}": "1x580 _x20"},
+        {"MemberDown"},
+    ),
+    "three failed transfers": ({"galera_swarm_sst_failures": "2x590 3x8 stale"}, {"TransferKeepsFailing"}),
+    "two failed transfers": ({"galera_swarm_sst_failures": "2x600"}, set()),
     "a member down for three minutes": ({series("mysql_up", 3): "1x597 0x3"}, set()),
     "no majority": ({series(f"{_STATUS}cluster_status", n): "0x600" for n in (1, 2, 3)}, {"NoPrimary"}),
     "another history": (

@@ -26,3 +26,12 @@ def test_resync_outlasts_a_long_shutdown(clock: FakeClock, monkeypatch: pytest.M
     with pytest.raises(OperationError, match="is still restarting"):
         repair._await_return(Mock(), "start")
     assert 3600 < clock.now < 3610
+
+
+def test_resync_reports_a_transfer_that_keeps_failing(
+    clock: FakeClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    answer = Answer(facts={"reason": "parked: failed 3 times [v1 sst-backoff]"})
+    monkeypatch.setattr(repair, "query_all", lambda _members: [answer])
+    with pytest.raises(OperationError, match="failed 3 times"):
+        repair._await_return(Mock(), "start")

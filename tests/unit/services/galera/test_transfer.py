@@ -79,3 +79,26 @@ def test_the_pid_file_of_a_killed_sst_is_removed(shell: Shell) -> None:
     number.write_text("1\n")
     shell.run(START.format(start=JOIN))
     assert not number.exists()
+
+
+#: Prints the delay after each of eight exits of a joiner, on a fake clock.
+FAILURES = """
+unset EPOCHSECONDS
+for _ in {1..8}; do
+    EPOCHSECONDS=1000 action=join
+    count_failed_transfer
+    until may_retry_transfer; do ((EPOCHSECONDS += 30)); done
+    printf '%s ' "$((EPOCHSECONDS - 1000))"
+done
+"""
+
+
+def test_failed_transfers_back_off(shell: Shell) -> None:
+    shell.log.write_text("WSREP: Shifting OPEN -> PRIMARY (TO: 3)")
+    assert shell.run(FAILURES) == "0 0 30 60 120 240 480 480 "
+
+
+@pytest.mark.parametrize("file", ["was_primary", "mariadbd.log"], ids=["had joined", "met no cluster"])
+def test_other_exits_delay_no_join(shell: Shell, file: str) -> None:
+    (shell.run_dir / file).touch()
+    assert shell.run(FAILURES) == "0 " * 8
