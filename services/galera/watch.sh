@@ -161,7 +161,7 @@ consider_restarting() {
     record_vote
     say "The server has left the cluster by itself; restarting it"
     # After a SHUTDOWN statement, allow time to flush pages.
-    leave_to_vote "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' && printf 60 || printf 10)"
+    leave_to_vote "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
 }
 
 # Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component continues
@@ -205,11 +205,11 @@ is_put_out() { # MUTE_FOR; does a Primary component continue without this member
 
 # Stops the server so that this member decides again. A server that has not reached a Primary component, or has left
 # the group, needs no graceful stop; while it waits for a Primary component it even ignores TERM.
-leave_to_vote() { # [SECONDS allowed for a graceful stop]
+leave_to_vote() { # [SECONDS allowed to a broken server; others get as long as they work]
     : >"$run_dir/step_down"
     if met_primary; then
         kill -TERM "$server_pid"
-        pause "${1:-60}"
+        if [[ -n ${1-} ]]; then pause "$1"; else kill_when_idle "$server_pid"; fi
     fi
     kill -KILL "$server_pid" 2>/dev/null
 }

@@ -51,3 +51,16 @@ process_works() { # PID
         [[ -n $before ]] && ((ticks_of[$1] - before >= 30 && ++computing <= 60))
     fi
 }
+
+# Waits for a server that is shutting down. Seconds are counted, so that a frozen machine does not use them up.
+kill_when_idle() { # PID
+    local result seen="" idle=0
+    while ((idle++ < 60)); do
+        pause 1
+        kill -0 "$1" 2>/dev/null || return 0
+        read_note "$worked_file"
+        [[ $result == "$seen" ]] || seen=$result idle=1
+    done
+    say "The server's shutdown has made no progress for 60 s; killing it"
+    kill -KILL "$1" 2>/dev/null
+}

@@ -203,8 +203,8 @@ def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str,
     assert shell.run(f"void_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 
-@pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "60")])
+@pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "unlimited")])
 def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, given: str) -> None:
     shell.log.write_text(f"WSREP: Shifting OPEN -> CLOSED (TO: 3)\n{log}\n")
-    output = shell.run('leave_to_vote() { echo "given $1 s"; }; consider_restarting')
+    output = shell.run('leave_to_vote() { echo "given ${1:-unlimited} s"; }; consider_restarting')
     assert output.splitlines()[-1] == f"given {given} s"

@@ -50,3 +50,19 @@ def test_serving_and_failing_are_no_progress(shell: Shell, phase: str, count: in
 def test_only_the_transfer_counts_during_an_sst(shell: Shell) -> None:
     (shell.data / ".sst").mkdir()
     assert [reports(shell, name) for name in ("mariadbd", "mariadb-backup", "bash")] == [0, 2, 0]
+
+
+#: A fake server that works for $WORKS seconds after TERM, and exits after 1000.
+FAKE_SHUTDOWN = """
+server_pid=7 clock=0
+: >"$run_dir/was_primary"
+pause() { ((clock += $1, clock > WORKS)) || echo "$((clock / 10))" >"$worked_file"; }
+kill() { ((clock < 1000)) && if [[ $1 == -KILL ]]; then echo "killed at $clock" && exit; fi; }
+leave_to_vote
+echo exited
+"""
+
+
+@pytest.mark.parametrize(("works", "end"), [(0, "killed at 60"), (300, "killed at 359"), (990, "exited")])
+def test_a_shutdown_is_killed_only_without_progress(shell: Shell, works: int, end: str) -> None:
+    assert shell.run(FAKE_SHUTDOWN, WORKS=str(works)).splitlines()[-1] == end
