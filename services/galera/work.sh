@@ -64,3 +64,19 @@ kill_when_idle() { # PID
     say "The server's shutdown has made no progress for 60 s; killing it"
     kill -KILL "$1" 2>/dev/null
 }
+
+# InnoDB rolls interrupted transactions back in the background. An applier that needs one of their rows waits, and flow
+# control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of 10,000 rows or
+# more. That keeps the position, and is tried once. Only a join waits for it, never a bootstrap.
+finish_rollback() { # 1 if it ran, since the peers' answers are old by then; sets verdict
+    [[ $data == position && $flaw == no && -z $(verdict_field discard) ]] || return 0
+    grep -qsE 'in total [0-9]{5,} row operations to undo' "$run_dir/recovery.log" || return 0
+    rm -f "$run_dir/recovery.log"
+    set_reason recovering "Rolling back interrupted transactions before joining"
+    (become_mysql "$(program mariadbd mysqld)" --defaults-file="$run_dir/my.cnf" "${recovery_options[@]}" --innodb-fast-shutdown=0) 2>&1 &
+    local pid=$!
+    kill_when_idle "$pid"
+    wait_for "$pid"
+    verdict=$'verdict=wait\ncode=recovering\nreason=the rollback has ended with status '$waited
+    return 1
+}

@@ -66,3 +66,26 @@ echo exited
 @pytest.mark.parametrize(("works", "end"), [(0, "killed at 60"), (300, "killed at 359"), (990, "exited")])
 def test_a_shutdown_is_killed_only_without_progress(shell: Shell, works: int, end: str) -> None:
     assert shell.run(FAKE_SHUTDOWN, WORKS=str(works)).splitlines()[-1] == end
+
+
+@pytest.mark.parametrize(
+    ("rows", "state", "runs"),
+    [
+        (10000, "", 1),
+        (9999, "", 0),
+        (10000, "flaw=ddl", 0),
+        (10000, "data=lost", 0),
+        (10000, "discard=yes", 0),
+    ],
+)
+def test_a_large_rollback_is_tried_once_unless_an_sst_follows(
+    shell: Shell, rows: int, state: str, runs: int
+) -> None:
+    (shell.run_dir / "recovery.log").write_text(f"cleaned up in total {rows} row operations to undo")
+    shell.peers.program("mariadbd", 'echo "$*"; exit 1')
+    fakes = 'verdict_field() { echo "${discard-}"; }; wait_for() { wait "$1"; waited=$?; }'
+    output = shell.run(
+        f"{fakes}; data=position flaw=no {state}; finish_rollback; finish_rollback && echo joins"
+    )
+    assert output.count("--innodb-fast-shutdown=0") == runs
+    assert output.endswith("joins")
