@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping
 
 from providers.containers import list_containers, still_running
+from providers.galera.work import track_shutdown
 from providers.patience import Patience
 from providers.ssh import Session
 
@@ -22,6 +23,10 @@ def await_stopped(sessions: Mapping[str, Session], seconds: float) -> str | None
     patience = Patience(seconds)
     for name, session in sessions.items():
         command = still_running(list_containers(name))
-        if all(session.must(command, doing=f"looking for {name}").strip() for _ in patience.pauses()):
+        for _ in patience.pauses():
+            if not (left := session.must(command, doing=f"looking for {name}").split()):
+                break
+            track_shutdown(session, left, patience)
+        else:
             return name
     return None

@@ -14,6 +14,7 @@ from components.galera.cluster_args import ClusterArgs
 from components.galera.member_files import (
     INSIDE,
     PROGRAM,
+    STOP_GRACE,
     MemberFiles,
     container_user,
     member_files,
@@ -202,6 +203,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
                 service_name=of.service,
                 image=args.cluster.image,
                 command=[PROGRAM],
+                stop_grace=STOP_GRACE,
                 user=container_user(args.cluster.flavor),
                 env={
                     "GALERA_CLUSTER_NAME": args.cluster.name,

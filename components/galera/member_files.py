@@ -16,6 +16,8 @@ from settings.flavors import Name
 #: The container starts PROGRAM, which unpacks the scripts into INSIDE.
 INSIDE = "/opt/galera-swarm"
 PROGRAM = f"{INSIDE}.sh"
+#: Only a last resort: a member itself kills a shutdown that makes no progress.
+STOP_GRACE = "6h"
 #: Directories with a flavor's own scripts, which override MariaDB's.
 _FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
 _SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "galera"

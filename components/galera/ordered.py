@@ -11,7 +11,7 @@ import pulumi
 
 from components.galera.cluster_args import ClusterArgs
 from components.galera.datacenters import segment_variable
-from components.galera.member_files import PROGRAM, container_user, member_files
+from components.galera.member_files import PROGRAM, STOP_GRACE, container_user, member_files
 from components.galera.trial import tried
 from components.galera.turns import Turns
 from components.host import EngineSettings
@@ -138,6 +138,7 @@ class Galera(pulumi.ComponentResource):
                 service_name=member,
                 image=args.cluster.image,
                 command=[PROGRAM],
+                stop_grace=STOP_GRACE,
                 user=container_user(args.cluster.flavor),
                 env={
                     "GALERA_CLUSTER_NAME": args.cluster.name,

@@ -9,6 +9,7 @@ from components.host.script import STATE_DIR
 from components.host.updates import Step, patch_script
 from operations.errors import OperationError
 from providers.containers import still_running
+from providers.galera.work import track_shutdown
 from providers.patience import Patience
 from providers.ssh import ConnectionLostError, HostKeyChangedError, Session, SshError, connect
 
@@ -78,9 +79,11 @@ class Server:
         """Wait until no container of the swarm runs on it."""
         command = still_running("docker ps --filter label=com.docker.swarm.task --format '{{.Names}}'")
         with self.session() as session:
-            for _ in Patience(STOP_SECONDS).pauses():
+            patience = Patience(STOP_SECONDS)
+            for _ in patience.pauses():
                 if not (left := session.must(command, doing="listing the containers").split()):
                     return
+                track_shutdown(session, left, patience)
         message = f"{', '.join(left)} did not stop on {self.name} within {STOP_SECONDS:.0f} s"
         raise OperationError(message)
 

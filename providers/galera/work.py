@@ -4,6 +4,7 @@ import re
 import shlex
 
 from providers.galera.rolled_member import LOG_SECONDS, READ_SECONDS
+from providers.patience import Patience
 from providers.ssh import Session
 from providers.swarm.docker_view import CLUSTER_LABEL
 
@@ -15,3 +16,14 @@ def recent_work(manager: Session, cluster: str) -> list[tuple[str, str, str]]:
     command = f"docker service ls -q --filter {label} | xargs -r -n 1 -P 0 {logs}"
     done = manager.run(command, timeout_seconds=READ_SECONDS)
     return re.findall(r"galera-swarm: (.*) \[v1 working (\S+) (\w+)", done.stdout)
+
+
+def track_shutdown(server: Session, containers: list[str], patience: Patience) -> None:
+    """Extend the wait for these containers while a member among them makes progress."""
+    if patience.elapsed > patience.seconds / 2:
+        read = 'timeout 5 docker exec "$c" cat /dev/shm/galera-swarm/worked'
+        done = server.run(
+            f"for c in {shlex.join(containers)}; do {read}; done",
+            timeout_seconds=READ_SECONDS + 5 * len(containers),
+        )
+        patience.saw("worked", done.stdout)

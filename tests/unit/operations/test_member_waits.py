@@ -7,6 +7,7 @@ import pytest
 from client.members import Answer
 from operations.consistency import repair
 from operations.errors import OperationError
+from operations.member_services import await_stopped
 from providers import patience
 from tests.unit.providers.galera.fake_server import FakeClock
 
@@ -35,3 +36,11 @@ def test_resync_reports_a_transfer_that_keeps_failing(
     monkeypatch.setattr(repair, "query_all", lambda _members: [answer])
     with pytest.raises(OperationError, match="failed 3 times"):
         repair._await_return(Mock(), "start")
+
+
+@pytest.mark.parametrize(("works", "left"), [(1000, None), (500, "galera-1")])
+def test_a_stop_is_awaited_while_it_works(clock: FakeClock, works: int, left: str | None) -> None:
+    fake_server = Mock()
+    fake_server.must = lambda *_, **__: "container" * (clock.now < 1000)
+    fake_server.run = lambda _, timeout_seconds: Mock(stdout=str(min(clock.now, works)))
+    assert await_stopped({"galera-1": fake_server}, 120) == left
