@@ -9,6 +9,8 @@ from components.host.plan import DATA_ROOT, EnginePlan, HostPlan
 from components.host.script import STATE_DIR, Part, render, shell, standalone
 
 STOP_PROGRAM = "/usr/local/sbin/galera-swarm-stop-containers"
+#: systemd forces a reboot or a power-off after 30 minutes.
+_MEMBER_SECONDS = 1500
 
 
 def engine_control(plan: EnginePlan) -> Part:
@@ -39,6 +41,7 @@ def stop_program(plan: HostPlan) -> str:
     values: dict[str, str | int] = {
         "state": STATE_DIR,
         "seconds": plan.engine.shutdown_timeout,
+        "member_seconds": _MEMBER_SECONDS,
         "filter": "--filter label=com.docker.swarm.task" if plan.existing else "",
     }
     why = "# On its way down, Docker itself gives each container only 10 seconds."
@@ -52,6 +55,7 @@ def engine(plan: HostPlan) -> Part:
         values={
             "wanted_driver": STORAGE_DRIVERS[plan.disk.filesystem],
             "disk_plan": plan.disk.filesystem,
+            "member_seconds": _MEMBER_SECONDS,
             "stop_program_text": stop_program(plan),
         },
         functions=shell("engine_start"),

@@ -15,7 +15,7 @@ $needs
 }[Service]
 ExecStartPost=-$stop_program release
 ExecStop=-$stop_program hold
-TimeoutStopSec=$((stop_seconds * 2))"
+TimeoutStopSec=$((member_seconds + stop_seconds * 2))"
   [ "$file_changed" = no ] || logged systemctl daemon-reload || true
 }
 

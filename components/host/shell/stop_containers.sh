@@ -34,9 +34,17 @@ release_tasks() {
   done
 }
 
+# A member that has the file `worked` ends a hung shutdown itself.
 stop_containers() {
   # shellcheck disable=SC2086 # no word, or two
-  docker ps -q $filter | xargs -r docker stop -t "$seconds"
+  others="$(docker ps -q $filter)"
+  for member in $(swarm ps -q --filter label=com.docker.swarm.task --filter volume=/var/lib/mysql); do
+    swarm exec "$member" test -e /dev/shm/galera-swarm/worked || continue
+    others="$(echo "$others" | grep -vxF "$member")"
+    docker stop -t "$member_seconds" "$member" &
+  done
+  echo "$others" | xargs -r docker stop -t "$seconds"
+  wait
 }
 
 case "${1:-}" in

@@ -34,6 +34,7 @@ def install(room: Path, call: str, *, closes: bool = True, disk: str = "btrfs", 
             "state_dir": str(room),
             "stop_program": str(room / "stop-containers"),
             "stop_seconds": 90,
+            "member_seconds": 1500,
             "stop_program_text": "#!/bin/sh",
         },
         overrides=PLACES,
@@ -77,7 +78,7 @@ def test_the_engines_unit_requires_what_there_is(
         "[Service]",
         "ExecStartPost=-ROOM/stop-containers release",
         "ExecStop=-ROOM/stop-containers hold",
-        "TimeoutStopSec=180",
+        "TimeoutStopSec=1680",
     ]
     assert lines == [*unit_section, *service_section]
 

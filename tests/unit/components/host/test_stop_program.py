@@ -30,7 +30,8 @@ def run(
     case "$1 $2" in
       "info -f") echo me {managers} ;;
       "node inspect") echo {availability} ;;
-      "ps -q") echo one two ;;
+      "ps -q") echo one; echo two ;;
+      exec*) [ "$2" = "${{MEMBER:-}}" ] ;;
       "stop -t") {RECORD}; {on_stop} ;;
       *) {RECORD} ;;
     esac"""
@@ -62,3 +63,10 @@ def test_a_node_that_was_paused_when_the_power_failed_resumes_at_the_next_start(
 
 def test_a_daemon_that_has_ended_is_not_asked(tmp_path: Path) -> None:
     assert run(tmp_path, "MAINPID= ./program hold") == []
+
+
+def test_only_a_member_that_watches_its_shutdown_gets_longer(tmp_path: Path) -> None:
+    assert sorted(run(tmp_path, "MEMBER=two ./program")) == [
+        "docker stop -t 1500 two",
+        "docker stop -t 60 one",
+    ]
