@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -186,3 +186,16 @@ def test_a_slow_joiner_is_served_to_the_end(slow: Members) -> None:
     slow.synced(1, 2, 3)
     assert time.monotonic() - started > 1.5 * LIMIT_SECONDS, "it was not slow enough to prove anything"
     assert ended() == before
+
+
+def test_a_joiner_backs_off_after_three_failures(slow: Members) -> None:
+    slow.in_volume(3, f"mkdir -p {NOTES} && echo 2 0 >{NOTES}/sst-failures")
+    slow.start(3)
+    slow.restart_on_failure(3)
+    eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
+    slow.inside(3, "kill $(pidof mbstream)")
+    slow.parked(3, "failed 3 times", "[v1 sst-backoff]")
+    metrics = slow.inside(3, "echo GET /metrics | /opt/galera-swarm/lb-health")
+    assert 'galera_swarm_sst_failures{instance="galera-3"} 3' in metrics
+    slow.synced(1, 2, 3, seconds=300)
+    eventually("the count is reset", lambda: "sst-failures" not in slow.inside(3, f"ls {NOTES}"))
