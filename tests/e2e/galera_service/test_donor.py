@@ -199,3 +199,19 @@ def test_a_joiner_backs_off_after_three_failures(slow: Members) -> None:
     assert 'galera_swarm_sst_failures{instance="galera-3"} 3' in metrics
     slow.synced(1, 2, 3, seconds=300)
     eventually("the count is reset", lambda: "sst-failures" not in slow.inside(3, f"ls {NOTES}"))
+
+
+def test_a_member_joins_only_after_its_rollback(lasting: Members) -> None:
+    lasting.bootstrap(1, 2, 3)
+    lasting.sql(3, "CREATE TABLE mysql.batch (id INT PRIMARY KEY) ENGINE=InnoDB SELECT 0 id")
+    with lasting.connection(3, 120) as session, session.cursor() as cursor:
+        cursor.execute("BEGIN")
+        cursor.execute("INSERT INTO mysql.batch SELECT seq FROM mysql.seq_1_to_200000")
+        lasting.sql(3, "INSERT INTO mysql.batch VALUES (-1)")  # flushes the redo log
+        lasting.kill(3)
+    lasting.start(3)
+    lasting.synced(1, 2, 3)
+    before, _, after = lasting.log(3).partition("Joining gcomm")
+    assert "the rollback has ended with status 0" in before
+    assert "must be rolled back" not in after
+    assert lasting.sql(3, "SELECT id FROM mysql.batch ORDER BY id") == ((-1,), (0,))
