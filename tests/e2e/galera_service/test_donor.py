@@ -215,3 +215,12 @@ def test_a_member_joins_only_after_its_rollback(lasting: Members) -> None:
     assert "the rollback has ended with status 0" in before
     assert "must be rolled back" not in after
     assert lasting.sql(3, "SELECT id FROM mysql.batch ORDER BY id") == ((-1,), (0,))
+
+
+@pytest.mark.long
+def test_a_member_ends_its_own_hung_shutdown(lasting: Members) -> None:
+    lasting.bootstrap(1, 2, 3)
+    lasting.inside(3, "kill -STOP $(pidof mariadbd)")
+    lasting.stop(3)
+    assert "no progress for 60 s" in lasting.evidence(3)
+    lasting.bootstrap(1, 2, 3)
