@@ -13,12 +13,18 @@ from bench import results
 from bench.by_hand import by_hand
 from bench.machine import described, machine
 from bench.results import Figure
-from bench.stage import COPY_MIB, Stage, full_stage, stage
+from bench.stage import Stage, full_stage, stage
 from bench.steps import ALONE, CLEAR, EXISTING, FULL, STEPS, UP
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import EngineFailedError, Stack
 
 BASELINE = "baseline"
+_SIZES = {
+    "copy_mib": "the size that the step replication copies",
+    "rows_mib": "the larger size of sst, backup and checks",
+    "stack_mib": "the size of failures and gcache",
+    "tables": "the larger size of checks-tables and backup-tables, which needs as many open files",
+}
 NAMES = (
     *(step.name for step in ALONE),
     UP.name,
@@ -41,28 +47,27 @@ def main(arguments: Sequence[str] | None = None) -> int:
     console.print(f"[bold]galera-swarm bench[/]  {described(facts)}", highlight=False)
     figures: list[Figure] = []
     seen: list[Stage] = []
-    failure = ""
+    sizes = {name: getattr(options, name) for name in _SIZES}
+    bare = Stage(Stack(name="none", config_file=results.DIRECTORY), figures, wanted=wanted, **sizes)
     try:
         for turn in range(options.repeat):
             if options.repeat > 1:
                 console.print(f"run {turn + 1} of {options.repeat}", highlight=False)
-            _measure(wanted, figures, seen, console, options.copy_mib)
+            _measure(bare, seen, console)
     except (EngineFailedError, AssertionError, RuntimeError) as exc:
-        failure = str(exc)
+        bare.failures.append(str(exc))
     finally:
-        _report(figures, seen, facts, failure)
-    return 1 if failure else 0
+        _report(figures, seen, facts, "\n".join(bare.failures))
+    return 1 if bare.failures else 0
 
 
-def _measure(
-    wanted: set[str], figures: list[Figure], seen: list[Stage], console: Console, copy_mib: int
-) -> None:
+def _measure(bare: Stage, seen: list[Stage], console: Console) -> None:
     """One run of all selected steps. Results are recorded as they arrive, so a failure loses none."""
+    wanted, figures = bare.wanted, bare.figures
     stacked = [step for step in STEPS if step.name in wanted]
-    bare = Stage(Stack(name="none", config_file=results.DIRECTORY), figures, copy_mib)
-    for step in ALONE:
-        if step.name in wanted:
-            step.run(bare)
+    for run in dict.fromkeys(step.run for step in ALONE if step.name in wanted):
+        with bare.attempt():
+            run(bare)
     up: float | None = None
     if wanted - {step.name for step in ALONE}:
         with sandbox_up():
@@ -138,11 +143,11 @@ def _path_table(measured: Stage) -> Table:
 
 
 def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
-    steps = "\n".join(f"  {step.name:11} {step.what}" for step in (*ALONE, UP, *STEPS, EXISTING, CLEAR, FULL))
+    steps = "\n".join(f"  {step.name:13} {step.what}" for step in (*ALONE, UP, *STEPS, EXISTING, CLEAR, FULL))
     parser = argparse.ArgumentParser(
         prog="make bench",
         description=__doc__,
-        epilog=f"steps:\n{steps}\n  {BASELINE:11} the same by a plain sequential shell script",
+        epilog=f"steps:\n{steps}\n  {BASELINE:13} the same by a plain sequential shell script",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument(
@@ -152,13 +157,9 @@ def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--repeat", metavar="N", type=_count, default=1, help="take N runs; the medians count"
     )
-    parser.add_argument(
-        "--copy-mib",
-        metavar="N",
-        type=int,
-        default=COPY_MIB,
-        help="the size that the step replication copies",
-    )
+    for name, what in _SIZES.items():
+        option, default = f"--{name.replace('_', '-')}", getattr(Stage, name)
+        parser.add_argument(option, metavar="N", type=int, default=default, help=f"{what} ({default})")
     return parser.parse_args(arguments)
 
 

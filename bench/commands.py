@@ -1,5 +1,6 @@
-"""Everyday commands on a stack with load balancers and backups, beside release 0.3.0 and plain `ssh`."""
+"""The production profile as a deployed stack: commands and failures, beside floors and earlier releases."""
 
+import json
 import resource
 import statistics
 import subprocess
@@ -14,10 +15,11 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-import yaml  # type: ignore[import-untyped]
-
 from bench import registrations
+from bench.failures import Deployed
+from bench.production import Data, example, require_disk
 from bench.stage import Stage, run_command, timed
+from bench.timeline import followed, show
 from client.hosts import hosts, targets
 from client.outputs import Outputs
 from client.stack import DeployedStack
@@ -27,10 +29,11 @@ from status.live import ask_stack
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.full_stack import images_of
 from tests.e2e.galera_stack.test_takeover import IMAGES, checkout_of
-from tests.e2e.stack import ROOT, dev_config
+from tests.e2e.stack import ROOT, Stack
 from tools.checkout import BIN, BUILT_PLUGINS, PULUMI_HOME
 
-RELEASE = "fbccfe4"
+#: The releases that `up` and `down`, and the failures, are compared with.
+DEPLOYED, CRASHED = "fbccfe4", "39b5e9bc"
 PAIRS = 5
 #: What a user would run on the server for `sql -e` and `logs`. The monitor account needs no password.
 _BY_HAND = {
@@ -49,33 +52,95 @@ class Cost:
     cpu: float
 
 
-def commands(stage: Stage) -> None:
-    """The two stacks run side by side. Today's `up` and `down` have the other stack's load against them."""
-    config = dev_config() | {"loadBalancer": {"enabled": True}, "backup": {"enabled": True}}
+def deployed(stage: Stage) -> None:
+    """All parts share today's stack. No other stack runs while it is measured."""
     today = subprocess.check_output(["git", "stash", "create"], cwd=ROOT, text=True).strip() or "HEAD"
-    with sandbox_up(), _project(RELEASE, "old", config) as old, _project(today, "new", config) as new:
-        bring_images(*IMAGES[RELEASE][:4], *images_of(config))
+    data, released = Data(stage.stack_mib, "MiB"), {}
+    require_disk(16 + 8 * data.gib)  # the servers' disks are sparse, so an unused gcache takes nothing
+    with sandbox_up():
+        bring_images(*IMAGES[DEPLOYED][:4], *IMAGES[CRASHED][:4], *images_of(example()))
+        if "deploy" in stage.wanted:
+            with stage.attempt(), _project(DEPLOYED, "old") as old:
+                released["up"] = _change(old, "up")
+                _running(DEPLOYED, old)
+                released["down"] = _change(old, "down")
+        with _project(today, "new") as new:
 
-        def compare(what: str, words: Sequence[str], target: float, pairs: int = PAIRS) -> None:
-            costs = [(_command(old, *words), _command(new, *words)) for _ in range(pairs)]
-            _note(stage, f"{what}, for {RELEASE}'s", costs, target)
+            def compare(verb: str, target: float) -> None:
+                took = _change(new, verb)
+                if verb in released:
+                    stage.ratio("deploy", f"{verb} against {DEPLOYED}", took, released[verb], target)
 
-        for project in (old, new):
-            _command(project, "preview")  # compiles the modules
-        compare("first up", ["up"], 0.7, pairs=1)
-        compare("status", ["status"], 0.5)
-        compare("unchanged preview", ["preview"], 0.6)
-        compare("unchanged up", ["up"], 0.6)
-        floors = [(_command(old, "preview"), _floor_of_preview(new)) for _ in range(PAIRS)]
-        _note(stage, f"floor of the preview, for {RELEASE}'s", floors, 0.6)
-        with _floor_of_status(new) as at_once:
-            floors = [(_command(old, "status"), at_once()) for _ in range(PAIRS)]
-        _note(stage, f"floor of status, for {RELEASE}'s", floors, 0.5)
+            compare("up", 0.9)
+            stack = _running("today", new)
+            if "commands" in stage.wanted:
+                _commands(stage, new)
+            if stage.wanted & {"failures", "gcache"}:
+                with stage.attempt():
+                    _failures(stage, new, stack, data)
+            compare("down", 1.0)
+
+
+def _commands(stage: Stage, project: Path) -> None:
+    def compare(floor: Callable[[], Cost], target: float, *words: str) -> None:
+        pairs = [(floor(), _command(project, *words)) for _ in range(PAIRS)]
+        _note(stage, f"{words[0]} against its floor", pairs, target)
+
+    with stage.attempt():
+        compare(partial(_floor_of_preview, project), 1.15, "preview")
+    with stage.attempt(), _floor_of_status(project) as at_once:
+        compare(at_once, 1.3, "status")
+    with stage.attempt():
         for words, script in _BY_HAND.items():
-            plain, ours = _plain_ssh(new, script), partial(_command, new, *words)
-            _note(stage, f"{words[0]}, for plain ssh", [(plain(), ours()) for _ in range(2 * PAIRS)], 2.5)
-        last, first = _command(new, "down", "--yes"), _command(old, "down", "--yes")
-        _note(stage, f"down, for {RELEASE}'s", [(first, last)], 0.7)
+            compare(_plain_ssh(project, script), 2.5, *words)
+
+
+def _failures(stage: Stage, project: Path, stack: Deployed, data: Data) -> None:
+    """Each baseline has its turn between two of today's. The release's runs beside today's idle stack."""
+
+    def compare(step: str, name: str, theirs: Sequence[dict[str, float]], target: float) -> None:
+        ours.append(stack.crashes(stage))
+        for what in ours[0]:
+            new, old = (statistics.mean(turn[what] for turn in side) for side in (ours[-2:], theirs))
+            stage.ratio(step, f"{data}, {what}: against {name}", new, old, target)
+
+    def resize(**keys: int) -> None:
+        stack.await_quiet()
+        _stack_file(project, "new").set("database", example()["database"] | keys)
+        _change(project, "up")
+
+    stack.load(data)
+    ours = [stack.crashes(stage)]
+    if "failures" in stage.wanted:
+        with stage.attempt():
+            with _project(CRASHED, "past") as place:
+                _change(place, "up")
+                release = _running(CRASHED, place)
+                release.load(data)
+                turns = [release.crashes(stage)]
+            compare("failures", CRASHED, turns, 0.5)
+    if "gcache" in stage.wanted:
+        resize(gcacheMb=256)
+        turns = [stack.crashes(stage), stack.crashes(stage)]
+        resize()
+        compare("gcache", "a gcache of 256 MB", turns, 1.25)
+    stack.await_quiet()
+
+
+def _change(project: Path, verb: str) -> float:
+    words = [sys.executable, "tools/cli", verb, *["--yes"] * (verb == "down")]
+    return show(f"{verb} of {project.name}", followed(words, project))
+
+
+def _running(name: str, project: Path) -> Deployed:
+    words = [sys.executable, "tools/run", "pulumi", "--stack=dev", "stack", "output", "-j", "--show-secrets"]
+    return Deployed(name, json.loads(subprocess.check_output(words, cwd=project)))
+
+
+def _stack_file(project: Path, prefix: str) -> Stack:
+    stack = Stack("dev", project / "Pulumi.dev.yaml", example())
+    stack.set("servers.hostnamePrefix", prefix)
+    return stack
 
 
 def _note(stage: Stage, what: str, pairs: Sequence[tuple[Cost, Cost]], target: float) -> None:
@@ -89,12 +154,12 @@ def _note(stage: Stage, what: str, pairs: Sequence[tuple[Cost, Cost]], target: f
 
 
 @contextmanager
-def _project(commit: str, prefix: str, config: dict[str, object]) -> Iterator[Path]:
-    """A checkout whose dev stack has this configuration, and is destroyed at the end.
+def _project(commit: str, prefix: str) -> Iterator[Path]:
+    """A checkout whose dev stack is the production profile, and is destroyed at the end.
 
     It uses this checkout's Pulumi and sandbox, so its own setup and sandbox commands do nothing.
     """
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory(prefix=f"{prefix}-") as directory:
         place = checkout_of(commit, Path(directory))
         (place / ".tools").mkdir()
         for installed in (PULUMI_HOME, BIN, BUILT_PLUGINS):
@@ -102,9 +167,8 @@ def _project(commit: str, prefix: str, config: dict[str, object]) -> Iterator[Pa
         (place / "sandbox" / "__main__.py").write_text("")
         with (place / "tools" / "install" / "steps.py").open("a") as steps:
             steps.write("Step.is_done = lambda self: True\n")
-        servers = {**dev_config()["servers"], "hostnamePrefix": prefix}
-        sections = {f"galera-swarm:{name}": one for name, one in {**config, "servers": servers}.items()}
-        (place / "Pulumi.dev.yaml").write_text(yaml.safe_dump({"config": sections}))
+        _stack_file(place, prefix)
+        _command(place, "preview")  # compiles the modules
         try:
             yield place
         finally:

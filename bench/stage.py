@@ -3,6 +3,7 @@
 import shutil
 import subprocess
 import time
+import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -12,7 +13,7 @@ from typing import Any
 
 from bench.event_log import Span
 from bench.phases import Link, Phase
-from bench.results import Figure
+from bench.results import Figure, shown
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import full_stack
 from tests.e2e.stack import ROOT, EngineFailedError, Stack, temporary_stack
@@ -33,6 +34,11 @@ class Stage:
     stack: Stack
     figures: list[Figure] = field(default_factory=list)
     copy_mib: int = COPY_MIB
+    rows_mib: int = 5120
+    stack_mib: int = 512
+    tables: int = 25_000
+    wanted: set[str] = field(default_factory=set)
+    failures: list[str] = field(default_factory=list)
     spans: list[Span] = field(default_factory=list)
     phases: list[Phase] = field(default_factory=list)
     critical_path: list[Link] = field(default_factory=list)
@@ -43,8 +49,21 @@ class Stage:
         return Cluster.of(self.stack.outputs())
 
     def note(self, step: str, what: str, value: float, **more: Any) -> None:
-        """Record a result."""
-        self.figures.append(Figure(step=step, what=what, value=value, **more))
+        """Record a result, and print it."""
+        self.figures.append(one := Figure(step=step, what=what, value=value, **more))
+        print(f"{step}: {what}: {shown(value, one.unit)} {one.verdict} {one.note}", flush=True)
+
+    def ratio(self, step: str, what: str, ours: float, theirs: float, target: float) -> None:
+        self.note(step, what, ours / theirs, unit="times", target=target, note=f"{ours:.2f} / {theirs:.2f}")
+
+    @contextmanager
+    def attempt(self) -> Iterator[None]:
+        """A part whose failure fails the run, but only after the other parts."""
+        try:
+            yield
+        except Exception as exc:  # noqa: BLE001
+            traceback.print_exc()
+            self.failures.append(repr(exc))
 
 
 @contextmanager

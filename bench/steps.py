@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from bench import event_log, phases
-from bench.backups import backups, continuity, replay, restore_test
-from bench.commands import commands
+from bench.backups import continuity, replay, restore_test
+from bench.commands import deployed
 from bench.crowd import crowd
 from bench.database.binary_log import binary_log
 from bench.database.contest import contest
@@ -17,6 +17,7 @@ from bench.database.query_statistics import query_statistics
 from bench.database.row_comparison import row_comparison
 from bench.database.sizes import sizes
 from bench.existing import existing
+from bench.growth import more_rows, more_tables
 from bench.idle import idle, monitoring
 from bench.import_time import import_time
 from bench.replication import replication
@@ -69,23 +70,6 @@ def unchanged(stage: Stage) -> None:
 
 def preview(stage: Stage) -> None:
     stage.note("preview", "preview without changes", timed(lambda: stage.stack.run("preview")), target=6.0)
-
-
-def kill_one(stage: Stage) -> None:
-    """kill -9 of the member that the client writes to."""
-    cluster = stage.cluster
-    with witnessed(cluster) as witness:
-        took = cluster.crash(cluster.members[0])
-    stage.note("kill-one", "no write acknowledged", witness.longest_pause_seconds, target=3.0)
-    stage.note("kill-one", "all Synced", took, target=8.0, note=f"{witness.rows} rows, none lost")
-
-
-def kill_all(stage: Stage) -> None:
-    cluster = stage.cluster
-    with witnessed(cluster) as witness:
-        took = cluster.crash(*cluster.members)
-    stage.note("kill-all", "no write acknowledged", witness.longest_pause_seconds, target=45.0)
-    stage.note("kill-all", "all Synced", took, target=45.0, note=f"{witness.rows} rows, none lost")
 
 
 def restart(stage: Stage) -> None:
@@ -172,7 +156,7 @@ def everything(stage: Stage) -> None:
     stage.note("full", "every service at once, from nothing", took, target=360.0)
 
 
-#: These need no stack; the first two not even Docker.
+#: These need no shared stack; the first two not even Docker.
 ALONE = (
     Step("import", "import of the program, by python -X importtime", imports),
     Step("load", "the sandbox's API with 200 servers under 20 clients", crowd),
@@ -184,8 +168,16 @@ ALONE = (
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
     Step("rows", "sysbench while cluster-checks compares rows", row_comparison),
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
-    Step("commands", "status, preview, up and down beside 0.3.0; sql, ssh and logs beside ssh", commands),
-    Step("backup", "backup and restore of 2 GiB, beside mariadb-backup, zstd and openssl", backups),
+    # The production profile. Steps with the same function share its one run.
+    Step("deploy", "production: first up and down beside 0.3.0", deployed),
+    Step("commands", "production: status and preview beside their floors; sql, ssh and logs", deployed),
+    Step("failures", "production: the writer killed and all killed, beside 0.4.0", deployed),
+    Step("gcache", "production: the same failures beside a gcache of 256 MB", deployed),
+    Step("sst", "production: an SST beside a plain mariadb-backup stream", more_rows),
+    Step("backup", "production: backup, restore and its test at tenfold rows, and their floors", more_rows),
+    Step("checks", "production: cluster-checks at tenfold rows", more_rows),
+    Step("backup-tables", "production: backup, restore and its test at tenfold tables", more_tables),
+    Step("checks-tables", "production: cluster-checks at tenfold tables", more_tables),
     Step("replay", "ten minutes of sysbench writes, and their replay from the archive", replay),
     Step("restore-test", "sysbench writes with and without a restore test beside them", restore_test),
     Step("continuity", "sysbench writes during and between the archive's checks", continuity),
@@ -205,8 +197,6 @@ STEPS = (
     Step("preview", "pulumi preview without changes", preview),
     Step("idle", "memory and processor of three idle members", idle),
     Step("monitoring", "memory and processor of monitoring, while nothing happens", monitoring),
-    Step("kill-one", "kill -9 of one member", kill_one),
-    Step("kill-all", "kill -9 of all members at once", kill_all),
     Step("restart", "all members stopped in order and started again", restart),
     Step("rolling", "one changed line of my.cnf", rolling),
     Step("scale", "three servers to five and back", scale),

@@ -1,0 +1,87 @@
+"""Members of a deployed stack, killed under a client that writes through the load balancers."""
+
+import re
+import subprocess
+import time
+from contextlib import suppress
+from typing import Any
+
+from pymysql import MySQLError
+
+from bench.production import ROW_COLUMNS, UNREPLICATED, Data
+from bench.stage import Stage
+from bench.timeline import logged, show
+from providers.containers import require_container
+from services.backup.backup_agent.notebook import TABLE
+from tests.e2e.cluster import VOLUME, Cluster
+from tests.e2e.doors import balancer_ports, behind
+from tests.e2e.galera_service.random_sql import rows
+from tests.e2e.ledger import connect
+from tests.e2e.stack import await_condition
+from tests.e2e.witness import witnessed
+
+_PATIENCE_SECONDS = 900
+#: An SST deletes this file.
+_MARK = f"{VOLUME}/bench-mark"
+
+
+class Deployed:
+    """A stack after its first backup and restore test."""
+
+    def __init__(self, name: str, outputs: dict[str, Any]) -> None:
+        self._name, self._cluster, self._crashed = name, Cluster.of(outputs), 0.0
+        self._ports = balancer_ports(outputs, "writer")
+        self.await_quiet()
+
+    def await_quiet(self) -> None:
+        """Waits for the backup agents. A backup may start up to 45 s after a crash of all members."""
+
+        def is_quiet() -> bool:
+            with suppress(MySQLError):
+                notes = dict(self._cluster.ask(self._cluster.members[0], f"SELECT what, at FROM {TABLE}"))  # noqa: S608
+                is_due = notes.get("full", 0) < self._crashed and time.time() < self._crashed + 45
+                return "proof" in notes and not is_due and not notes.keys() & {"job", "reading"}
+            return False
+
+        await_condition("idle backup agents", is_quiet, 400, every=1)
+
+    def load(self, data: Data) -> None:
+        """Imports the tablespaces on each member, which bypasses Galera and the binary log."""
+        for member in self._cluster.members:
+            with connect(member.endpoint, self._cluster.password, seconds=_PATIENCE_SECONDS) as session:
+                rows(session, UNREPLICATED)
+                rows(session, "CREATE DATABASE bench")
+                for file in data.directory().glob("bench/*.ibd"):
+                    rows(session, f"CREATE TABLE bench.{file.stem} {ROW_COLUMNS}")
+                    rows(session, f"ALTER TABLE bench.{file.stem} DISCARD TABLESPACE")
+                    copy = f"cd {VOLUME}/bench && cat >{file.name} && chown --reference=. {file.name}"
+                    with file.open("rb") as content:
+                        words = ["docker", "exec", "-i", member.container, "sh", "-c", copy]
+                        subprocess.run(words, stdin=content, check=True)
+                    rows(session, f"ALTER TABLE bench.{file.stem} IMPORT TABLESPACE")
+                # Until a checkpoint, mariadb-backup takes the tables for dropped.
+                rows(session, "SET GLOBAL innodb_log_checkpoint_now = ON")
+
+    def crashes(self, stage: Stage) -> dict[str, float]:
+        """Kills the writer, and then all. Returns the seconds until all were Synced."""
+        cluster, took = self._cluster, {}
+        self.await_quiet()
+        ((options,),) = cluster.ask(cluster.members[0], "SELECT @@wsrep_provider_options")
+        label = f"{self._name}, gcache {re.findall('gcache.size = ([^;]+)', options)[0]}"
+        writer = behind(self._ports[0], cluster.password)
+        alone = [one for one in cluster.members if one.name == writer]
+        for what, victims in (("writer killed", alone), ("all killed", cluster.members)):
+            for one in victims:
+                cluster.on(one, f"touch {_MARK}")
+            with witnessed(cluster, self._ports) as witness:
+                begun = time.time()
+                took[what] = cluster.crash(*victims, timeout=_PATIENCE_SECONDS)
+                self._crashed = time.time()
+            for one in victims:
+                log = cluster.on(one, f'{require_container(one.service)}; docker logs -t "$c" 2>&1')
+                show(f"{label}, {what}: {one.name}", logged(log, begun, self._crashed))
+            copied = sum(bool(cluster.on(one, f"[ -e {_MARK} ] || echo SST")) for one in victims)
+            stage.note("failures", f"{label}, {what}: all Synced", took[what], note="no row lost")
+            stage.note("failures", f"{label}, {what}: write pause", witness.longest_pause_seconds)
+            stage.note("failures", f"{label}, {what}: back by SST, not IST", copied, unit="members", target=0)
+        return took

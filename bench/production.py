@@ -1,0 +1,127 @@
+"""The production profile: the example's configuration, and data sets that are generated once and kept."""
+
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from settings import sizing, stack_file
+from settings.model import StackConfig
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.authority import Authority
+from tests.e2e.galera_service.backups import BESIDE
+from tests.e2e.galera_service.members import NOTES, Members, docker
+from tests.e2e.galera_service.random_sql import rows
+from tests.e2e.stack import dev_config
+from tests.production_example import EXAMPLE
+
+CACHE = Path("/var/tmp/galera-swarm-bench")  # noqa: S108 -- /tmp may be in memory
+UNREPLICATED = "SET wsrep_on = OFF, sql_log_bin = OFF, unique_checks = OFF, foreign_key_checks = OFF"
+#: The tables that hold a data set's rows. A row has 2 KiB, which compress to half.
+ROW_TABLES, ROW_COLUMNS = 4, "(id BIGINT PRIMARY KEY, word VARCHAR(2048)) CHARSET ascii"
+_NOT_DURABLE = "innodb_flush_log_at_trx_commit=0\ninnodb_doublewrite=OFF\ndebug_no_sync\n"
+
+
+def example() -> dict[str, Any]:
+    """The example in the sandbox, without monitoring, OS updates and protection from `down`."""
+    config = stack_file.read(EXAMPLE) | {key: dev_config()[key] for key in ("cloud", "host", "network")}
+    config["servers"] |= {"protect": False, "spread": False, "domain": dev_config()["servers"]["domain"]}
+    del config["monitoring"]
+    del config["database"]["slowLog"], config["database"]["users"][0]["requireTls"]  # unknown to 0.3.0
+    return config
+
+
+def require_disk(gib: float) -> None:
+    free = shutil.disk_usage(CACHE.parent).free / 2**30
+    assert free >= gib, f"this needs {gib:.0f} GiB of disk, and {free:.0f} GiB are free"
+
+
+@dataclass(frozen=True)
+class Data:
+    """The database `bench`: so many MiB of rows, or so many tables of 20 columns and one row."""
+
+    count: int
+    unit: str
+
+    def __str__(self) -> str:
+        return f"{self.count} {self.unit}"
+
+    @property
+    def gib(self) -> float:
+        return self.count / (850 if self.unit == "MiB" else 14_000)
+
+    def directory(self) -> Path:
+        """The volume of a single, stopped member that has this data."""
+        place = CACHE / f"{example()['database']['image']}-{self.count}-{self.unit}"
+        if not place.exists():
+            require_disk(2 * self.gib + 1)
+            with plain_members(f"{_NOT_DURABLE}innodb_buffer_pool_size=512M\n") as members:
+                members.bootstrap(1)
+                members.sql(1, "CREATE DATABASE bench")
+                with ThreadPoolExecutor() as pool:
+                    list(pool.map(partial(self._load, members), range(ROW_TABLES)))
+                members.stop(1)
+                _copy(_volume(members, 1), members.scratch / "data")
+                (members.scratch / "data").rename(place)
+        return place
+
+    def _load(self, members: Members, part: int) -> None:
+        columns = ", ".join(f"c{n} {('INT', 'VARCHAR(40)', 'DATETIME')[n % 3]}" for n in range(19))
+        with members.connection(1, 3600) as session:
+            rows(session, UNREPLICATED)
+            if self.unit == "MiB":
+                numbers = f"bench.seq_1_to_{self.count * 512 // ROW_TABLES}"
+                content = f"SELECT seq AS id, HEX(RANDOM_BYTES(1024)) AS word FROM {numbers}"  # noqa: S608
+                rows(session, f"CREATE TABLE bench.t{part} {ROW_COLUMNS} {content}")
+            else:
+                for n in range(part, self.count, ROW_TABLES):
+                    rows(session, f"CREATE TABLE bench.t{n} (id INT PRIMARY KEY, {columns}) SELECT 1 AS id")
+
+
+@contextmanager
+def plain_members(options: str = "") -> Iterator[Members]:
+    """Members as plain containers that are ready for backups. None runs yet."""
+    config = StackConfig.model_validate(example(), strict=False)
+    build_image(image := config.database.effective_image)
+    CACHE.mkdir(mode=0o700, exist_ok=True)
+    with (
+        tempfile.TemporaryDirectory(dir=CACHE) as room,
+        closing(Members(Path(room), image=image, entrypoint="/opt/beside", mounts=[BESIDE])) as members,
+    ):
+        (members.scratch / "user.cnf").write_text(f"[mysqld]\n{options}{config.backup.server_options('')}")
+        yield members
+
+
+@contextmanager
+def seeded(data: Data, *numbers: int) -> Iterator[Members]:
+    """Members with the example's derived sizes and TLS between them, each on a copy of the data."""
+    sizes = sizing.environment(StackConfig.model_validate(example(), strict=False))
+    with plain_members(f"innodb_buffer_pool_size={sizes['GALERA_BUFFER_POOL_MB']}M\n") as members:
+        authority = Authority(members.scratch / "secrets")
+        authority.lay("members.pem")
+        authority.put("members-authority.pem", authority.certificate)
+        members.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
+        members.settings = ["GALERA_TLS_MEMBERS=required", *map("=".join, sizes.items())]
+        for n in numbers:
+            _copy(data.directory(), _volume(members, n))
+            members.in_volume(n, f"rm -r /var/lib/mysql/galera.cache {NOTES if n > 1 else ''}; sync")
+            members.start(n)
+            members.synced(n, size=n)
+        yield members
+
+
+def _volume(members: Members, n: int) -> Path:
+    members.started.add(n)  # so that it is removed
+    return Path(
+        docker("volume", "inspect", "-f", "{{.Mountpoint}}", docker("volume", "create", members.name(n)))
+    )
+
+
+def _copy(source: Path, target: Path) -> None:
+    subprocess.run(["cp", "-aT", source, target], check=True)
