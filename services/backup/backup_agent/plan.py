@@ -129,8 +129,11 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
     """
     route = _route(catalogue, wanted, target)
     if wanted == "-" and (others := rivals(catalogue, route.backup)):
-        choice = " or ".join(f"--backup {one.short}" for one in [route.backup, *others])
-        message = f"several stacks wrote to this repository at the same time. Choose one with {choice}"
+        choice = " or ".join(
+            f"--backup {one.short} --to {walk(catalogue, one).reached} ({when(one.at)}, {one.size >> 20} MiB)"
+            for one in [route.backup, *others]
+        )
+        message = f"several stacks wrote to this repository. Name a backup, for the newest data {choice}"
         raise PlanError(message)
     if wanted == "-" and (skip := route.unknown(target)):
         message = (

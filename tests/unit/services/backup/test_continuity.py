@@ -257,10 +257,11 @@ def test_whose_repository_it_is(store: str, is_ours: bool) -> None:
 def test_a_new_stack_does_not_guess_between_two_that_shared_the_repository() -> None:
     successive = """p1 full name=p1 at=1 gtid=1-1-1 line=x.1.s
         s1 full name=s1 at=2 gtid=1-1-1 line=y.1.t
-        s2 full name=s2 at=4 gtid=1-1-1 line=y.1.t"""
+        s2 full name=s2 at=4 gtid=1-1-1 line=y.1.t
+        l logs at=5 first=0 last=9 line=y.1.t"""
     assert plan(seen_by(catalogue(successive), "new"), "-", NEWEST).backup.id == "s2"
     found = seen_by(catalogue(f"{successive}\np2 full name=p2 at=3 gtid=1-1-1 line=x.1.s"), "new")
-    with pytest.raises(PlanError, match="--backup s2 or --backup p2"):
+    with pytest.raises(PlanError, match=r"--backup s2 --to 1-1-9 .* or --backup p2 --to 1-1-1 "):
         plan(found, "-", NEWEST)
     assert plan(found, "p2", NEWEST).backup.id == "p2"
 
