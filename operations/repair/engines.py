@@ -45,15 +45,15 @@ def has_leaked_port(server: Session) -> bool:
 
 
 def free_ports(leaking: Iterable[Host], servers: Collection[Host]) -> Iterator[str]:
-    """Yields lines of progress. A member that serves is only restarted while all others serve."""
+    """Yields lines of progress. A member that may be at work is only restarted while all serve."""
     waiting = {host.name: host for host in leaking}
     while waiting:
-        batch = [host for host in waiting.values() if not _serves(host)] or [next(iter(waiting.values()))]
+        batch = [host for host in waiting.values() if _is_idle(host)] or [next(iter(waiting.values()))]
         restarted = []
         for host in batch:
             del waiting[host.name]
             obstacle = _run(host, _OBSTACLE).strip()
-            if _serves(host) and not all(map(_serves, servers)):
+            if not _is_idle(host) and not all(map(_serves, servers)):
                 obstacle = "run up again when all members are Synced"
             yield f"{host.name}: Docker holds ports of a lost container; {obstacle or 'restarting Docker'}"
             if not obstacle:
@@ -106,6 +106,10 @@ def _view_of(host: Host) -> LocalSwarm:
         if local := local_swarm(session):
             return local
     return LocalSwarm(state="unknown")
+
+
+def _is_idle(host: Host) -> bool:
+    return all(query(host, service).state in ("not running", "parked") for service in host.members.values())
 
 
 def _serves(host: Host) -> bool:

@@ -22,6 +22,10 @@ class FakeServer:
     name: str = "db"
     members: dict = field(default_factory=lambda: {"galera": "galera"})
 
+    @property
+    def state(self):
+        return "Synced" if self.serves else "no answer" if self.name == "c" else "not running"
+
     def target(self):
         return self
 
@@ -81,6 +85,7 @@ def test_a_port_is_leaked_only_if_no_container_has_it(output, ok, is_leaked) -> 
         ("bc", "a", "", [1, 0, 0]),
         ("", "ab", "", [1, 1, 0]),
         ("ac", "ab", "", [1, 1, 0]),
+        ("ab", "c", "", [0, 0, 0]),
         ("ac", "a", "", [0, 0, 0]),
         ("ac", "ab", "b", [0, 0, 0]),
     ],
