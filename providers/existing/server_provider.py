@@ -35,7 +35,7 @@ DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
 DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
 #: Only restic's own files: the directory may be one that the user had before.
 _REPOSITORY_FILES = "data index snapshots locks keys config"
-_CONNECT_SECONDS, _DELETE_CONNECT_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 900.0
+_CONNECT_SECONDS, _DELETE_CONNECT_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 2400.0
 _STATE = "/var/lib/galera-swarm"
 _FIREWALL = "/usr/local/sbin/galera-swarm-firewall"
 _APPLY_PEERS = f"[ ! -x {_FIREWALL} ] || flock -w 50 {_STATE}/host.lock {_FIREWALL}"

@@ -146,7 +146,7 @@ can_leave() {
 
 count_failed_transfer() { # after the server has exited
     local count
-    [[ $action == join && ! -e $run_dir/was_primary ]] && met_primary || return 0
+    [[ $action == join && ! -e $run_dir/was_primary && ! -s $run_dir/step_down ]] && met_primary || return 0
     read -r count _ <<<"$(noted "$failed_transfers")"
     note "$failed_transfers" "$((count + 1)) $EPOCHSECONDS"
 }

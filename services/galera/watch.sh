@@ -122,7 +122,7 @@ consider_giving_up() {
     ! primary_has_restarted <<<"$answers" || patience=$patience_broken
     if ((doubts >= 3)) && { ! met_primary || ((SECONDS - doubtful_since >= patience)); }; then
         say "No member is Primary any more; cancelling the join"
-        : >"$run_dir/step_down"
+        echo cancelled >"$run_dir/step_down"
         kill -KILL "$server_pid" 2>/dev/null
     fi
 }

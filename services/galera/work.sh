@@ -15,7 +15,7 @@ keep_reporting_work() {
 }
 
 report_work() {
-    local result place now
+    local result place now counters
     read_phase
     now=$result
     if [[ $now == failed || ($now == *primary && ! -e $run_dir/step_down) ]]; then
@@ -24,12 +24,16 @@ report_work() {
     fi
     for place in "$proc_dir"/[0-9]*; do
         read_note "$place/comm" 2>/dev/null
+        counters='read|write'
         case $result in
-        mariadbd | mysqld) [[ ! -d $data_dir/$transfer_dir ]] || continue ;; # it caches write sets even if the SST hangs
+        mariadbd | mysqld) # a joiner caches write sets even if its transfer hangs
+            [[ ! -d $data_dir/$transfer_dir ]] || continue
+            [[ $now != joining ]] || counters='read'
+            ;;
         mariadb-backup | mariabackup | xtrabackup | [mx]bstream) ;;
         *) continue ;;
         esac
-        process_works "${place##*/}" || continue
+        process_works "${place##*/}" "$counters" || continue
         note "$worked_file" "$EPOCHSECONDS"
         report "working $GALERA_MEMBER $(noted "$run_dir/epoch")" \
             "$result is working: $((bytes_of[${place##*/}] >> 20)) MiB read or written, $((ticks_of[${place##*/}] / 100)) s of CPU"
@@ -37,13 +41,13 @@ report_work() {
 }
 
 # Another MiB of disk I/O counts. So does 3 % of a core, but alone for only ten minutes, since a hung thread may spin.
-process_works() { # PID
+process_works() { # PID COUNTERS
     local bytes=0 name value before=${ticks_of[$1]-}
     local -a stat
     { read -ra stat <"$proc_dir/$1/stat"; } 2>/dev/null || return 1
     ticks_of[$1]=$((stat[13] + stat[14]))
     while read -r name value; do
-        [[ $name != @(read|write)_bytes: ]] || ((bytes += value))
+        [[ ! $name =~ ^($2)_bytes: ]] || ((bytes += value))
     done < <(as_mysql cat "$proc_dir/$1/io" 2>/dev/null) # a container's root may not read it
     if ((bytes - ${bytes_of[$1]:=$bytes} >= 1 << 20)); then
         bytes_of[$1]=$bytes computing=0
@@ -66,11 +70,11 @@ kill_when_idle() { # PID
 }
 
 # InnoDB rolls interrupted transactions back in the background. An applier that needs one of their rows waits, and flow
-# control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of 10,000 rows or
-# more. That keeps the position, and is tried once. Only a join waits for it, never a bootstrap.
+# control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of 100,000 rows or
+# more. That keeps the position, and is tried once. It also purges, and only a join starts it.
 finish_rollback() { # 1 if it ran, since the peers' answers are old by then; sets verdict
     [[ $data == position && $flaw == no && -z $(verdict_field discard) ]] || return 0
-    grep -qsE 'in total [0-9]{5,} row operations to undo' "$run_dir/recovery.log" || return 0
+    grep -qsE 'in total [0-9]{6,} row operations to undo' "$run_dir/recovery.log" || return 0
     rm -f "$run_dir/recovery.log"
     set_reason recovering "Rolling back interrupted transactions before joining"
     (become_mysql "$(program mariadbd mysqld)" --defaults-file="$run_dir/my.cnf" "${recovery_options[@]}" --innodb-fast-shutdown=0) 2>&1 &

@@ -102,3 +102,9 @@ def test_failed_transfers_back_off(shell: Shell) -> None:
 def test_other_exits_delay_no_join(shell: Shell, file: str) -> None:
     (shell.run_dir / file).touch()
     assert shell.run(FAILURES) == "0 " * 8
+
+
+def test_a_join_that_the_member_cancelled_is_no_failure(shell: Shell) -> None:
+    shell.log.write_text("WSREP: Shifting OPEN -> PRIMARY (TO: 3)")
+    (shell.run_dir / "step_down").write_text("cancelled")
+    assert shell.run(FAILURES) == "0 " * 8

@@ -40,7 +40,7 @@ def test_what_counts_as_progress(shell: Shell, ticks: int, size: int, count: int
 
 
 @pytest.mark.parametrize(
-    ("phase", "count"), [("recovering", 2), ("stopping", 2), ("primary", 0), ("failed", 0)]
+    ("phase", "count"), [("recovering", 2), ("stopping", 2), ("primary", 0), ("failed", 0), ("joining", 0)]
 )
 def test_serving_and_failing_are_no_progress(shell: Shell, phase: str, count: int) -> None:
     (shell.run_dir / "phase").write_text(phase)
@@ -71,11 +71,11 @@ def test_a_shutdown_is_killed_only_without_progress(shell: Shell, works: int, en
 @pytest.mark.parametrize(
     ("rows", "state", "runs"),
     [
-        (10000, "", 1),
-        (9999, "", 0),
-        (10000, "flaw=ddl", 0),
-        (10000, "data=lost", 0),
-        (10000, "discard=yes", 0),
+        (100000, "", 1),
+        (99999, "", 0),
+        (100000, "flaw=ddl", 0),
+        (100000, "data=lost", 0),
+        (100000, "discard=yes", 0),
     ],
 )
 def test_a_large_rollback_is_tried_once_unless_an_sst_follows(
