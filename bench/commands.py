@@ -20,8 +20,8 @@ from bench.failures import Deployed
 from bench.production import Data, example, require_disk
 from bench.stage import Stage, run_command, timed
 from bench.timeline import followed, show
+from client.declared import read_declared
 from client.hosts import hosts, targets
-from client.outputs import Outputs
 from client.stack import DeployedStack
 from providers.containers import require_container
 from providers.ssh import Session, connect
@@ -190,12 +190,12 @@ def _floor_of_preview(project: Path) -> Cost:
 @contextmanager
 def _floor_of_status(project: Path) -> Iterator[Callable[[], Cost]]:
     """Yields a function that sends the commands of `status` all at once, over logins that are open."""
-    outputs = _outputs(project)
+    outputs = _deployed(project).outputs()
     with (
         mock.patch("client.hosts.ROOT", project),
         mock.patch.object(Session, "run", autospec=True, side_effect=Session.run) as run,
     ):
-        ask_stack(outputs)
+        ask_stack(outputs, read_declared(_deployed(project)))
         servers = targets(outputs).values()
     with ExitStack() as stack, ThreadPoolExecutor(run.call_count) as pool:
         opened = (stack.enter_context(connect(one, deadline_seconds=20)) for one in servers)
@@ -207,12 +207,12 @@ def _floor_of_status(project: Path) -> Iterator[Callable[[], Cost]]:
         yield lambda: Cost(timed(lambda: list(pool.map(send, run.call_args_list))), 0)
 
 
-def _outputs(project: Path) -> Outputs:
-    return DeployedStack("dev", {"PULUMI_BACKEND_URL": f"file://{project / '.pulumi-state'}"}).outputs()
+def _deployed(project: Path) -> DeployedStack:
+    return DeployedStack("dev", {"PULUMI_BACKEND_URL": f"file://{project / '.pulumi-state'}"})
 
 
 def _plain_ssh(project: Path, script: str) -> Callable[[], Cost]:
-    login = next(iter(hosts(_outputs(project)).values())).login
+    login = next(iter(hosts(_deployed(project).outputs()).values())).login
     return partial(_cost, ["ssh", *login.openssh_options(project), *login.destination, script], project)
 
 
