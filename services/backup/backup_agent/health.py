@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from .notebook import is_claimed
 from .schedule import MANY_FAILURES, Notes, latest_due
 
 #: Seconds after their due time at which a backup, a restore test and the archived log are late.
@@ -56,7 +55,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     if notes.failures >= MANY_FAILURES and lines[0].state != "late":
         lines[0] = lines[0]._replace(state="failed")
     for index, (claim, advice) in enumerate(_TOO_SLOW.items()):
-        if lines[index].state == "late" and not lines[index].trouble and is_claimed(notes, claim):
+        if lines[index].state == "late" and not lines[index].trouble and claim in notes.claims(now):
             lines[index] = lines[index]._replace(trouble=advice)
     if "copied" in notes:
         copy = Health("copy", notes["copied"].number, "good")

@@ -38,13 +38,11 @@ from services.agent_common.quoting import literal
 
 from .catalogue import RESTORED
 from .errors import BackupError
-from .schedule import Note, Notes
+from .schedule import LIFETIMES, Note, Notes
 from .sql import Cluster, SqlError
 from .system import new_id, now
 
 TABLE = "mysql.galera_swarm_backup"
-#: Seconds without a renewal after which a claim expires.
-LIFETIMES = {"job": 180, "store": 180, "reading": 180, "tidy": 60}
 _RENEWAL = 10
 _READERS = "what LIKE 'reading-%'"
 #: Rows that describe the stack and its repository, and not the data: a restore leaves them as they are.
@@ -101,8 +99,7 @@ def after_restore(member: str, present: Mapping[str, Note]) -> str:
 
 def is_claimed(notes: Notes, what: str) -> bool:
     """Whether any agent holds an unexpired claim of this kind."""
-    since = now() - LIFETIMES[what]
-    return any(key.partition("-")[0] == what and note.at >= since for key, note in notes.items())
+    return what in notes.claims(now())
 
 
 class Notebook:

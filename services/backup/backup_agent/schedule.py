@@ -17,6 +17,8 @@ _RETRY = (30, 300)
 _REPAIR, _PROMPT_REPAIRS = (60, 3600), 3
 #: Seconds until a restore test that lacked space is tried again.
 _SPACE_RETRY = 3600
+#: Seconds without a renewal after which a claim expires.
+LIFETIMES = {"job": 180, "store": 180, "reading": 180, "tidy": 60}
 
 
 class Note(NamedTuple):
@@ -55,6 +57,11 @@ class Notes(dict[str, Note]):
 
     def __missing__(self, key: str) -> Note:
         return Note()
+
+    def claims(self, now: int) -> set[str]:
+        """The kinds of which an agent holds an unexpired claim."""
+        ages = ((key.partition("-")[0], now - note.at) for key, note in self.items())
+        return {kind for kind, age in ages if kind in LIFETIMES and age <= LIFETIMES[kind]}
 
     @property
     def last_backup(self) -> LastBackup:
