@@ -30,6 +30,11 @@ from providers.swarm.silence import await_answer, silent_are_gone
 
 #: Seconds for `docker swarm leave`, which stops what still runs.
 LEAVE_SECONDS = 120.0
+#: Prints something while a member is shutting down and has made progress lately (services/galera/work.sh).
+SHUTTING_DOWN = (
+    "cd /dev/shm/galera-swarm && { grep -qx stopping phase || test -e draining; }"
+    " && find phase draining worked -mmin -2"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -58,7 +63,7 @@ def leave(leaver: Leaver) -> None:
         leaver.hostname,
         "cannot leave the swarm gracefully: neither it nor any manager answers",
         # Probe the server before the managers: if the network returned in between, it would seem alone.
-        lambda: _try_leave(leaver, alone=silent_are_gone() or _is_reachable(leaver)),
+        lambda: _try_leave(leaver, alone=silent_are_gone() or _is_ready(leaver)),
     )
 
 
@@ -79,6 +84,7 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
             if local is None:
                 return f"{server.name}: Docker does not answer"
             if local.state != "inactive" and local.swarm_id in (None, swarm_id):
+                _await_shutdown(server)
                 server.must(
                     "docker swarm leave --force", doing="dissolving the swarm", timeout_seconds=LEAVE_SECONDS
                 )
@@ -87,9 +93,19 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
     return None
 
 
-def _is_reachable(leaver: Leaver) -> bool:
+def _await_shutdown(server: Session) -> None:
+    """Leaving the swarm would kill a member whose service is removed, but which still flushes its data."""
+    members = "timeout 10 docker ps -qf volume=/var/lib/mysql -f label=com.docker.swarm.task"
+    command = f"{members} | xargs -I @ -P 0 timeout 10 docker exec @ sh -c '{SHUTTING_DOWN}'"
+    while not await_(lambda: not server.run(command, timeout_seconds=LEAVE_SECONDS).stdout, 10):
+        print(f"{server.name}: waiting for a member's shutdown", file=sys.stderr, flush=True)
+
+
+def _is_ready(leaver: Leaver) -> bool:
+    """Waits for the server's members, before the lock is taken. False if the server is unreachable."""
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
+            _await_shutdown(server)
             return local_swarm(server) is not None
     except SshError:
         return False

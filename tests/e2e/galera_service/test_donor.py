@@ -9,7 +9,9 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from providers.swarm.leaving import SHUTTING_DOWN
 from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
+from tests.e2e.stack import await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -220,7 +222,10 @@ def test_a_member_joins_only_after_its_rollback(lasting: Members) -> None:
 @pytest.mark.long
 def test_a_member_ends_its_own_hung_shutdown(lasting: Members) -> None:
     lasting.bootstrap(1, 2, 3)
+    assert not lasting.inside(3, f"{SHUTTING_DOWN}; true")
     lasting.inside(3, "kill -STOP $(pidof mariadbd)")
+    docker("kill", "--signal=TERM", lasting.name(3))
+    await_condition("the shutdown", lambda: lasting.inside(3, f"{SHUTTING_DOWN} 2>&-; true"), 30)
     lasting.stop(3)
     assert "no progress for 60 s" in lasting.evidence(3)
     lasting.bootstrap(1, 2, 3)

@@ -220,6 +220,7 @@ _ANSWERS: list[tuple[str, Callable[[FakeServer, re.Match[str], str], str]]] = [
     (r"docker swarm join-token -q worker", lambda server, _f, _s: _swarm(server).token + "\n"),
     (r"docker system dial-stdio", _join),
     (r"docker swarm leave --force", _leave),
+    (r".*-qx stopping phase.*", lambda server, _f, _s: "worked" * (server.cloud.now < server.flushes_until)),
     (
         r"docker swarm leave \|\| docker swarm leave --force",
         _leave,

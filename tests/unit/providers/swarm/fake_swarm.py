@@ -88,6 +88,8 @@ class FakeServer:
     """The errors with which the next joins fail."""
     blocked: bool = False
     """Whether its joins cannot reach the managers."""
+    flushes_until: float = 0
+    """The time at which its member's shutdown ends."""
 
     @property
     def private(self) -> str:

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from providers.swarm import SwarmError, SwarmNodeProvider
+from providers.swarm.leaving import dissolve
 from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeServer, FakeService, FakeSwarm
 from tests.unit.providers.swarm.test_swarm_node import props
 
@@ -48,6 +49,18 @@ def test_a_node_that_has_left_is_removed_without_waiting_until_it_is_down(cloud:
     _, servers = cloud.made(managers=3)
     leave(servers[2], servers)
     assert cloud.now < 5.0
+
+
+@pytest.mark.parametrize("size", [1, 3])
+def test_a_long_shutdown_ends_before_the_server_leaves(cloud: FakeCloud, size: int) -> None:
+    swarm, servers = cloud.made(managers=size)
+    servers[-1].flushes_until = 3600
+    if size == 1:
+        dissolve(props(servers[0], servers)["ssh"], swarm.swarm_id)
+    else:
+        leave(servers[-1], servers)
+    assert 3600 <= cloud.now < 3610
+    assert servers[-1].state == "inactive"
 
 
 def test_a_stuck_task_is_awaited_and_then_reported(
