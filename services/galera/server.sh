@@ -227,10 +227,16 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
 # After a crash, Galera searches the unused part of the gcache for older write sets, eight bytes at a time
 # (gcache_rb_store.cpp). A ring that has not wrapped has none, so its preamble gets the offset of a clean shutdown.
 # The newest write sets begin there unless that place is empty, so a wrong guess costs only older ones.
+# The used part is read whole. A joiner deletes more than 256 MiB of it instead, since its donor has the write sets.
 shorten_gcache_scan() {
     local file=$data_dir/galera.cache preamble size crashed=$'^Version: 2\nGID: [0-9a-f-]{36}\nsynced: 0\n\n$'
     { IFS= read -r -d '' -n 1024 preamble <"$file"; } 2>/dev/null && [[ $preamble =~ $crashed ]] || return 0
-    size=$(stat -c %s "$file") && cmp -s -n "$((1 << 20))" -i "$((size * 9 / 10)):0" "$file" /dev/zero || return 0
+    size=$(stat -c %s "$file") || return 0
+    if [[ $action == join ]] && ((size > 257 << 20)) && ! cmp -s -n "$((1 << 20))" -i "$((256 << 20)):0" "$file" /dev/zero; then
+        rm -f "$file" && sync "$data_dir"
+        return 0
+    fi
+    cmp -s -n "$((1 << 20))" -i "$((size * 9 / 10)):0" "$file" /dev/zero || return 0
     cmp -s -n 24 -i 1280:0 "$file" /dev/zero || printf '%soffset: 1280\n\n' "${preamble%?}" 1<>"$file"
 }
 

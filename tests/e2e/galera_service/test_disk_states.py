@@ -170,6 +170,24 @@ def test_a_crash_of_all_ends_in_ist_without_a_search_of_the_gcache(three: Member
     assert SST not in three.log(1) + three.log(2)
 
 
+def test_a_joiner_that_deleted_its_full_gcache_can_send_an_ist_later(members: Members) -> None:
+    members.settings = [*members.settings, "GALERA_GCACHE_MB=300"]
+    with_table(members, 1, 2, 3)
+    members.sql(1, "CREATE TABLE d.large (id INT PRIMARY KEY, body MEDIUMBLOB)")
+    for number in range(45):
+        members.sql(1, f"REPLACE INTO d.large VALUES (1, REPEAT('{number % 10}', 4 << 20))")
+    members.kill(3)
+    members.start(3)
+    members.synced(1, 2, 3)
+    assert "gapless sequence" not in members.log(3)
+    assert SST not in members.log(3)
+    leave_rows_on_the_third(members)
+    restart_all(members)
+    assert_rows(members, 1005)
+    assert "gapless sequence" in members.log(3)
+    assert SST not in members.log(1) + members.log(2)
+
+
 def test_the_files_of_an_ist_and_of_an_sst(three: Members) -> None:
     leave_rows_on_the_third(three)
     three.in_volume(3, f"{ZERO_UUID}; cd {DATA}; touch sst_in_progress; echo 1 >wsrep_sst.pid")

@@ -216,5 +216,19 @@ def test_the_offset_of_a_gcache(shell, tmp_path, version, synced, filler, added)
 
     file = tmp_path / "galera.cache"
     file.write_bytes(cache(""))
-    shell.run("shorten_gcache_scan; shorten_gcache_scan", data_dir=str(tmp_path))
+    shell.run("shorten_gcache_scan; shorten_gcache_scan", data_dir=str(tmp_path), action="join")
     assert file.read_bytes() == cache(added)
+
+
+@pytest.mark.parametrize(
+    ("action", "synced", "used_mib", "stays"),
+    [("join", 0, 257, False), ("join", 0, 255, True), ("join", 1, 257, True), ("bootstrap", 0, 257, True)],
+)
+def test_only_a_crashed_joiner_deletes_its_gcache(shell, tmp_path, action, synced, used_mib, stays) -> None:
+    with (path := tmp_path / "galera.cache").open("wb") as file:
+        file.write(f"Version: 2\nGID: {'a' * 36}\nsynced: {synced}\n\n".encode())
+        file.seek((used_mib << 20) - 1)
+        file.write(b"x")
+        file.truncate(512 << 20)
+    shell.run("shorten_gcache_scan", data_dir=str(tmp_path), action=action)
+    assert path.exists() == stays
