@@ -63,7 +63,7 @@ def leave(leaver: Leaver) -> None:
         leaver.hostname,
         "cannot leave the swarm gracefully: neither it nor any manager answers",
         # Probe the server before the managers: if the network returned in between, it would seem alone.
-        lambda: _try_leave(leaver, alone=silent_are_gone() or _is_ready(leaver)),
+        lambda: _try_leave(leaver, alone=_is_ready(leaver) or silent_are_gone()),
     )
 
 

@@ -52,7 +52,8 @@ def test_a_node_that_has_left_is_removed_without_waiting_until_it_is_down(cloud:
 
 
 @pytest.mark.parametrize("size", [1, 3])
-def test_a_long_shutdown_ends_before_the_server_leaves(cloud: FakeCloud, size: int) -> None:
+def test_a_long_shutdown_ends_before_the_server_leaves(cloud: FakeCloud, size: int, monkeypatch) -> None:
+    monkeypatch.setenv("GALERA_SWARM_SILENT", "gone")  # as in every destroy
     swarm, servers = cloud.made(managers=size)
     servers[-1].flushes_until = 3600
     if size == 1:
