@@ -49,8 +49,8 @@ def three(shared: Members, request: pytest.FixtureRequest) -> Iterator[Members]:
         print(*(f"--- galera-{n}\n{shared.log(n)[-12000:]}" for n in (1, 2, 3)))
 
 
-def with_table(members: Members, *numbers: int) -> None:
-    members.settings = SETTINGS
+def with_table(members: Members, *numbers: int, more: tuple[str, ...] = ()) -> None:
+    members.settings = (*SETTINGS, *more)
     members.bootstrap(*numbers)
     members.sql(1, "CREATE OR REPLACE DATABASE d")
     members.sql(1, "CREATE TABLE d.t (id INT PRIMARY KEY)")
@@ -171,8 +171,7 @@ def test_a_crash_of_all_ends_in_ist_without_a_search_of_the_gcache(three: Member
 
 
 def test_a_joiner_that_deleted_its_full_gcache_can_send_an_ist_later(members: Members) -> None:
-    members.settings = [*members.settings, "GALERA_GCACHE_MB=300"]
-    with_table(members, 1, 2, 3)
+    with_table(members, 1, 2, 3, more=("GALERA_GCACHE_MB=300",))
     members.sql(1, "CREATE TABLE d.large (id INT PRIMARY KEY, body MEDIUMBLOB)")
     for number in range(45):
         members.sql(1, f"REPLACE INTO d.large VALUES (1, REPEAT('{number % 10}', 4 << 20))")
