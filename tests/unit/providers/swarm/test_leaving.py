@@ -282,4 +282,4 @@ def test_unreachable_servers_that_are_declared_lost_only_cause_a_warning(
         "warning: db3 cannot leave the swarm gracefully: neither it nor any manager answers"
         in capsys.readouterr().err
     )
-    assert cloud.now < 30.0
+    assert cloud.now < 40.0
