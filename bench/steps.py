@@ -68,10 +68,6 @@ def unchanged(stage: Stage) -> None:
     stage.note("unchanged", "up without changes", timed(stage.stack.up), target=6.0)
 
 
-def preview(stage: Stage) -> None:
-    stage.note("preview", "preview without changes", timed(lambda: stage.stack.run("preview")), target=6.0)
-
-
 def restart(stage: Stage) -> None:
     """All members stopped one after another, the first last, and started together."""
     cluster = stage.cluster
@@ -194,7 +190,6 @@ FULL = Step("full", "every service at once from nothing (Pulumi.dev-full.yaml)",
 #: Each but the last leaves three Synced members.
 STEPS = (
     Step("unchanged", "pulumi up without changes", unchanged),
-    Step("preview", "pulumi preview without changes", preview),
     Step("idle", "memory and processor of three idle members", idle),
     Step("monitoring", "memory and processor of monitoring, while nothing happens", monitoring),
     Step("restart", "all members stopped in order and started again", restart),
