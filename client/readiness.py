@@ -11,11 +11,12 @@ from client.outputs import Outputs
 class Readiness:
     """obstacles: why no further server may be taken out now. is_transferring: a member receives data.
 
-    writer, virtual_ip: the servers that have them.
+    writer, virtual_ip: the servers that have them. worked: members' starts, and their last progress.
     """
 
     obstacles: Sequence[str] = ()
     is_transferring: bool = False
+    worked: Sequence[tuple[str, str]] = ()
     writer: str | None = None
     virtual_ip: str | None = None
 

@@ -40,7 +40,8 @@ _FULL_BELOW_KIB = 65536
 @dataclass(frozen=True, kw_only=True)
 class MemberNow:
     """A member's status. uuid: its current cluster UUID. evidence: its last log lines unless Synced.
-    reason: why it is not Synced. incident: its last stall, which may be over."""
+    reason: why it is not Synced. incident: its last stall, which may be over.
+    worked: the ID of its start, and when a crash recovery, rollback, SST or shutdown last made progress."""
 
     member: str
     server: str
@@ -50,6 +51,7 @@ class MemberNow:
     uuid: str = ""
     seqno: str = ""
     version: str = ""
+    worked: tuple[str, str] = ("", "")
     evidence: tuple[str, ...] = ()
     tables: tuple[TablesNow, ...] = ()
     reason: Report | None = None
@@ -222,6 +224,7 @@ def _ask_member(
         uuid=facts.get("wsrep_cluster_state_uuid", ""),
         seqno=facts.get("wsrep_last_committed", ""),
         version=facts.get("version", ""),
+        worked=(answer.notes.get("epoch", ""), facts.get("worked", "").lstrip("0")),
         evidence=tuple(last_words(session, service, _EVIDENCE_LINES)) if explains else (),
         tables=tables_now(answer.tables),
         reason=None if answer.state == "Synced" else reason,

@@ -144,13 +144,16 @@ class Patching:
 
 
 def await_ready(readiness: Callable[[], Readiness], seconds: float) -> Readiness:
-    """Wait until there is no obstacle; a running SST never times out. Raises OperationError."""
-    patience = Patience(seconds)
+    """Wait until there is no obstacle; SST and crash recovery may take longer. Raises OperationError."""
+    patience, worked = Patience(seconds), dict[str, str]()
 
     def poll() -> Readiness | NotYet:
         found = readiness()
         if found.is_transferring:
             patience.saw("transfer", patience.elapsed)
+        worked.update(found.worked)
+        if len(worked) < 20:  # so many starts are a crash loop
+            patience.saw("worked", dict(worked))
         return NotYet("; ".join(found.obstacles)) if found.obstacles else found
 
     def give_up(reason: str) -> Readiness:

@@ -5,9 +5,11 @@ from unittest.mock import Mock
 import pytest
 
 from client.members import Answer
+from client.readiness import Readiness
 from operations.consistency import repair
 from operations.errors import OperationError
 from operations.member_services import await_stopped
+from operations.patch.rolling import await_ready
 from providers import patience
 from tests.unit.providers.galera.fake_server import FakeClock
 
@@ -44,3 +46,14 @@ def test_a_stop_is_awaited_while_it_works(clock: FakeClock, works: int, left: st
     fake_server.must = lambda *_, **__: "container" * (clock.now < 1000)
     fake_server.run = lambda _, timeout_seconds: Mock(stdout=str(min(clock.now, works)))
     assert await_stopped({"galera-1": fake_server}, 120) == left
+
+
+@pytest.mark.parametrize(("crashes_after", "end"), [(9000, 3900), (60, 2040)])
+def test_patch_and_drill_outlast_a_crash_recovery_but_no_crash_loop(clock, crashes_after, end) -> None:
+    def fake_readiness() -> Readiness:
+        worked = str(clock.now // crashes_after), str(min(clock.now, 3000))
+        return Readiness(obstacles=["galera-1 is recovering"], worked=[worked])
+
+    with pytest.raises(OperationError, match="galera-1 is recovering"):
+        await_ready(fake_readiness, 900)
+    assert clock.now == pytest.approx(end, abs=10)
