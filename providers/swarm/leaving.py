@@ -165,6 +165,7 @@ def _leave_on_server(leaver: Leaver) -> bool:
             if local.state == "inactive" or local.node_id != leaver.node_id:
                 return True
             await_(lambda: not _is_manager(server), DEMOTION_SECONDS)
+            _await_shutdown(server)  # the drain may have begun it
             server.must(
                 "docker swarm leave || docker swarm leave --force",
                 doing="leaving the swarm",

@@ -64,6 +64,15 @@ def test_a_long_shutdown_ends_before_the_server_leaves(cloud: FakeCloud, size: i
     assert servers[-1].state == "inactive"
 
 
+def test_a_shutdown_that_the_drain_begins_is_awaited_too(cloud: FakeCloud, monkeypatch) -> None:
+    _, servers = cloud.made(managers=3)
+    monkeypatch.setattr(
+        "providers.swarm.leaving._drain", lambda *_: setattr(servers[2], "flushes_until", 600)
+    )
+    leave(servers[2], servers)
+    assert 600 <= cloud.now < 610
+
+
 def test_a_stuck_task_is_awaited_and_then_reported(
     cloud: FakeCloud, capsys: pytest.CaptureFixture[str]
 ) -> None:
