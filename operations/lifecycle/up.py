@@ -65,17 +65,16 @@ def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> 
     """Repair our accounts, and let Pulumi see what was removed by hand. Returns whether there was any."""
     from operations.repair.drift import repair  # loads Pulumi's SDK, which `preview` does not need
 
-    lines = []
+    lines, deployed = [], DeployedStack(stack.name, stack.environment)
     try:
-        for line in repair(DeployedStack(stack.name, stack.environment)):
+        for line in repair(deployed):
             begin()
             lines.append(line)
             name = line.rpartition("::")[2]
             say(f"{name} was removed or changed by hand" if line.startswith("urn:") else line)
-    except ToolError:  # nothing is deployed yet
-        pass
     except Exception as exc:  # noqa: BLE001 - a damaged stack needs its `up` all the more
-        say(f"warning: accounts and services were not checked: {exc!r}")
+        if exc.args != deployed.not_deployed().args:
+            say(f"warning: accounts and services were not checked: {exc!r}")
     if urns := [line for line in lines if line.startswith("urn:")]:
         swarm_runs.refresh(stack, *(f"--target={urn}" for urn in urns), verbose=verbose)
     return bool(lines)
