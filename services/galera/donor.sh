@@ -121,12 +121,12 @@ consider_stranding() {
 }
 
 # Is the server in the donor state, other than through wsrep_desync or a lock that pauses the provider (FLUSH TABLES
-# WITH READ LOCK, a backup, DDL under RSU)?
+# WITH READ LOCK, a backup, DDL under RSU)? A donor that catches up has that state too, but a queue.
 is_stranded() {
     local client
     client=$(program mariadb mysql) || return 1
-    [[ $(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe "
-        SHOW GLOBAL STATUS LIKE 'wsrep_local_state'; SELECT @@global.wsrep_desync" 2>/dev/null) == *$'\t2\n0' ]] &&
+    [[ $(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe "SHOW GLOBAL STATUS LIKE 'wsrep_local_recv_queue';
+        SHOW GLOBAL STATUS LIKE 'wsrep_local_state'; SELECT @@global.wsrep_desync" 2>/dev/null) == *$'\t0\n'*$'\t2\n0' ]] &&
         [[ $(grep -oE 'Desyncing and pausing|WSREP[]:]* pause$|Provider paused at [0-9a-f]{8}-|resuming provider at' \
             "$log_file" | tail -n 1) == @(|resuming*) ]]
 }
@@ -206,6 +206,7 @@ donor_list() { # (answers on stdin)
     for member in $free$older; do
         [[ $near != *" $member "* || ($member == "$spare" && $unoccupied -lt 1) ]] || nearby+="$member,"
     done
+    [[ $nearby != *,*, ]] || nearby=,$nearby nearby=${nearby/,"${writer% }",/,} nearby=${nearby#,} # without the writer
     asked=${nearby:-$asked}
     if [[ -z $anybody ]]; then
         asked=${asked:-$primaries}

@@ -175,7 +175,7 @@ def test_a_member_reports_the_transfer_that_it_gives(
 STRANDED = """
 stranded_since=0
 program() { echo fake_client; }
-timeout() { printf 'wsrep_local_state\\t%s\\n%s\\n' $sql_says; }
+timeout() { printf 'wsrep_local_recv_queue\\t%s\\nwsrep_local_state\\t%s\\n%s\\n' $sql_says; }
 status_of() { printf '%s' "$others_say"; }
 drain() { :; }
 somebody_is_outside() { return 1; }
@@ -210,8 +210,9 @@ RESUMED = "WSREP: resuming provider at 12\n"
         ({"status": "joined no u"}, ""),
         ({"log": PAUSED}, ""),
         ({"log": PAUSED + RESUMED + PAUSED}, ""),
-        ({"sql_says": "2 1"}, ""),  # desynced manually
-        ({"sql_says": "3 0"}, ""),  # it catches up
+        ({"sql_says": "0 2 1"}, ""),  # desynced manually
+        ({"sql_says": "0 3 0"}, ""),
+        ({"sql_says": "500 2 0"}, ""),  # it catches up
         ({"others_say": "503"}, ""),
         ({"view": VIEW.partition(",")[2]}, ""),
     ],
@@ -224,7 +225,9 @@ def test_when_a_donor_without_a_joiner_restarts_its_server(
         (shell.run_dir / name).write_text(f"{case[name]}\n")
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {case['view']}\n")
     shell.log.write_text(case["log"])
-    answers = {name: differs.get(name, usual) for name, usual in (("sql_says", "2 0"), ("others_say", "200"))}
+    answers = {
+        name: differs.get(name, usual) for name, usual in (("sql_says", "0 2 0"), ("others_say", "200"))
+    }
     assert shell.run(STRANDED, GALERA_MEMBER=case["member"], **answers) == ends
 
 
@@ -241,6 +244,9 @@ def at(segment: int, answer: str) -> str:
             [at(7, peer_answer(1)), at(8, peer_answer(2)), at(7, peer_answer(3))],
             "galera-1,galera-3,,galera-1",
         ),
+        ([at(7, peer_answer(1, "- writer=yes")), at(7, peer_answer(2))], "galera-2,,galera-2"),
+        ([at(7, peer_answer(1, "- writer=yes")), at(7, peer_answer(11))], "galera-11,,galera-11"),
+        ([at(7, peer_answer(1, "- writer=yes")), at(8, peer_answer(2))], "galera-1,,galera-1"),
         # No free member nearby: as in one datacenter.
         ([at(8, peer_answer(1)), at(9, peer_answer(2))], "galera-2,,galera-2"),
         ([peer_answer(1), peer_answer(2)], "galera-2,,galera-2"),
