@@ -9,13 +9,12 @@ from client.outputs import Outputs
 
 @dataclass(frozen=True, kw_only=True)
 class Readiness:
-    """obstacles: why no further server may be taken out now. is_transferring: a member receives data.
+    """obstacles: why no further server may be taken out now.
 
     writer, virtual_ip: the servers that have them. worked: members' starts, and their last progress.
     """
 
     obstacles: Sequence[str] = ()
-    is_transferring: bool = False
     worked: Sequence[tuple[str, str]] = ()
     writer: str | None = None
     virtual_ip: str | None = None

@@ -37,7 +37,7 @@ class Watch:
         ready, problems = self.judge(now, None), Report(stack=stack, outputs=self._outputs, now=now).problems
         failing = [f"status reports a problem with {name}" for name in problems]
         # A transfer would be waited for without a limit.
-        return replace(ready, obstacles=ready.obstacles or failing, is_transferring=False, worked=())
+        return replace(ready, obstacles=ready.obstacles or failing, worked=())
 
     def judge(self, now: StackNow, out: str | None) -> Readiness:
         """Judge a status that was already collected."""
@@ -58,7 +58,6 @@ class Watch:
         writers = {one.writer for one in fronts}
         return Readiness(
             obstacles=obstacles,
-            is_transferring=any(one.state.startswith("Donor") for one in members),
             worked=[one.worked for one in members if all(one.worked)],
             writer=next((one.server for one in members if one.member in writers), None),
             virtual_ip=next((one.server for one in fronts if one.virtual_ip), None),

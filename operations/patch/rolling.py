@@ -149,8 +149,6 @@ def await_ready(readiness: Callable[[], Readiness], seconds: float) -> Readiness
 
     def poll() -> Readiness | NotYet:
         found = readiness()
-        if found.is_transferring:
-            patience.saw("transfer", patience.elapsed)
         worked.update(found.worked)
         if len(worked) < 20:  # so many starts are a crash loop
             patience.saw("worked", dict(worked))
