@@ -30,7 +30,9 @@ def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
         more = one.count - len(one.first)
         names = ", ".join(one.first) + (f" and {more} more" if more else "")
         many = one.count > 1
-        if one.kind == "engine":
+        if one.kind == "late":
+            yield "Tables' engines or keys could not be listed in 5 s: run `galera-swarm check-consistency`."
+        elif one.kind == "engine":
             yield (
                 f"{one.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Writes to them"
                 " stay on one member. Convert them as docs/how-to/import-data.md describes: a plain ALTER"

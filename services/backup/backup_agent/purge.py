@@ -29,7 +29,8 @@ def watch(agent: Agent) -> float:
     is_short = disk.free < (disk.used + disk.free) * _FREE
     size = sum(int(row[1]) for row in own.query("SHOW BINARY LOGS", 60)) if is_short else 0
     is_pressed = size > (disk.used + disk.free) * _LOG
-    warning = f"{size >> 20} MiB on the nearly full disk of {config.member}: lower binlog_expire_logs_seconds"
+    advice = "enlarge it, or lower binlog_expire_logs_seconds (accounts for replicas prevent early purges)"
+    warning = f"{size >> 20} MiB on the nearly full disk of {config.member}: {advice}"
     note(config.spool / WARNING, warning if is_pressed else "")
     if is_pressed and (name := _first_needed(agent)):
         say(f"the disk is nearly full: purges the archived binary log before {name}")

@@ -66,7 +66,7 @@ class Comparison:
     @property
     def omission(self) -> str:
         """What was not compared; empty if everything was."""
-        parts = {"could not be read in the cluster": self.skipped, "only counted": self.counted}
+        parts = {"unreadable, too slow or changed by DDL": self.skipped, "over 4 GiB, counted": self.counted}
         if not (details := "; ".join(f"{why}: {_some(one)}" for why, one in parts.items() if one)):
             return ""
         return (

@@ -43,3 +43,8 @@ def test_they_are_on_the_screen_and_the_cluster_is_whole(servers: dict[str, Any]
 def test_a_member_without_such_tables_has_no_warning() -> None:
     assert MemberNow(member="a", server="b").tables == ()
     assert tables_now(["key\t1\tx.y\t-"]) == (TablesNow(kind="key", count=1, first=("x.y",)),)
+
+
+def test_a_search_that_timed_out_is_reported_once() -> None:
+    (warning,) = table_warnings(tables_now(["late\t0\t-\t-"] * 2))
+    assert "could not be listed" in warning
