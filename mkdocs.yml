@@ -83,6 +83,7 @@ nav:
       - reference/member-files.md
       - reference/formats.md
       - reference/sizing.md
+      - reference/large-databases.md
       - reference/versions.md
       - reference/replication-sources.md
       - reference/untested.md
