@@ -142,7 +142,13 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
 ifneq ($(wildcard galera_swarm),)
 
-test: test-quick test-contract test-story ## unit, script and contract tests, and one end-to-end story
+# The story waits a third of its time. The other tests use that, at a lower priority, since the story has deadlines.
+test: setup ## unit, script and contract tests, and one end-to-end story
+	@$(MAKE) --no-print-directory -j2 --keep-going test-story beside-story
+
+.PHONY: beside-story
+beside-story:
+	@MAKEFLAGS= nice -n 5 $(MAKE) --no-print-directory --keep-going test-quick test-contract WORKERS=$$(($(WORKERS) - 1))
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
 	@tools/setup --only browser --quiet
