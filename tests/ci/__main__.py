@@ -15,7 +15,7 @@ from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interru
 
 ROOT = Path(__file__).resolve().parents[2]
 #: The usual duration of `make test`. Its duration here tells how slow this machine is.
-MAKE_TEST_MINUTES = 10
+MAKE_TEST_MINUTES = 8
 _CAUSE_LINES = 8
 
 
