@@ -13,6 +13,7 @@ from providers.containers import NOT_RUNNING, require_container
 from providers.patience import ANSWER_SECONDS, NotYet, Patience, size_text
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
+from services.replication.replication_agent.report import Report
 
 #: The agent's command line in its container.
 PROGRAM = "/opt/galera-swarm-replication/do"
@@ -27,21 +28,10 @@ class ReplicationRefusedError(Exception):
 
 
 @dataclass(frozen=True, kw_only=True)
-class AgentReport:
-    """The report of services/replication/replication_agent/report.py, or state `absent` with the reason."""
+class AgentReport(Report):
+    """An agent's report, or state `absent` with the reason."""
 
     server: str
-    state: str
-    source: str = ""
-    position: str = ""
-    lag: int | None = None
-    contact: float | None = None
-    table: str = ""
-    copied: int = 0
-    total: int = 0
-    problems: Sequence[str] = ()
-    warnings: Sequence[str] = ()
-    checked: float = 0
     protocol: int = 0
     """The version of the agent's command line; 0.3.0 reports none."""
 

@@ -1,4 +1,4 @@
-"""What an agent publishes: a file for `galera-swarm status` (client/replication.py), and metrics."""
+"""What an agent publishes: a file for `galera-swarm status` (providers/replication.py), and metrics."""
 
 import json
 import time
@@ -6,8 +6,10 @@ from collections import deque
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from .config import Config
+if TYPE_CHECKING:  # the program imports this module too, and needs no PyMySQL for it
+    from .config import Config
 
 #: A smaller lag is never a problem.
 TOLERATED_LAG_SECONDS = 30
@@ -55,7 +57,7 @@ class LagTrend:
         return lag >= TOLERATED_LAG_SECONDS and now - then >= _TREND_SECONDS and lag >= before
 
 
-def publish(config: Config, report: Report) -> None:
+def publish(config: "Config", report: Report) -> None:
     """Writes the report and the metrics. A full disk only makes them stale, which `status` reports."""
     is_failing = report.state in ("refused", "error")
     metrics = [] if report.state == "idle" else [f"galera_swarm_replication_failed {int(is_failing)}"]
@@ -67,7 +69,7 @@ def publish(config: Config, report: Report) -> None:
         )
 
 
-def withdraw(config: Config) -> None:
+def withdraw(config: "Config") -> None:
     """An agent that is removed leaves no metrics behind."""
     (config.metrics_dir / "replication.prom").unlink(missing_ok=True)
 
