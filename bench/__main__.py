@@ -14,7 +14,7 @@ from bench.by_hand import by_hand
 from bench.machine import described, machine
 from bench.results import Figure
 from bench.stage import Stage, full_stage, stage
-from bench.steps import ALONE, CLEAR, EXISTING, FULL, STEPS, UP
+from bench.steps import ALONE, EXISTING, FULL, STEPS, UP
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import EngineFailedError, Stack
 
@@ -30,7 +30,6 @@ NAMES = (
     UP.name,
     *(step.name for step in STEPS),
     EXISTING.name,
-    CLEAR.name,
     BASELINE,
     FULL.name,
 )
@@ -85,11 +84,6 @@ def _measure(bare: Stage, seen: list[Stage], console: Console) -> None:
                 with console.status(EXISTING.what):
                     EXISTING.run(bare)
                 console.print(f"done: {EXISTING.what}", highlight=False)
-            if CLEAR.name in wanted:
-                with stage(database__tls={"clients": "none"}) as clear, console.status(CLEAR.what):
-                    clear.figures = figures
-                    CLEAR.run(clear)
-                console.print(f"done: {CLEAR.what}", highlight=False)
             if BASELINE in wanted:
                 figures.extend(by_hand(up))
             if FULL.name in wanted:
@@ -143,7 +137,7 @@ def _path_table(measured: Stage) -> Table:
 
 
 def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
-    steps = "\n".join(f"  {step.name:13} {step.what}" for step in (*ALONE, UP, *STEPS, EXISTING, CLEAR, FULL))
+    steps = "\n".join(f"  {step.name:13} {step.what}" for step in (*ALONE, UP, *STEPS, EXISTING, FULL))
     parser = argparse.ArgumentParser(
         prog="make bench",
         description=__doc__,

@@ -42,15 +42,6 @@ class Step:
 
 def first_up(stage: Stage) -> None:
     """From nothing to three Synced members, with the timing of each resource."""
-    stage.note("up", "from nothing to three Synced members", _from_nothing(stage), target=90.0)
-
-
-def clear_up(stage: Stage) -> None:
-    """The stage's stack has no TLS."""
-    stage.note("clear", "from nothing to three Synced members, without TLS", _from_nothing(stage))
-
-
-def _from_nothing(stage: Stage) -> float:
     run = event_log.record(stage.stack.command("up", "--yes", "--skip-preview", "--json"), ROOT)
     if run.status != 0:
         errors = [*event_log.failures(run.events), *run.other_lines]
@@ -61,7 +52,7 @@ def _from_nothing(stage: Stage) -> float:
     work, needs = event_log.spans(run.events), event_log.dependencies(exported["deployment"])
     stage.spans = work
     stage.phases, stage.critical_path = phases.phases(work, needs), phases.critical_path(work, needs)
-    return run.seconds
+    stage.note("up", "from nothing to three Synced members", run.seconds, target=90.0)
 
 
 def unchanged(stage: Stage) -> None:
@@ -180,8 +171,6 @@ ALONE = (
     Step("replication", "a copy of 2 GiB beside mariadb-dump | mariadb, and a standby's lag", replication),
 )
 UP = Step("up", "pulumi up from nothing, with its critical path", first_up)
-
-CLEAR = Step("clear", "pulumi up from nothing, without TLS", clear_up)
 
 EXISTING = Step("existing", "pulumi up on three existing servers that have Docker and the image", existing)
 
