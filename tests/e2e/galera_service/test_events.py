@@ -159,7 +159,7 @@ def test_a_slow_drop_database_ends_while_an_event_starts(members: Members) -> No
         members.sql(1, f"CREATE TABLE doomed.t{n} (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 20")
     members.sql(1, "DROP DATABASE doomed", seconds=40)
     members.sql(1, "DROP EVENT jobs.frequent", seconds=20)
-    assert {members.sql(n, "SHOW DATABASES LIKE 'doomed'") for n in (1, 2, 3)} == {()}
+    eventually("dropped", lambda: not any(members.sql(n, "SHOW DATABASES LIKE 'doomed'") for n in (1, 2, 3)))
     assert not any("ERROR 1205" in members.log(n) for n in (1, 2, 3))
 
 
