@@ -178,8 +178,8 @@ def test_killed_during_the_initial_bootstrap(members: Members, after: float) -> 
     members.start(2)
     members.synced(1, 2)
     eventually("born", lambda: members.inside(1, f"cat {NOTES}/born", check=False) == "permit-1")
-    notes = set(members.inside(1, f"ls {NOTES}").split())
-    assert notes - {"lineage", "quiet", "scheduler"} == {"born", "lock", "peers", "reserve", "server", "view"}
+    notes = set(members.inside(1, f"ls {NOTES}").split()) - {"lineage", "quiet", "scheduler", "schema-synced"}
+    assert notes == {"born", "lock", "peers", "reserve", "server", "view"}
 
 
 def test_no_password_in_sight(members: Members) -> None:

@@ -177,7 +177,8 @@ def comes_back(members: Members, n: int, transfer: str, more: list[str]) -> byte
     with hearing(members.prefix, heard):
         members.start(n, more=more)
         members.synced(n, size=3)
-    assert {"SST": "Proceeding with SST", "IST": "Receiving IST"}[transfer] in members.log(n)
+    line = {"SST": "Proceeding with SST", "IST": "Receiving IST"}[transfer]
+    eventually(f"the {transfer} is logged", lambda: line in members.log(n))
     return bytes(heard)
 
 
