@@ -101,7 +101,7 @@ def test_sst_and_ist_come_from_the_same_datacenter(sites: Sites) -> None:
     members.stop(3)
     members.sql(1, "CREATE DATABASE missed")
     sites.start(3)
-    assert "Receiving IST" in members.log(3)
+    eventually("the IST is logged", lambda: "Receiving IST" in members.log(3))
     assert sites.donor_of(3) == "galera-4"
 
 

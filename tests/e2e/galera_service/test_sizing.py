@@ -9,7 +9,7 @@ from settings import provider_options, sizing
 from settings.model import StackConfig
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import Ledger, Members
+from tests.e2e.galera_service.members import Ledger, Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -67,7 +67,7 @@ def test_a_member_that_missed_more_than_the_fixed_gcache_rejoins_by_ist_under_lo
             sized.sql(1, f"INSERT INTO d.t VALUES ({number}, REPEAT('x', 4 << 20))")
         sized.start(2)
         sized.synced(1, 2)
-    assert "IST received" in sized.log(2)
+    eventually("the IST is logged", lambda: "IST received" in sized.log(2))
     assert "Proceeding with SST" not in sized.log(2)
     assert sized.sql(2, "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) FROM d.t") == ((75,),)
     ledger.verify(1, 2)
