@@ -220,7 +220,7 @@ class Scheduler:
 
 
 def watch_room(agent: Agent) -> float:
-    """Publishes low space on the repository's disk, which only this server sees."""
+    """Creates the repository, and publishes low space on its disk, which only this server sees."""
     config, usage = agent.config, shutil.disk_usage(agent.config.store_dir)
     percent = usage.free * 100 // max(usage.used + usage.free, 1)
     noted = agent.notebook.read()["room"]  # not remembered: a write that has timed out may still commit
@@ -233,7 +233,7 @@ def watch_room(agent: Agent) -> float:
             f"{percent} the disk of the backup repository, beside {config.member}, has only {percent} % free:"
             " keep fewer backups (backup.keep), or give them another place (backup.to)",
         )
-    agent.repository.clear_unfinished()
+    agent.repository.create_directory()
     return 10
 
 

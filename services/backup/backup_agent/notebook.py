@@ -8,6 +8,7 @@ apart     members give transactions different GTIDs: REASON
 tried     aligning them did not help: 0 VERSION
 repairs   backups in a row that were taken because of a gap: COUNT
 place     the repository was found: SERVER PLACE
+unmade    its directory cannot be initialised: REASON
 full      the last backup succeeded: GTID VERSION TIMELINE BYTES
 failure   backups have failed since: COUNT REASON
 lasted    how long the last failed backup ran: SECONDS

@@ -26,7 +26,7 @@ from .notebook import Notebook, TakenError, is_claimed
 from .owner import ForeignError, other_stacks, require_own, seen_by
 from .restic import LOCKED, MISSING, Restic, ResticError
 from .sql import SqlError
-from .system import locked, remove, say, text_of
+from .system import locked, note, remove, say, text_of
 
 T = TypeVar("T")
 
@@ -108,8 +108,10 @@ class Repository:
                 catalogue = self._listed()
                 break
             except ResticError as exc:
-                if exc.status != MISSING or time.monotonic() > deadline:
+                if exc.status != MISSING:
                     raise
+                if time.monotonic() > deadline:
+                    raise BackupError(self._notebook.read()["unmade"].text or str(exc)) from exc
             if is_new := self._create(place):
                 catalogue = Catalogue()
                 break
@@ -132,15 +134,22 @@ class Repository:
                 " back, or name another place (backup.to)"
             )
             raise BackupError(message)
+        init = ["init"]
+        # The REST server does not sync `config`, without which no backup opens. restic itself does.
+        if self._config.store_dir.is_dir():
+            note(local := self._config.spool / "directory", str(self._config.store_dir))
+            init.append(f"--repository-file={local}")
+        elif "@backup-store:" in text_of(self._config.secret("repository")):
+            return False  # `create_directory` runs on that server
         try:
             # A container that stops waits for this lock (../agent).
             with self._notebook.claim("store"), locked(self._config.spool / "init"):
                 try:
-                    self.restic.run("init", seconds=60)
+                    self.restic.run(*init, seconds=60)
                 except ResticError as exc:
                     if "already contains keys" not in str(exc) or not bucket.clear_unfinished(self._config):
                         raise
-                    self.restic.run("init", seconds=60)
+                    self.restic.run(*init, seconds=60)
         except TakenError:
             return False
         except ResticError as exc:
@@ -155,19 +164,22 @@ class Repository:
             return False
         return True
 
-    def clear_unfinished(self) -> None:
-        """Removes the key that an interrupted `restic init` has left, if the directory holds nothing else."""
+    def create_directory(self) -> None:
+        """Creates a missing repository on this server, or tells the other agents why that fails."""
         store = self._config.store_dir
-
-        def leftovers() -> list[Path]:
-            if (store / "config").exists() or any(store.glob("data/*/*")):
-                return []
-            files = [path for path in store.glob("*/*") if path.is_file()]
-            return files if all(path.parent.name == "keys" for path in files) else []
-
-        if leftovers():
+        if (store / "config").exists():
+            return
+        try:
             with suppress(TakenError), self._notebook.claim("store"):
-                remove(*leftovers())
+                if not (store / "config").exists() and not any(store.glob("data/*/*")):
+                    files = [path for path in store.glob("*/*") if path.is_file()]
+                    if all(path.parent.name == "keys" for path in files):  # of an interrupted `restic init`
+                        remove(*files)
+            self.open()
+        except BackupError as exc:
+            self._notebook.write("unmade", str(exc))
+            raise
+        self._notebook.delete("unmade")
 
     def backup_words(self, tags: Sequence[str]) -> list[str]:
         """The first arguments of a `restic backup`."""

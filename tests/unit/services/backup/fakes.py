@@ -217,7 +217,7 @@ class FakeRepository:
 
     owned = catalogue
 
-    def clear_unfinished(self) -> None:
+    def create_directory(self) -> None:
         pass
 
     def save_files(self, files: Sequence[Path], tags: Sequence[str], parent: str, errors: Path) -> str:

@@ -135,13 +135,40 @@ def test_a_repository_without_its_config_is_named(agent: Agent, program: Program
 
 
 @pytest.mark.parametrize("other", ["", "config", "snapshots/1", "index/1", "data/00/1"])
-def test_a_key_is_removed_only_if_it_is_all_there_is(agent: Agent, tmp_path: Path, other: str) -> None:
+def test_a_key_is_removed_only_if_it_is_all_there_is(
+    agent: Agent, program: Program, tmp_path: Path, other: str
+) -> None:
+    program("restic", 'case "$*" in *snapshots*) exit 10 ;; esac')
     own = replace(agent.config, store_dir=tmp_path / "store")
     for name in filter(None, ("keys/1", other)):
         (own.store_dir / name).parent.mkdir(parents=True, exist_ok=True)
         (own.store_dir / name).touch()
-    Repository(own, agent.notebook, Restic(own)).clear_unfinished()
+    Repository(own, agent.notebook, Restic(own)).create_directory()
     assert (own.store_dir / "keys/1").exists() == bool(other)
+
+
+def test_a_directory_is_initialised_only_on_its_server_and_a_failure_reaches_the_others(
+    agent: Agent, program: Program, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    program(
+        "restic",
+        """case "$*" in
+        *" init"*) last=${!#}; cat "${last#*=}" >>tried; echo 'Fatal: read-only file system' >&2; exit 1 ;;
+        *) exit 10 ;;
+        esac""",
+    )
+    agent.config.secret("repository").write_text("rest:http://backup:secret@backup-store:8000/")
+    own = replace(agent.config, store_dir=tmp_path / "store")
+    own.store_dir.mkdir()
+    clock = SimpleNamespace(monotonic=iter(range(0, 1000, 50)).__next__, sleep=lambda _: None)
+    monkeypatch.setattr(repository, "time", clock)
+    with pytest.raises(BackupError, match="no backup repository yet"):
+        agent.repository.open()
+    with pytest.raises(BackupError, match="read-only file system"):
+        Repository(own, agent.notebook, Restic(own)).create_directory()
+    with pytest.raises(BackupError, match="read-only file system"):
+        agent.repository.open()
+    assert (tmp_path / "tried").read_text() == f"{own.store_dir}\n"
 
 
 @pytest.mark.parametrize("action", [tidy.tidy, state_copy.keep_state, keys.retire, take.take])
