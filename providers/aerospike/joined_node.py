@@ -12,7 +12,7 @@ from pulumi.dynamic import ReadResult
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.nodes import NodeInputs, Nodes, NodeView, disagreement
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.containers import find_container
+from providers.containers import log_tail
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs
 from providers.stateless import RepeatedProvider, whole
@@ -25,7 +25,6 @@ CLUSTER_LABEL = "galera-swarm.aerospike"
 #: Timeouts for reconnecting to a manager, and for a docker command.
 MANAGER_SECONDS = 30.0
 DOCKER_SECONDS = 30.0
-_LOG_LINES = 8
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -145,16 +144,10 @@ class _Wait:
         return self._manager
 
     def _log_tail(self) -> str:
-        """The end of the node's log, indented for the end of an error message."""
-        command = (
-            f'{find_container(self._node, stopped=True)}; [ -z "$c" ] ||'
-            f' docker logs --tail {_LOG_LINES} "$c" 2>&1'
-        )
         try:
-            output = self._nodes.session(self._node).run(command, timeout_seconds=DOCKER_SECONDS).stdout
+            return log_tail(self._nodes.session(self._node), self._node)
         except SshError as exc:
             return f"\n  its log cannot be read: {exc}"
-        return "".join(f"\n  {line}" for line in output.splitlines())
 
 
 def _await(props: Mapping[str, Any]) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from providers.consul.api import Api
 from providers.consul.errors import ConsulError, NoAnswerError
 from providers.consul.leaving import come_back, leave
 from providers.consul.voters import voters
-from providers.containers import find_container
+from providers.containers import log_tail
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.pki import ExpiryLooks
 from providers.ssh import Session, SshError, SshInputs, Target, connect
@@ -153,7 +153,7 @@ class _Wait:
                 self._tasks.add(task.task)
                 if len(self._tasks) > MOST_RESTARTS:
                     message = f"Consul's agent on {self._props['node']} crash-loops: {task.phase}"
-                    raise ConsulError(message + _log_tail(server, str(self._props["service"])))
+                    raise ConsulError(message + log_tail(server, str(self._props["service"])))
                 return NotYet(task.phase)
         api = Api(server, whole(self._props, "http_port"), str(self._props["token"]))
         try:
@@ -218,7 +218,7 @@ class _Wait:
             f"Consul's agent on {self._props['node']} does not work, and {self._patience.stuck(reason)}:"
             " read its log, then run `galera-swarm up` again"
         )
-        log = _log_tail(self._server, str(self._props["service"])) if self._server else ""
+        log = log_tail(self._server, str(self._props["service"])) if self._server else ""
         raise ConsulError(message + log)
 
 
@@ -242,13 +242,3 @@ def _servers(manager: Session) -> int:
         f"docker service ls -q --filter label={ROLE_LABEL}=server", doing="counting Consul's services"
     )
     return len(output.split())
-
-
-def _log_tail(server: Session, service: str) -> str:
-    """The end of the agent's log, indented for the end of an error message."""
-    done = server.run(
-        f'{find_container(service, stopped=True)}; [ -z "$c" ] || docker logs --tail 8 $c 2>&1',
-        timeout_seconds=30.0,
-    )
-    lines = done.stdout.strip().splitlines()
-    return "".join(f"\n  {line[:200]}" for line in lines) if done.ok else ""

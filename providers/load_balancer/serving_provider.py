@@ -9,7 +9,7 @@ import pulumi
 from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.containers import find_container
+from providers.containers import log_tail
 from providers.galera.errors import GaleraError
 from providers.galera.sql import SqlDeniedError, sql, values
 from providers.load_balancer.errors import LoadBalancerError
@@ -25,7 +25,6 @@ RECONNECT_SECONDS = 30.0
 #: Seconds that a refresh waits for a server that may be down.
 REFRESH_PATIENCE_SECONDS = 4.0
 #: Log lines to show after a failure, and the timeout for reading them.
-EVIDENCE_LINES, READ_SECONDS = 8, 30.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -114,7 +113,7 @@ class _Wait:
             self._tasks.add(task.task)
             if len(self._tasks) > MOST_RESTARTS:
                 message = f"{self._service} crash-loops: {task.phase}"
-                raise LoadBalancerError(message + _log_tail(self._server, self._service))
+                raise LoadBalancerError(message + log_tail(self._server, self._service))
             return NotYet(task.phase)
         try:
             writer = _member_behind(self._server, self._props, "writer_port")
@@ -136,7 +135,7 @@ class _Wait:
             f" {self._patience.stuck(reason)}; see"
             " `galera-swarm status` for the members"
         )
-        raise LoadBalancerError(message + (_log_tail(self._server, self._service) if self._server else ""))
+        raise LoadBalancerError(message + (log_tail(self._server, self._service) if self._server else ""))
 
 
 def _await(props: Mapping[str, Any]) -> str:
@@ -154,12 +153,3 @@ def _member_behind(server: Session, props: Mapping[str, Any], port: str) -> str:
     authority = props.get("authority") or ""
     with sql(server, whole(props, port), str(props["password"]), authority=authority) as connection:
         return values(connection, "SHOW GLOBAL VARIABLES LIKE 'wsrep_node_name'").get("wsrep_node_name", "")
-
-
-def _log_tail(server: Session, service: str) -> str:
-    done = server.run(
-        f'{find_container(service, stopped=True)} && [ -n "$c" ] &&'
-        f' docker logs --tail {EVIDENCE_LINES} "$c" 2>&1',
-        timeout_seconds=READ_SECONDS,
-    )
-    return "".join(f"\n  {line}" for line in done.stdout.splitlines())
