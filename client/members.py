@@ -1,5 +1,6 @@
 """The Galera members of a deployed stack: where they run, and what state they report."""
 
+import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -60,6 +61,12 @@ class Answer:
             return NO_ANSWER
         state = self.facts.get("wsrep_local_state_comment") or self.facts.get("phase") or "starting"
         return "stalled" if "stalled" in self.notes and state != "Donor/Desynced" else state
+
+    @property
+    def worked(self) -> str:
+        """When it last made progress, if ever. Up to 0.4.0 none is reported, so a donor counts as working."""
+        assumed = str(time.time()) if self.state.startswith("Donor") else ""
+        return (self.facts.get("worked") or assumed).lstrip("0")
 
     @property
     def seniors(self) -> list[str]:

@@ -224,7 +224,7 @@ def _ask_member(
         uuid=facts.get("wsrep_cluster_state_uuid", ""),
         seqno=facts.get("wsrep_last_committed", ""),
         version=facts.get("version", ""),
-        worked=(answer.notes.get("epoch", ""), facts.get("worked", "").lstrip("0")),
+        worked=(answer.notes.get("epoch", ""), answer.worked),
         evidence=tuple(last_words(session, service, _EVIDENCE_LINES)) if explains else (),
         tables=tables_now(answer.tables),
         reason=None if answer.state == "Synced" else reason,

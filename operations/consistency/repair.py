@@ -75,7 +75,7 @@ def _await_return(member: Member, former_start: str | None) -> Answer:
             shown = state
         if answer.facts.get("phase") == "joining" and has_restarted:
             patience.saw("joining", patience.elapsed)
-        if worked := answer.facts.get("worked", "").lstrip("0"):
+        if worked := answer.worked:
             patience.saw("worked", worked)
     message = f"{member.name} is still {shown}; `galera-swarm status` shows what it is waiting for"
     raise OperationError(message)
