@@ -1,8 +1,6 @@
-"""Finds the containers of a swarm service on a server. Most functions return shell fragments."""
+"""Finds the containers of a swarm service on a server. The functions return shell fragments."""
 
 import shlex
-
-from providers.ssh import Session
 
 SERVICE_LABEL = "com.docker.swarm.service.name"
 #: Exit status of a script that starts with `require_container` when the service has no running container.
@@ -29,10 +27,3 @@ def require_container(service: str) -> str:
     """Statements that set `$c` to the running container, or exit with NOT_RUNNING."""
     missing = f'{{ echo "no container of it runs" >&2; exit {NOT_RUNNING}; }}'
     return f'{find_container(service)}; [ -n "$c" ] || {missing}'
-
-
-def log_tail(server: Session, service: str) -> str:
-    """The end of the newest log, indented for an error message. Swarm's next container has none yet."""
-    logs = 'docker logs --tail 8 "$c" 2>&1 | grep . && break'
-    command = f"for c in $({list_containers(service, stopped=True)}); do {logs}; done"
-    return "".join(f"\n  {one[:300]}" for one in server.run(command, timeout_seconds=30).stdout.splitlines())

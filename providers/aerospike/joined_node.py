@@ -12,13 +12,12 @@ from pulumi.dynamic import ReadResult
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.nodes import NodeInputs, Nodes, NodeView, disagreement
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.containers import log_tail
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import Session, SshError, SshInputs
 from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import NoServiceError, SwarmError
 from providers.swarm.manager_link import any_manager
-from providers.swarm.task_view import MOST_RESTARTS, task_view
+from providers.swarm.task_view import MOST_RESTARTS, log_tail, task_view
 
 #: The service label that names the Aerospike cluster a node belongs to.
 CLUSTER_LABEL = "galera-swarm.aerospike"

@@ -13,14 +13,13 @@ from providers.consul.api import Api
 from providers.consul.errors import ConsulError, NoAnswerError
 from providers.consul.leaving import come_back, leave
 from providers.consul.voters import voters
-from providers.containers import log_tail
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.pki import ExpiryLooks
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import NoServiceError, SwarmError
 from providers.swarm.manager_link import any_manager
-from providers.swarm.task_view import MOST_RESTARTS, task_view
+from providers.swarm.task_view import MOST_RESTARTS, log_tail, task_view
 
 #: The label of Consul's services; its value is the agent's role.
 ROLE_LABEL = "galera-swarm.consul"

@@ -9,7 +9,6 @@ import pulumi
 from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.containers import log_tail
 from providers.galera.errors import GaleraError
 from providers.galera.sql import SqlDeniedError, sql, values
 from providers.load_balancer.errors import LoadBalancerError
@@ -18,7 +17,7 @@ from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import SwarmError
 from providers.swarm.manager_link import any_manager
-from providers.swarm.task_view import MOST_RESTARTS, TaskView, task_view
+from providers.swarm.task_view import MOST_RESTARTS, TaskView, log_tail, task_view
 
 #: Seconds for a server to answer again after its session broke.
 RECONNECT_SECONDS = 30.0

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from providers.containers import list_containers
 from providers.ssh import Session
 from providers.swarm.docker_view import READ_SECONDS
 from providers.swarm.election import must_when_led
@@ -181,3 +182,10 @@ def _normalised(value: Any) -> Any:
     if isinstance(value, list):
         return [_normalised(item) for item in value] or None
     return value or None
+
+
+def log_tail(server: Session, service: str) -> str:
+    """The end of the newest log, indented for an error message. Swarm's next container has none yet."""
+    logs = 'docker logs --tail 8 "$c" 2>&1 | grep . && break'
+    command = f"for c in $({list_containers(service, stopped=True)}); do {logs}; done"
+    return "".join(f"\n  {one[:300]}" for one in server.run(command, timeout_seconds=30).stdout.splitlines())

@@ -4,7 +4,7 @@ import subprocess
 from types import SimpleNamespace
 from typing import Any
 
-from providers.containers import log_tail
+from providers.swarm.task_view import log_tail
 
 FAKE = """docker() { case "$*" in
     ps*) echo created exited older ;; *exited) echo cannot bind >&2 ;; *older) echo served ;;
