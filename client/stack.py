@@ -14,6 +14,14 @@ from tools.errors import ToolError
 _NAMESPACE = "galera-swarm:"
 
 
+class NotDeployedError(ToolError):
+    """A command needs a running stack."""
+
+    def __init__(self, name: str) -> None:
+        elsewhere = f"if it was deployed from another workstation: galera-swarm recover-state --stack {name}"
+        super().__init__(f"stack {name}: nothing is deployed", f"galera-swarm up --stack {name}; {elsewhere}")
+
+
 @dataclass(frozen=True)
 class DeployedStack:
     """A stack in the backend that `environment` selects. Every method raises ToolError when Pulumi fails."""
@@ -37,17 +45,8 @@ class DeployedStack:
         """The outputs, by default without secrets. Raises ToolError when nothing is deployed."""
         found = self.all_outputs(show_secrets=show_secrets)
         if "access" not in found:
-            raise self.not_deployed()
+            raise NotDeployedError(self.name)
         return cast("Outputs", found)
-
-    def not_deployed(self) -> ToolError:
-        """The error for a command that needs a running stack."""
-        elsewhere = (
-            f"if it was deployed from another workstation: galera-swarm recover-state --stack {self.name}"
-        )
-        return ToolError(
-            f"stack {self.name}: nothing is deployed", f"galera-swarm up --stack {self.name}; {elsewhere}"
-        )
 
     def config(self, options: Sequence[str] = ()) -> dict[str, Any]:
         """The sections of the configuration by name, decrypted. `options` are passed to `pulumi config`."""

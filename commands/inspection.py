@@ -31,11 +31,12 @@ def _doctor(options: Namespace) -> int:
 
 
 def _output(options: Namespace) -> None:
+    from client.stack import NotDeployedError
 
     stack = stack_of(options)
     outputs = stack.all_outputs(show_secrets=options.show_secrets)
     if not outputs:
-        raise stack.not_deployed()
+        raise NotDeployedError(stack.name)
     if options.name and options.name not in outputs:
         message = f"stack {stack.name} has no output {options.name}; it has {', '.join(sorted(outputs))}"
         raise ToolError(message)

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Mapping
 
-from client.stack import DeployedStack
+from client.stack import DeployedStack, NotDeployedError
 from operations.deploy import copied_state, sandbox, swarm_runs
 from operations.deploy.changes import losses, screen
 from operations.deploy.engine_run import EngineStack
@@ -73,7 +73,7 @@ def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> 
             name = line.rpartition("::")[2]
             say(f"{name} was removed or changed by hand" if line.startswith("urn:") else line)
     except Exception as exc:  # noqa: BLE001 - a damaged stack needs its `up` all the more
-        if exc.args != deployed.not_deployed().args:
+        if not isinstance(exc, NotDeployedError):
             say(f"warning: accounts and services were not checked: {exc!r}")
     if urns := [line for line in lines if line.startswith("urn:")]:
         swarm_runs.refresh(stack, *(f"--target={urn}" for urn in urns), verbose=verbose)
