@@ -31,7 +31,7 @@ def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
         names = ", ".join(one.first) + (f" and {more} more" if more else "")
         many = one.count > 1
         if one.kind == "late":
-            yield "Tables' engines or keys could not be listed in 5 s: run `galera-swarm check-consistency`."
+            yield "Tables could not be listed in 5 s: check yourself that all have InnoDB and a primary key."
         elif one.kind == "engine":
             yield (
                 f"{one.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Writes to them"
