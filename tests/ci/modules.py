@@ -165,7 +165,7 @@ MODULES = (
         f"{_members('exchange', 'table.sh')} components/galera/script_",
     ),
     Module("galera_service/dashboards", 2, 10, _MONITORING),
-    Module("galera_service/monitoring", 8, 10, f"{_MONITORING} status/alerts.py"),
+    Module("galera_service/monitoring", 12, 23, f"{_MONITORING} status/alerts.py"),
     Module("galera_service/partial_restore", 5, 10, _PARTIAL),
     Module("galera_service/percona", 1, 7, _members("percona/")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
@@ -176,7 +176,7 @@ MODULES = (
     Module("galera_service/replication_source", 3, 22, _SOURCES),
     Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
-    Module("galera_service/rules", 1, 8, _ALERTS),
+    Module("galera_service/rules", 5, 13, _ALERTS),
     Module(
         "galera_service/schema_change",
         6,

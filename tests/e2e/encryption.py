@@ -7,7 +7,7 @@ import pymysql
 from sandbox.nodes.layout import PRIVATE_NETWORK
 from tests.e2e.cluster import Cluster
 from tests.e2e.ear import WORD, hearing
-from tests.e2e.stack import Stack
+from tests.e2e.stack import Stack, await_condition
 from tests.e2e.witness import sizes_seen_during_up, witnessed
 
 #: The statement itself does not contain the marker word.
@@ -63,6 +63,7 @@ def _is_heard(cluster: Cluster, way: str) -> bool:
         with hearing(PRIVATE_NETWORK, heard):
             cluster.start(last)
             cluster.await_synced()
-        assert {"SST": "Proceeding with SST", "IST": "Receiving IST"}[way] in cluster.log(last)
+        line = {"SST": "Proceeding with SST", "IST": "Receiving IST"}[way]
+        await_condition(line, lambda: line in cluster.log(last), 30)
     assert heard
     return WORD.encode() in heard

@@ -4,9 +4,12 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.e2e.stack import await_condition
+from tests.faults.soak import checks
+from tests.faults.soak.faults import FAULTS, undo
 from tests.faults.soak.journal import Journal, Plan
 from tests.faults.soak.rounds import Round, prepare
-from tests.faults.soak.site import Site
+from tests.faults.soak.site import PATIENCE_SECONDS, Site
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
@@ -24,6 +27,18 @@ def site(running_sandbox: None) -> Iterator[Site]:
         yield made
     finally:
         made.remove()
+
+
+def test_the_first_backup_survives_a_power_cut(site: Site) -> None:
+    """Before the rounds, whose DDL may sync the whole disk."""
+    servers = site.servers()
+    try:
+        FAULTS["power-cut"](servers, lambda: None)
+    finally:
+        undo(servers)
+    await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
+    site.cluster.await_recovered(PATIENCE_SECONDS)
+    await_condition("the first backup", lambda: bool(checks.offered(site)), 120, every=5)
 
 
 @pytest.mark.parametrize("name", ["ddl-and-dump:power-cut:all:1", "ddl:power-cut:all:2"])
