@@ -73,6 +73,7 @@ class SwarmServiceArgs:
     user: as whom the command starts; None for the image's own choice.
     aliases: further DNS names on that network, shared with other services if they carry the same.
     search_domains: in the place of those of the server's engine.
+    remounts: replace it when its volumes with options change; an update leaves an empty, invalid mount.
     binds: files of the server, each with its path in the container, which cannot change them.
     memory_mb: limit for the container in MiB; None for no limit.
     health: how the swarm finds out whether a container is well; None for the image's own check.
@@ -99,6 +100,7 @@ class SwarmServiceArgs:
     files: Sequence[SwarmFile] = ()
     ports: Sequence[Port] = ()
     volumes: Sequence[Volume] = ()
+    remounts: bool = False
     binds: Mapping[str, str] = field(default_factory=dict)
     labels: Mapping[str, str] = field(default_factory=dict)
     health: Health | None = None
@@ -131,6 +133,7 @@ class SwarmService(pulumi.ComponentResource):
             f"{name}-revisions", {"spec": digest, **counted}, pulumi.ResourceOptions(parent=self)
         )
         self.spec_digest = revisions.of("spec")
+        mounted = " ".join(one.name for one in args.volumes if one.options)
         self._service = docker.Service(
             name,
             name=args.service_name,
@@ -158,6 +161,8 @@ class SwarmService(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(
                 parent=self,
                 depends_on=[revisions],
+                replacement_trigger=f"volumes: {mounted}" if args.remounts else None,
+                delete_before_replace=args.remounts or None,
                 ignore_changes=["taskSpec.placement.platforms"],
                 hooks=pulumi.ResourceHookBinding(before_update=[self._change_hook(name)]),
             ),

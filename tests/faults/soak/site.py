@@ -113,7 +113,7 @@ class Site:
 
     def repeat_up(self, times: int = 3) -> None:
         is_up = any(self.up().returncode == 0 for _ in range(times))
-        assert is_up, f"`up` failed {times} times; see {self.directory}/commands.log"
+        assert is_up, f"`up` failed {times} times:\n{(self.directory / 'commands.log').read_text()[-3000:]}"
         self.note_deployed()
 
     def note_deployed(self) -> None:
