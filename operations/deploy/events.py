@@ -28,6 +28,7 @@ _UNCHANGED = frozenset({"same", "read", "refresh", "discard", "read-discard"})
 _ECHO = re.compile(r"(update|preview|destroy|refresh) failed|an unhandled error occurred: program exited.*")
 _WRAPPING = re.compile(
     r"^(error: |Exception calling application: |\d+ errors? occurred:\s*\* "
+    r"|Traceback (?s:.*)\nproviders\.[\w.]+: (?!(?s:.*)\nTraceback )"  # a bug keeps its traceback
     r"|\S+ resource '.*?' has a problem: )+"
 )
 _COLOR = re.compile(r"<\{%.*?%\}>|\x1b\[[0-9;]*m")

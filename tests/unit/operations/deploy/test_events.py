@@ -2,16 +2,33 @@
 
 import json
 import sys
+from types import SimpleNamespace
 
 import pytest
+from pulumi.dynamic import __main__ as sdk
 
 from operations.deploy import display
 from operations.deploy.events import RunEvents
 from operations.deploy.status_check import StatusCheck
+from providers.swarm.errors import SwarmError
 
 STACK = "urn:pulumi:dev::db::pulumi:pulumi:Stack::db-dev"
 GUEST = "galera-swarm:softlayer:Server$pulumi-python:dynamic/softlayer:VirtualGuest"
 SYNCED = "galera-swarm:galera:Galera$pulumi-python:dynamic/galera:SyncedMember"
+
+
+def failure_of(*errors):
+    """What the pinned SDK reports when a provider raises the second error while it handles the first."""
+
+    def create(*_):
+        try:
+            raise errors[0]
+        except Exception as first:
+            raise errors[1] from first
+
+    texts: list[str] = []
+    sdk._abort_with_traceback(create)(None, None, SimpleNamespace(abort=lambda _, text: texts.append(text)))
+    return texts[0].strip()
 
 
 def urn(kind, name):
@@ -82,6 +99,8 @@ def test_a_run_is_a_line_for_each_phase_member_and_warning():
             ],
             ["2 problems:\n  - a\n  - b"],
         ),
+        ([diagnostic("error", failure_of(SwarmError("a"), SwarmError("b: c\n  log")))], ["b: c\n  log"]),
+        ([diagnostic("error", bug := failure_of(SwarmError("a"), KeyError("b")))], [bug]),
         (["error: the stack is currently locked"], ["the stack is currently locked"]),
     ],
 )
