@@ -10,6 +10,7 @@ from providers.containers import find_container
 from providers.etcd.errors import EtcdError
 from providers.patience import Patience
 from providers.ssh import Completed, Session
+from providers.swarm.task_view import log_tail
 
 #: etcdctl's timeout, and the additional time that Docker may take to run it.
 COMMAND_SECONDS = 6
@@ -22,10 +23,6 @@ _EXEC = """
 {container}
 [ -n "$c" ] || {{ echo 'no container of it runs' >&2; exit 69; }}
 exec docker exec "$c" {words}
-"""
-_LOG_TAIL = """
-{container}
-[ -z "$c" ] || docker logs --tail 40 "$c" 2>&1
 """
 
 
@@ -113,10 +110,7 @@ def must(session: Session, service: str, *words: str, doing: str) -> str:
 
 def last_words(session: Session, service: str) -> str:
     """The last error in the member's log, or else its last message."""
-    done = session.run(
-        _LOG_TAIL.format(container=find_container(service, stopped=True)), timeout_seconds=EXEC_SECONDS
-    )
-    return worst_line(done.stdout)
+    return worst_line(log_tail(session, service, 40)).strip()
 
 
 def worst_line(log: str) -> str:

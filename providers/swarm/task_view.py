@@ -184,8 +184,8 @@ def _normalised(value: Any) -> Any:
     return value or None
 
 
-def log_tail(server: Session, service: str) -> str:
+def log_tail(server: Session, service: str, lines: int = 8) -> str:
     """The end of the newest log, indented for an error message. Swarm's next container has none yet."""
-    logs = 'docker logs --tail 8 "$c" 2>&1 | grep . && break'
+    logs = f'docker logs --tail {lines} "$c" 2>&1 | grep . && break'
     command = f"for c in $({list_containers(service, stopped=True)}); do {logs}; done"
-    return "".join(f"\n  {one[:300]}" for one in server.run(command, timeout_seconds=30).stdout.splitlines())
+    return "".join(f"\n  {one}" for one in server.run(command, timeout_seconds=30).stdout.splitlines())
