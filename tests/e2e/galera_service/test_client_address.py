@@ -92,12 +92,17 @@ def test_another_container_cannot_claim_an_address_even_with_a_copied_digest(bal
     assert trusted(members, 1) == {endpoint.host for endpoint in balancers.endpoints}
 
 
-def test_a_client_can_forge_its_address_as_the_manual_warns(balancers: Balancers) -> None:
-    """MDEV-40878. When this fails, the image has the fix: name that release in the manual."""
+def test_a_client_can_forge_its_address_only_as_the_manual_warns(balancers: Balancers) -> None:
+    """MDEV-40878, which 11.8.10 fixes."""
     endpoint, password = balancers.endpoints[0], balancers.members.password.encode()
     raw = socket.create_connection((endpoint.host, endpoint.port), timeout=30)
     raw.sendall(b"PROXY TCP4 192.0.2.7 192.0.2.1 4000 3306\r\n")
     session = pymysql.connect(user="root", password=password, defer_connect=True, ssl_disabled=True)
+    ((version,),) = balancers.members.sql(1, "SELECT SUBSTRING_INDEX(VERSION(), '-', 1)")
+    if tuple(map(int, str(version).split("."))) >= (11, 8, 10):
+        with pytest.raises(pymysql.OperationalError, match=r"Lost connection|out of order"):
+            session.connect(raw)
+        return
     session.connect(raw)
     with session, session.cursor() as cursor:
         cursor.execute("SELECT USER()")
