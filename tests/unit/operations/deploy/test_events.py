@@ -2,10 +2,9 @@
 
 import json
 import sys
-from types import SimpleNamespace
+import traceback
 
 import pytest
-from pulumi.dynamic import __main__ as sdk
 
 from operations.deploy import display
 from operations.deploy.events import RunEvents
@@ -17,18 +16,15 @@ GUEST = "galera-swarm:softlayer:Server$pulumi-python:dynamic/softlayer:VirtualGu
 SYNCED = "galera-swarm:galera:Galera$pulumi-python:dynamic/galera:SyncedMember"
 
 
-def failure_of(*errors):
-    """What the pinned SDK reports when a provider raises the second error while it handles the first."""
-
-    def create(*_):
+def failure_of(first, second):
+    """The SDK reports a traceback, here of an error that was raised while another was handled."""
+    try:
         try:
-            raise errors[0]
-        except Exception as first:
-            raise errors[1] from first
-
-    texts: list[str] = []
-    sdk._abort_with_traceback(create)(None, None, SimpleNamespace(abort=lambda _, text: texts.append(text)))
-    return texts[0].strip()
+            raise first
+        except SwarmError:
+            raise second from first
+    except (SwarmError, KeyError):
+        return traceback.format_exc().strip()
 
 
 def urn(kind, name):
