@@ -6,7 +6,8 @@ from providers.ssh import CommandFailedError, Session
 #: Seconds for the managers to elect a leader and learn of it.
 ELECTION_SECONDS = 30.0
 #: Docker's errors when there is no leader, and while a manager still forwards to the lost one.
-_LEADERLESS = ("does not have a leader", "code = Unavailable", "code = DeadlineExceeded")
+_LEADERLESS = ("does not have a leader", "code = unavailable", "code = deadlineexceeded")
+_GONE = (" not found", "no such node", "no such service")  # removed between `ls` and `inspect`
 
 
 def must_when_led(manager: Session, command: str, *, doing: str, timeout_seconds: float = 60.0) -> str:
@@ -20,7 +21,7 @@ def must_when_led(manager: Session, command: str, *, doing: str, timeout_seconds
             return manager.must(command, doing=doing, timeout_seconds=timeout_seconds)
         except CommandFailedError as exc:
             failure = exc
-        if not any(words in str(failure) for words in _LEADERLESS):
+        if not any(words in str(failure).lower() for words in _LEADERLESS + _GONE * (" ls " in command)):
             raise failure
         if patience.is_time_to_report():
             patience.report(manager.name, f"{doing} waits for the managers to elect a leader")

@@ -58,3 +58,13 @@ def test_a_lasting_error_is_reported_with_dockers_message(
     with pytest.raises(CommandFailedError, match=f"listing the swarm's nodes failed: {refusal}"):
         nodes(manager)
     assert seconds <= cloud.now < seconds + 5
+
+
+@pytest.mark.parametrize(
+    "refusal", ["Status: Error response from daemon: node sva5 not found, Code: 1", "No such node: sva5"]
+)
+def test_nodes_are_listed_while_one_is_removed(cloud: FakeCloud, refusal: str) -> None:
+    swarm, servers = cloud.made(managers=3)
+    swarm.refusal = refusal
+    assert len(nodes(FakeSession(servers[0]))) == 3
+    assert cloud.now > 0, "the listing was never refused"
