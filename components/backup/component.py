@@ -92,12 +92,14 @@ class Backup(pulumi.ComponentResource):
             else args.password
         )
         self._salt = self._secret("file-salt")
-        self._accepted = self._password_step("add", args.database)
+        self._before_agents = list(args.database)
         tools = {
             host.hostname: self._tools(host)
             for host in {one.hostname: one for one in self._all_hosts()}.values()
         }
         files = [*args.files, self._scripts(), *self._store(tools), *self._source(tools)]
+        # With a former directory still served, an agent would take that repository for the new one.
+        self._accepted = self._password_step("add", self._before_agents)
         if args.authority is not None:
             files.append(self._secret_file("authority", args.authority))
         self.services = [
@@ -236,7 +238,7 @@ class Backup(pulumi.ComponentResource):
         """Serve a directory to all agents through restic's REST server. Returns the secret with its URL."""
         args, password = self._args, self._secret(f"{prefix.replace('_', '-')}store-password")
         accounts = self._secret_file(f"{prefix}store_accounts", password.apply(_htpasswd), mode=0o444)
-        SwarmService(
+        service = SwarmService(
             name,
             SwarmServiceArgs(
                 service_name=name,
@@ -257,6 +259,7 @@ class Backup(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[tools]),
         )
+        self._before_agents.append(service)
         url = pulumi.Output.concat("rest:http://", _ACCOUNT, ":", password, f"@{name}:{_STORE_PORT}/")
         return self._secret_file(f"{prefix}repository", url)
 
@@ -296,7 +299,7 @@ class Backup(pulumi.ComponentResource):
             server=host.hostname,
             volumes=[Volume(name=_TOOLS, target="/opt/restic"), _directory(self._args.store, _DISK)],
         )
-        after = [*host.ready, tools, *self._args.database]
+        after = [*host.ready, tools, self._accepted]
         return SwarmService(name, watch, pulumi.ResourceOptions(parent=self, depends_on=after))
 
     def _beside_member(

@@ -23,7 +23,6 @@ from providers.swarm.task_view import MOST_RESTARTS, TaskView, log_tail, task_vi
 RECONNECT_SECONDS = 30.0
 #: Seconds that a refresh waits for a server that may be down.
 REFRESH_PATIENCE_SECONDS = 4.0
-#: Log lines to show after a failure, and the timeout for reading them.
 
 
 @dataclass(frozen=True, kw_only=True)

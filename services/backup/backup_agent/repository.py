@@ -26,7 +26,7 @@ from .notebook import Notebook, TakenError, is_claimed
 from .owner import ForeignError, other_stacks, require_own, seen_by
 from .restic import LOCKED, MISSING, Restic, ResticError
 from .sql import SqlError
-from .system import locked, note, remove, say, text_of
+from .system import locked, note, now, remove, say, text_of
 
 T = TypeVar("T")
 
@@ -111,7 +111,8 @@ class Repository:
                 if exc.status != MISSING:
                     raise
                 if time.monotonic() > deadline:
-                    raise BackupError(self._notebook.read()["unmade"].text or str(exc)) from exc
+                    unmade = self._notebook.read()["unmade"]
+                    raise BackupError(unmade.text if unmade.at > now() - 120 else str(exc)) from exc
             if is_new := self._create(place):
                 catalogue = Catalogue()
                 break
@@ -179,7 +180,6 @@ class Repository:
         except BackupError as exc:
             self._notebook.write("unmade", str(exc))
             raise
-        self._notebook.delete("unmade")
 
     def backup_words(self, tags: Sequence[str]) -> list[str]:
         """The first arguments of a `restic backup`."""

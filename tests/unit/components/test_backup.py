@@ -213,3 +213,10 @@ def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_member
         last = engine[SYNCED, "galera-3-synced"].urn
         parts = [one for one in engine.of_type(SERVICE, TOOLS) if one.name.startswith("backup")]
         assert {one.name for one in parts if last not in engine.before(one)} == expected
+
+
+def test_agents_start_only_once_the_directory_is_served(stacks: Stacks) -> None:
+    engine = again(stacks, None, {"backup.enabled": True})
+    for number in (1, 2, 3):
+        before = engine.before(engine[SERVICE, f"backup-{number}"])
+        assert any(urn.endswith("::backup-store-running") for urn in before)
