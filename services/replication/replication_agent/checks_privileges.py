@@ -38,12 +38,6 @@ def grant_statement(privileges: Sequence[str], account: str) -> str:
     return f"GRANT {', '.join(privileges)} ON *.* TO {account}"
 
 
-def grant_statements(account: str, *, is_mysql: bool) -> list[str]:
-    """The GRANT statements that the manual shows."""
-    groups = [needed(is_mysql=is_mysql) for needed in (to_replicate, to_cut_over, to_release_tables)]
-    return [grant_statement(group, account) for group in groups if group]
-
-
 def missing(needed: Sequence[str], held: Grants, wanted: Collection[str]) -> list[str]:
     """The privileges in `needed` that the account lacks. wanted: the databases; empty for all."""
     everywhere = {grant.privilege for grant in held.privileges if grant.target == GLOBAL}

@@ -27,7 +27,7 @@ from .snapshot import current_position
 from .state import State, is_writable, make_writable
 from .stored import Fence, Handover
 from .system import say
-from .upkeep import history_of, mirror_source
+from .upkeep import history_of, mirror_source, start_replica
 from .verification import Verification, way_out
 
 #: How long the replica may take to come within a second of the source, before anything is changed.
@@ -121,6 +121,7 @@ def _confirm(verification: Verification, last: Position | None, deadline: float)
 def force(config: Config, member: Server, state: State) -> None:
     """Opens the cluster with what it has received. A source that answers is made read-only first."""
     replica, token, left_open = Replica(member), "", False
+    is_paused = replica.is_configured and not (replica.is_applying or replica.has_failed)  # by a comparison
     try:
         with config.source.connect(_SECONDS) as source:
             login = replace(config.source, hosts=_answering(config.source))
@@ -134,8 +135,12 @@ def force(config: Config, member: Server, state: State) -> None:
     except ReplicationError as exc:
         say(f"The source was NOT made read-only ({exc}). Keep its clients away from it.")
         left_open = True
+        if is_paused:
+            replica.resume()
     else:
         try:
+            if is_paused:
+                start_replica(config, member, state)
             _drain(config, replica, fence, time.monotonic() + PAUSE_SECONDS)
             token = fence["token"]
             say("The cluster has applied the source's last transaction.")

@@ -107,6 +107,23 @@ class Followers:
         print(done.stdout + done.stderr)
         return done.returncode, done.stdout + done.stderr
 
+    @contextmanager
+    def paused(self, n: int) -> Iterator[None]:
+        """The moment after a comparison: the replica only receives, and the agent has not yet noticed."""
+
+        def is_frozen_between_steps() -> bool:
+            docker("kill", "--signal=CONT", self.name(n))
+            docker("kill", "--signal=STOP", self.name(n))
+            lock = "/run/galera-swarm-replication/lock"
+            return bool(docker("exec", self.name(n), "flock", "-n", lock, "echo", "free", check=False))
+
+        try:
+            eventually("the agent is between two steps", is_frozen_between_steps)
+            self.members.sql(n, "STOP SLAVE SQL_THREAD")
+            yield
+        finally:
+            docker("kill", "--signal=CONT", self.name(n))
+
     def cut_over(self) -> str:
         """On a starved machine a cutover runs out of time and is undone, as it should be."""
         for _ in range(5):

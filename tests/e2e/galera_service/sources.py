@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from services.replication.replication_agent.checks_privileges import grant_statements
 from services.replication.replication_agent.errors import SqlError
 from services.replication.replication_agent.server import Login
 from tests.e2e.cloud import alone, build_image, sandbox
 from tests.e2e.galera_service.members import IMAGE, docker, eventually
+from tests.source_grants import grant_statements
 
 KINDS = ("mariadb:10.11", "mariadb:11.8", "mysql:8")
 MYSQL_VERSION = "8.4.2"

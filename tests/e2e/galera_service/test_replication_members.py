@@ -8,7 +8,7 @@ from services.replication.replication_agent.config import Config
 from services.replication.replication_agent.state import State
 from services.replication.replication_agent.upkeep import adopt_domain
 from tests.e2e.galera_service.followers import Followers, Shop, cluster
-from tests.e2e.galera_service.members import docker
+from tests.e2e.galera_service.members import docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -74,8 +74,25 @@ def test_after_a_forced_cutover_that_lost_nothing_the_old_primary_follows_withou
     primary.members.sql(1, "CREATE TABLE shop.keyless (a INT)")
     assert standby.run("compare")[0] == 0
     standby.awaited("following")
-    assert "has applied the source's last transaction" in standby.run("force")[1]
+    with standby.paused(1):
+        primary.members.sql(1, "INSERT INTO shop.keyless VALUES (1)")
+        assert "has applied the source's last transaction" in standby.run("force")[1]
+    assert standby.members.sql(1, "SELECT a FROM shop.keyless") == ((1,),)
     primary.start(standby.login(1), 1)
     docker("network", "connect", standby.members.prefix, primary.name(1))
     assert "without a primary key" in str(primary.awaited("following").warnings)
     assert "Copying" not in primary.logs()
+
+
+def test_a_forced_cutover_without_the_source_applies_what_a_paused_replica_has_received(
+    primary: Followers, standby: Followers
+) -> None:
+    """The two have changed places."""
+    with primary.paused(1):
+        standby.members.sql(1, "INSERT INTO shop.keyless VALUES (2)")
+        ((gtid,),) = standby.members.sql(1, "SELECT REGEXP_SUBSTR(@@gtid_binlog_pos, '2000-2000-[0-9]+')")
+        assert gtid
+        eventually("it is received", lambda: str(gtid) in str(primary.members.sql(1, "SHOW SLAVE STATUS")))
+        standby.members.kill(1)
+        assert "NOT made read-only" in primary.run("force")[1]
+    assert primary.members.sql(1, "SELECT MAX(a) FROM shop.keyless") == ((2,),)

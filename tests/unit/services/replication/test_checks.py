@@ -8,11 +8,12 @@ import pytest
 
 from services.replication.replication_agent.checks_catalog import Schema, called
 from services.replication.replication_agent.checks_facts import Cluster, Source
-from services.replication.replication_agent.checks_privileges import grant_statements, missing, to_replicate
+from services.replication.replication_agent.checks_privileges import missing, to_replicate
 from services.replication.replication_agent.checks_rules import server_findings, unfit_cluster
 from services.replication.replication_agent.checks_schema import FEATURES, schema_findings
 from services.replication.replication_agent.checks_settings import unequal_settings
 from services.replication.replication_agent.grants import read_grants
+from tests.source_grants import grant_statements
 
 SHARED = {"lower_case_table_names": "0", "max_allowed_packet": "16777216"}
 CLUSTER = Cluster(
