@@ -110,19 +110,15 @@ class Followers:
     @contextmanager
     def paused(self, n: int) -> Iterator[None]:
         """The moment after a comparison: the replica only receives, and the agent has not yet noticed."""
-
-        def is_frozen_between_steps() -> bool:
-            docker("kill", "--signal=CONT", self.name(n))
-            docker("kill", "--signal=STOP", self.name(n))
-            lock = "/run/galera-swarm-replication/lock"
-            return bool(docker("exec", self.name(n), "flock", "-n", lock, "echo", "free", check=False))
-
-        try:
-            eventually("the agent is between two steps", is_frozen_between_steps)
+        lock = "/run/galera-swarm-replication/lock"
+        # The agent waits for the deleted lock, while a command gets a new one.
+        hold = f"until ls -l /proc/1/fd | grep -q {lock}; do sleep 0.1; done; rm {lock}; echo held; cat"
+        words = ["docker", "exec", "-i", self.name(n), "flock", lock, "sh", "-c", hold]
+        with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            assert holder.stdout
+            assert holder.stdout.readline() == b"held\n"
             self.members.sql(n, "STOP SLAVE SQL_THREAD")
             yield
-        finally:
-            docker("kill", "--signal=CONT", self.name(n))
 
     def cut_over(self) -> str:
         """On a starved machine a cutover runs out of time and is undone, as it should be."""
