@@ -100,7 +100,7 @@ def test_a_client_can_forge_its_address_only_as_the_manual_warns(balancers: Bala
     session = pymysql.connect(user="root", password=password, defer_connect=True, ssl_disabled=True)
     ((version,),) = balancers.members.sql(1, "SELECT SUBSTRING_INDEX(VERSION(), '-', 1)")
     if tuple(map(int, str(version).split("."))) >= (11, 8, 10):
-        with pytest.raises(pymysql.OperationalError, match=r"Lost connection|out of order"):
+        with pytest.raises(pymysql.Error, match=r"Lost connection|sequence number wrong"):
             session.connect(raw)
         return
     session.connect(raw)
