@@ -183,6 +183,17 @@ def await_all_scraped(outputs: dict[str, Any]) -> None:
         raise
 
 
+def backups_of(stack: Stack) -> list[str]:
+    return re.findall(r"^[0-9a-f]{8}\b", backup_command(stack, "list"), re.MULTILINE)
+
+
+def restore(stack: Stack, *options: str) -> None:
+    """Also awaits the backup that follows, since it closes the sessions on its member."""
+    before = set(backups_of(stack))
+    backup_command(stack, "restore", *options, "--yes")
+    await_condition("a backup of the restored data", lambda: bool(set(backups_of(stack)) - before), 300)
+
+
 @pytest.mark.long
 @pytest.mark.usefixtures("running_sandbox")
 @pytest.mark.parametrize("release", ["fdc8343", "fbccfe4", "39b5e9bc"])
@@ -197,7 +208,7 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         old_point = restore_point()
         cluster.ask(cluster.members[0], "INSERT INTO kept.t VALUES (4, 'later')")
         await_archived(lambda: backup_command(stack, "list"), old_point)
-        backups = re.findall(r"^[0-9a-f]{8}\b", backup_command(stack, "list"), re.MULTILINE)
+        backups = backups_of(stack)
         samples = scraped(outputs, watched_at)
 
         ledger = take_over(stack)
@@ -211,11 +222,11 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         # The release's backup, its binary logs, and those that today's agents archived, as one chain.
         new_point = restore_point()
         cluster.ask(cluster.members[0], "DROP DATABASE kept")
-        backup_command(stack, "restore", "--backup", backups[0], "--to", new_point, "--yes")
+        restore(stack, "--backup", backups[0], "--to", new_point)
         for member in cluster.members:
             assert cluster.ask(member, _ROWS) == [("größer",), (None,), ("archived",), ("later",)]
             assert ledger.lost_on(member.endpoint) == set()
 
-        backup_command(stack, "restore", "--to", old_point, "--yes")
+        restore(stack, "--to", old_point)
         for member in cluster.members:
             assert cluster.ask(member, _ROWS) == [("größer",), (None,), ("archived",)]
