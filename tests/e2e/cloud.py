@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, TextIO
 
 from sandbox.cli import serving
-from sandbox.nodes.layout import checkout_layout
+from sandbox.nodes.layout import GUEST_LABEL, checkout_layout
 from settings.model.backup import Backup
 from settings.model.database import Database
 from settings.model.servers import DEFAULT_OS
@@ -180,3 +180,15 @@ def member_logs(hostname: str) -> str:
 def kill_database(hostname: str) -> None:
     """kill -9 of the database process on a server."""
     on_node(hostname, "kill -9 $(pidof mariadbd)")
+
+
+def kill_servers(*containers: str) -> None:
+    """Marks them as switched off, or the `sandbox up` of a test that runs alongside would boot them."""
+    halted = checkout_layout().halted
+    halted.mkdir(exist_ok=True)
+    for container in containers:
+        (
+            halted
+            / docker("inspect", "-f", f'{{{{index .Config.Labels "{GUEST_LABEL}"}}}}', container).strip()
+        ).touch()
+    docker("kill", *containers)

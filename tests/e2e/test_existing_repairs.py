@@ -21,7 +21,7 @@ import pytest
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.plain import plain_servers
-from tests.e2e.cloud import docker, sandbox
+from tests.e2e.cloud import docker, kill_servers, sandbox
 from tests.e2e.ledger import Endpoint, Ledger, ask, endpoints_of, synced, wsrep
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
@@ -159,7 +159,7 @@ def test_the_filesystem_follows_its_disk(site: Site) -> None:
 
 def test_the_survivor_of_three_servers_takes_over(site: Site) -> None:
     (_, survivor, _), password = site.members()
-    docker("kill", site.container("db-2"), site.container("db-4"))
+    kill_servers(site.container("db-2"), site.container("db-4"))
     await_condition(
         "the loss of the quorum", lambda: wsrep(survivor, password).get("wsrep_cluster_size") == "1", 120
     )
@@ -195,7 +195,7 @@ def test_the_stack_is_rebuilt_around_the_survivor_and_shuts_out_a_lost_server(si
 
 
 def test_a_dead_server_is_removed_from_the_middle(site: Site) -> None:
-    docker("kill", site.container("db-3"))
+    kill_servers(site.container("db-3"))
     site.configure("db-2", "db-4", db_2="db-1", db_4="spare")
     assert "2 of 2 members Synced" in site.run(UP)
     site.assert_members(2, 4, rows=[1, 2, 3])
