@@ -7,7 +7,7 @@ import pytest
 
 from providers.pki import AuthorityProvider, CertificateProvider
 from settings.model.etcd import Etcd
-from tests.e2e.cloud import kill_servers, node_container, on_node, sandbox, seen_on
+from tests.e2e.cloud import docker, node_container, on_node, sandbox, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.keys import KeyLedger, Keys
 from tests.e2e.services.conftest import NAME
@@ -72,7 +72,7 @@ def test_a_killed_server_is_not_missed_and_comes_back(stack: Stack, keys: Keys) 
     container = node_container(f"{NAME}-2")
     with KeyLedger(keys, "killed/") as ledger:
         await_condition("the first keys", lambda: len(ledger.acknowledged) > 20, timeout=60)
-        kill_servers(container)
+        docker("kill", container)
         before = len(ledger.acknowledged)
         await_condition("more keys", lambda: len(ledger.acknowledged) > before + 20, timeout=60)
     print(f"one server killed: {ledger.longest_pause_seconds:.1f} s without a write")
