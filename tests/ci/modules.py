@@ -258,6 +258,7 @@ MODULES = (
     ),
     Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
     Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
+    Module("new_repository", 8, 15, "components/backup/ components/swarm_service.py"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module(
         "make",

@@ -4,12 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e.stack import await_condition
-from tests.faults.soak import checks
-from tests.faults.soak.faults import FAULTS, undo
 from tests.faults.soak.journal import Journal, Plan
 from tests.faults.soak.rounds import Round, prepare
-from tests.faults.soak.site import PATIENCE_SECONDS, Site
+from tests.faults.soak.site import Site
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(2400)]
 
@@ -27,21 +24,6 @@ def site(running_sandbox: None) -> Iterator[Site]:
         yield made
     finally:
         made.remove()
-
-
-def test_a_new_repository_survives_a_power_cut(site: Site) -> None:
-    servers = site.servers()
-    servers[0].run("mount -o remount,commit=900 /var/lib/docker")  # or chance decides what reaches the disk
-    site.stack.set("backup.to.path", "/var/lib/docker/new-repository")
-    site.repeat_up(times=1)
-    await_condition("the first backup", lambda: bool(checks.offered(site)), PATIENCE_SECONDS, every=2)
-    try:
-        FAULTS["power-cut"](servers, lambda: None)
-    finally:
-        undo(servers)
-    await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
-    site.cluster.await_recovered(PATIENCE_SECONDS)
-    await_condition("the backup to open", lambda: bool(checks.offered(site)), 120, every=5)
 
 
 @pytest.mark.parametrize("name", ["ddl-and-dump:power-cut:all:1", "ddl:power-cut:all:2"])
