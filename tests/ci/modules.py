@@ -172,7 +172,7 @@ MODULES = (
     Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('read_only')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
-    Module("galera_service/replication_managed", 3, 19, _MANAGED),
+    Module("galera_service/replication_managed", 3, 30, _MANAGED),
     Module("galera_service/replication_source", 3, 22, _SOURCES),
     Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
@@ -258,7 +258,7 @@ MODULES = (
     ),
     Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
     Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
-    Module("new_repository", 8, 15, "components/backup/ components/swarm_service.py"),
+    Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
     Module(
         "make",
