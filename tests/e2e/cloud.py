@@ -187,8 +187,6 @@ def kill_servers(*containers: str) -> None:
     halted = checkout_layout().halted
     halted.mkdir(exist_ok=True)
     for container in containers:
-        (
-            halted
-            / docker("inspect", "-f", f'{{{{index .Config.Labels "{GUEST_LABEL}"}}}}', container).strip()
-        ).touch()
+        guest_id = docker("inspect", "-f", f'{{{{index .Config.Labels "{GUEST_LABEL}"}}}}', container)
+        (halted / guest_id.strip()).touch()
     docker("kill", *containers)
