@@ -182,11 +182,22 @@ def kill_database(hostname: str) -> None:
     on_node(hostname, "kill -9 $(pidof mariadbd)")
 
 
+def _halted_marker(container: str) -> Path:
+    guest_id = docker("inspect", "-f", f'{{{{index .Config.Labels "{GUEST_LABEL}"}}}}', container)
+    return checkout_layout().halted / guest_id.strip()
+
+
 def kill_servers(*containers: str) -> None:
     """Marks them as switched off, or the `sandbox up` of a test that runs alongside would boot them."""
-    halted = checkout_layout().halted
-    halted.mkdir(exist_ok=True)
+    checkout_layout().halted.mkdir(exist_ok=True)
     for container in containers:
-        guest_id = docker("inspect", "-f", f'{{{{index .Config.Labels "{GUEST_LABEL}"}}}}', container)
-        (halted / guest_id.strip()).touch()
+        _halted_marker(container).touch()
     docker("kill", *containers)
+
+
+def boot_servers(*containers: str) -> None:
+    """Undoes `kill_servers`."""
+    for container in containers:
+        _halted_marker(container).unlink()
+    done = sandbox("up")
+    assert done.returncode == 0, done.stderr

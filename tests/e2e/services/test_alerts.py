@@ -14,7 +14,7 @@ import pytest
 from bench.idle import cost_of
 from components.monitoring.config import ALERTS
 from tests.e2e.alarms import Alarms, Diary, hasty_rules
-from tests.e2e.cloud import docker, node_container, on_node, sandbox
+from tests.e2e.cloud import boot_servers, kill_servers, node_container, on_node
 from tests.e2e.cluster import Cluster
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import full_stack
@@ -223,12 +223,12 @@ def test_two_of_three_servers_lost(outputs: dict[str, Any], diary: Diary) -> Non
     }
     followers = {"MemberDown", "ClusterTooSmall", "SiteDown", "ClusterUnchecked"}
     diary.caused("the power of two servers off", *causes, *followers)
-    docker("kill", node_container(FIRST), node_container(SECOND))
+    kill_servers(node_container(FIRST), node_container(SECOND))
     diary.await_came(*causes)
     # Each server is scraped at its own times, which rules that wait for minutes would not notice.
     quiet = {"MemberDown", "LoadBalancerDown", "NoWriter", "SiteDown", "ClusterTooSmall"}
     await_condition("one message for one accident", lambda: diary.notified().isdisjoint(quiet), timeout=60)
-    assert sandbox("up").returncode == 0
+    boot_servers(node_container(FIRST), node_container(SECOND))
     diary.healed(*causes, *followers)
     diary.await_gone(*causes, *followers, seconds=400)
     figures = Figures(url=outputs["monitoring"]["url"], password=outputs["monitoringPassword"])

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from sandbox.nodes.layout import PRIVATE_GATEWAY
-from tests.e2e.cloud import docker, node_container, sandbox
+from tests.e2e.cloud import boot_servers, kill_servers, node_container
 from tests.e2e.cluster import Cluster
 from tests.e2e.docker_keys import REACHING
 from tests.e2e.fake_receivers import fake_receivers
@@ -110,9 +110,9 @@ def test_a_server_killed_with_all_that_runs_on_it_comes_back_to_all_of_it(
     endpoints, password = endpoints_of(outputs), outputs["databaseRootPassword"]
     container = node_container(cluster.members[1].hostname)
     with Ledger([endpoints[0], endpoints[2]], password) as ledger:
-        docker("kill", container)
+        kill_servers(container)
         await_condition("a hundred rows without it", lambda: len(ledger.acknowledged) >= 100, timeout=120)
-        assert sandbox("up").returncode == 0
+        boot_servers(container)
         cluster.await_synced(timeout=300)
     for endpoint in endpoints:
         assert ledger.lost_on(endpoint) == set()

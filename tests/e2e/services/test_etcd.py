@@ -7,7 +7,7 @@ import pytest
 
 from providers.pki import AuthorityProvider, CertificateProvider
 from settings.model.etcd import Etcd
-from tests.e2e.cloud import docker, node_container, on_node, sandbox, seen_on
+from tests.e2e.cloud import boot_servers, kill_servers, node_container, on_node, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.keys import KeyLedger, Keys
 from tests.e2e.services.conftest import NAME
@@ -72,13 +72,13 @@ def test_a_killed_server_is_not_missed_and_comes_back(stack: Stack, keys: Keys) 
     container = node_container(f"{NAME}-2")
     with KeyLedger(keys, "killed/") as ledger:
         await_condition("the first keys", lambda: len(ledger.acknowledged) > 20, timeout=60)
-        docker("kill", container)
+        kill_servers(container)
         before = len(ledger.acknowledged)
         await_condition("more keys", lambda: len(ledger.acknowledged) > before + 20, timeout=60)
     print(f"one server killed: {ledger.longest_pause_seconds:.1f} s without a write")
     assert ledger.longest_pause_seconds < ANSWER_LIMIT_SECONDS
     assert ledger.lost() == set()
-    assert sandbox("up").returncode == 0
+    boot_servers(container)
     await_condition("the member's answer", lambda: _answers(keys, keys.endpoints[1]), timeout=180, every=1.0)
     Cluster.of(stack.outputs()).await_synced()
 

@@ -16,7 +16,7 @@ from urllib.request import urlopen
 import pymysql
 import pytest
 
-from tests.e2e.cloud import docker, node_container, sandbox
+from tests.e2e.cloud import boot_servers, kill_servers, node_container
 from tests.e2e.cluster import Cluster, Member
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import full_stack
@@ -149,11 +149,11 @@ def visited(pages: Sequence[str]) -> Iterator[Visit]:
 
 @contextmanager
 def switched_off(member: Member) -> Iterator[None]:
-    docker("kill", node_container(member.hostname))
+    kill_servers(node_container(member.hostname))
     try:
         yield
     finally:
-        assert sandbox("up").returncode == 0
+        boot_servers(node_container(member.hostname))
 
 
 def test_everything_works_where_clients_need_tls(
