@@ -18,6 +18,7 @@ _UNREPEATABLE = re.compile(
     r" (?:(?:rand|uuid\w*|sys_guid|random_bytes|sysdate|user|session_user|system_user|connection_id|version"
     r"|nextval) \(|(?:current_user|current_role|auto_increment(?! [=\d])|nextval|next value for) "
     r"|serial default value "
+    r"|(?:datetime|timestamp) \( [1-6] \)[^,]* default (?:\( )*(?:now|current_timestamp|localtime\w*) "
     r"|(?:now|curtime|current_time|current_timestamp|localtime|localtimestamp|utc_time|utc_timestamp)"
     r" \( [1-6]|@ )"
 )
