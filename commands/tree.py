@@ -41,6 +41,7 @@ ALIASES = {"consent": "force-bootstrap"}
 STACK = option("-s", "--stack", metavar="NAME", variable="STACK", help="the stack (default: $STACK, or dev)")
 
 _ASSIGNMENT = re.compile(r"([A-Z][A-Z0-9_]*)=(.*)", re.DOTALL)
+_NARROWING = {"TABLE", "TABLES", "DATABASE", "DATABASES", "INTO"}
 _TRUE, _FALSE = ("1", "true", "yes", "y", "on"), ("", "0", "false", "no", "n", "off")
 
 
@@ -77,6 +78,10 @@ def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
         options = _parse_with_remainder(parser, command, rest)
     else:
         options = parser.parse_intermixed_args(_as_options(command, rest) if command.is_target else rest)
+    is_whole = not any(map(vars(options).get, ("table", "database", "into", "differing", "resume")))
+    if name in ("restore", "recopy") and is_whole and (unread := sorted(_NARROWING & os.environ.keys())):
+        message = f"{unread[0]} is set, but this would {name} everything; nothing was changed"
+        raise ToolError(message, "use --table, or unset it")
     options.stack = options.stack or os.environ.get("STACK") or DEV_STACK
     return command, options
 
@@ -112,7 +117,7 @@ def _as_options(command: Command, words: Sequence[str]) -> list[str]:
 
 
 def _as_option(one: Option, value: str) -> list[str]:
-    if not value and one.variable in ("TABLE", "DATABASE", "INTO"):  # which must not mean everything
+    if not value and one.variable in _NARROWING:  # which must not mean everything
         message = f"{one.variable} is set but empty; nothing was changed"
         raise ToolError(message, "give it a value, or unset it")
     if not one.is_switch:

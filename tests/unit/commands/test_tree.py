@@ -118,6 +118,15 @@ def test_an_empty_variable_does_not_mean_everything(line):
         parse(line.split())
 
 
+@pytest.mark.parametrize("command", ["restore", "recopy"])
+@pytest.mark.parametrize("variable", ["TABLE", "TABLES", "DATABASE"])
+def test_a_variable_that_only_make_would_read_does_not_mean_everything(monkeypatch, command, variable):
+    monkeypatch.setenv(variable, "shop.orders")
+    with pytest.raises(ToolError, match=f"{variable} is set, but this would {command} everything"):
+        parse([command, "--yes"])
+    assert parse([command, "--table", "shop.t"])[1].table == ["shop.t"]
+
+
 def test_consent_is_force_bootstrap_and_takes_the_lock():
     command, options = parse(["--stack", "prod", "consent", "--member", "galera-2"])
     assert (command.name, options.stack, options.member) == ("force-bootstrap", "prod", "galera-2")
