@@ -144,7 +144,7 @@ def unpack(agent: Agent, backup: Backup, directory: Path, progress: Callable[[in
             progress(bytes_read(extract.pid))
         wait_for(lambda: restic.poll() is not None and zstd.poll() is not None, 10, 0.02)
     extract_errors, restic_errors = text_of(spool / "extract.err"), text_of(spool / "dump.err")
-    if extract.returncode and re.search(r"space|errno: 28", extract_errors, re.IGNORECASE):
+    if extract.returncode and re.search(r"No space left|(Errcode|errno): 28\b", extract_errors):
         message = f"the volume of {agent.config.member} is full"
         raise NoSpaceError(message)
     if restic.returncode == -9 or (restic.returncode and (restic_errors or not extract.returncode)):

@@ -268,6 +268,17 @@ def test_a_backup_is_unpacked_in_the_form_in_which_it_was_stored(
         stream.unpack(agent, backup, tmp_path, lambda _: None)
 
 
+@pytest.mark.parametrize(
+    ("code", "error"),
+    [('28 "No space left on device"', stream.NoSpaceError), ('5 "I/O error"', stream.UnreadableError)],
+)
+def test_only_a_full_volume_counts_as_a_lack_of_space(agent, program, tmp_path, code, error):
+    program("restic", "true")
+    program("mbstream", f"echo 'Error writing file ./shop/workspaces.ibd (Errcode: {code})' >&2; exit 1")
+    with pytest.raises(error):
+        stream.unpack(agent, Backup(id="a", at=1, line="x", gtid=Gtid(1, 1, 1), path="/a"), tmp_path, print)
+
+
 def test_a_running_job_is_reused_and_one_with_other_arguments_replaces_it(
     program: Program, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
