@@ -48,13 +48,8 @@ class Coordinates(NamedTuple):
         return cls(int(name.rpartition(".")[2]), int(offset), name)
 
 
-def begin_snapshot(source: Server) -> Position:
-    """Starts a read-only transaction that sees exactly the transactions up to the returned position."""
-    return locate_snapshot(source)[0]
-
-
 def locate_snapshot(source: Server, databases: Sequence[str] = ()) -> tuple[Position, Coordinates]:
-    """As `begin_snapshot`, and also where that position is in this server's own files.
+    """Starts a read-only transaction, and returns exactly how far it sees, also in this server's own files.
 
     databases: those for which the snapshot has to be exact; empty for all.
     """

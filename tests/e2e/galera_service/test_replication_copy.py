@@ -16,7 +16,7 @@ from services.replication.replication_agent.copying import Progress, copy_databa
 from services.replication.replication_agent.errors import ReplicationError, SqlError
 from services.replication.replication_agent.position import Position
 from services.replication.replication_agent.server import Login, Server
-from services.replication.replication_agent.snapshot import allow_releasing, begin_snapshot, current_position
+from services.replication.replication_agent.snapshot import allow_releasing, current_position, locate_snapshot
 from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service import awkward
@@ -373,7 +373,7 @@ def test_a_snapshot_lets_writes_pass_while_a_long_query_runs(small: Source) -> N
     with ThreadPoolExecutor(2) as pool, small.login.connect() as session:
         pool.submit(small.sql, "SELECT SLEEP(100) FROM small.a LIMIT 1")
         eventually("the long query runs", lambda: bool(long_query()))
-        snapshot = pool.submit(begin_snapshot, session)
+        snapshot = pool.submit(lambda: locate_snapshot(session)[0])
         wait([snapshot], 3)
         small.sql("SET lock_wait_timeout = 10", "UPDATE small.a SET f = 5")
         small.sql(f"KILL QUERY {long_query()[0][0]}")
@@ -399,6 +399,6 @@ def test_snapshots_of_a_galera_node_match_their_positions(cluster: Members) -> N
         writers = [(login(cluster, n), write) for n in (1, 1, 2, 2)]
         with repeating(*writers, (login(cluster), lambda other: other.rows("SHOW GLOBAL STATUS"))):
             while len(positions) < 200:
-                positions.add(position := begin_snapshot(session))
+                positions.add(position := locate_snapshot(session)[0])
                 assert surplus(position) == expected
                 session.rows("ROLLBACK")
