@@ -123,14 +123,12 @@ def release_lock(directory: Path, stack: str) -> None:
 def end_orphans() -> None:
     """Stop the helper processes of this checkout's Pulumi that have outlived it."""
     orphans = list(_orphans())
-    for pid in orphans:
-        _signal(pid, signal.SIGTERM)
+    _signal(orphans, signal.SIGTERM)
     deadline = time.monotonic() + _ORPHAN_END_SECONDS
     pause = threading.Event()
     while any(_alive(pid) for pid in orphans):
         if time.monotonic() > deadline:
-            for pid in orphans:
-                _signal(pid, signal.SIGKILL)
+            _signal(orphans, signal.SIGKILL)
             break
         pause.wait(0.05)
     if orphans:
@@ -188,13 +186,14 @@ def _is_engine(pid: int) -> bool:
 def _alive(pid: int) -> bool:
     try:
         os.kill(pid, 0)
-    except OSError as error:
-        return isinstance(error, PermissionError)
+    except ProcessLookupError:
+        return False
+    except PermissionError:
+        return True
     return True
 
 
-def _signal(pid: int, number: signal.Signals) -> None:
-    try:
-        os.kill(pid, number)
-    except ProcessLookupError:
-        return
+def _signal(pids: Sequence[int], number: signal.Signals) -> None:
+    for pid in pids:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
