@@ -9,7 +9,7 @@ from client.outputs import Outputs
 from providers.aerospike.info_protocol import InfoError
 from providers.aerospike.nodes import look
 from providers.ssh import Session, UnreachableError
-from status.view import View
+from status.view import View, table_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,8 +54,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
 
 def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
     """One line for each node."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in (
+    table = table_of(
         "AEROSPIKE",
         "SERVER",
         "STATE",
@@ -65,8 +64,7 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
         "MIGRATIONS",
         "VERSION",
         "ENDPOINT",
-    ):
-        table.add_column(column, no_wrap=True)
+    )
     endpoints = {
         one["node"]: f"{one['host']}:{int(one['port'])}" for one in outputs["aerospike"].get("endpoints", ())
     }

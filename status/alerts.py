@@ -12,7 +12,7 @@ from rich.text import Text
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
-from status.view import View
+from status.view import View, table_of
 
 #: How long Prometheus may take to answer, in seconds.
 PATIENCE_SECONDS = 8.0
@@ -81,9 +81,7 @@ def read_alerts(text: str) -> tuple[Alert, ...]:
 
 def alert_table(_outputs: Outputs, rows: Sequence[AlertsNow]) -> Table:
     """One line for each alert, or one that says that there is none."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("ALERT", "OF", "FOR"):
-        table.add_column(column, no_wrap=column != "OF")
+    table = table_of("ALERT", "OF", "FOR", wrapped="OF")
     for row in rows:
         for one in row.alerts:
             table.add_row(Text(one.name, style="red"), one.of, str(one.lasts))

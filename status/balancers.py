@@ -10,7 +10,7 @@ from rich.table import Table
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
-from status.view import View
+from status.view import View, table_of
 
 #: How long a load balancer may take to answer, in seconds.
 PATIENCE_SECONDS = 8.0
@@ -115,8 +115,7 @@ def _name(row: Mapping[str, str], names: Mapping[str, str]) -> str:
 
 def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
     """One line for each server: where its ports lead."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in (
+    table = table_of(
         "LOAD BALANCER",
         "STATE",
         "WRITES GO TO",
@@ -125,8 +124,7 @@ def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
         "WRITER",
         "READER",
         "STATS",
-    ):
-        table.add_column(column, no_wrap=True)
+    )
     section = outputs["loadBalancer"]
     ports = {
         proxy: {one["server"]: f"{one['host']}:{int(one['port'])}" for one in section[proxy]}

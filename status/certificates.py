@@ -15,7 +15,7 @@ from client.outputs import Outputs
 from providers.pki import AuthorityArgs, CertificateArgs, parted, served_until, sql_served_until
 from providers.ssh import Session
 from status.services import VIEWS
-from status.view import TlsEndpoint
+from status.view import TlsEndpoint, table_of
 
 _DATABASE = "database"
 
@@ -152,9 +152,7 @@ def _entry(service: str, whose: str, seen: str, until: datetime | None, days: in
 
 def certificate_table(found: Sequence[CertificatesNow]) -> Table:
     """A table with one row for each entry of `certificates`."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("CERTIFICATES", "STATE", "DAYS LEFT", "FIRST TO EXPIRE", "EXPIRES", "SEEN"):
-        table.add_column(column, no_wrap=True)
+    table = table_of("CERTIFICATES", "STATE", "DAYS LEFT", "FIRST TO EXPIRE", "EXPIRES", "SEEN")
     now = datetime.now(UTC)
     for one in found:
         state, days = one.state(now), one.days_left(now)

@@ -9,7 +9,7 @@ from client.outputs import Consul, Outputs
 from providers.consul import ConsulError
 from providers.consul.api import Api
 from providers.ssh import Session
-from status.view import TlsEndpoint, View
+from status.view import TlsEndpoint, View, table_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,9 +45,7 @@ def consul_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
 
 def consul_table(consul: Consul, agents: Sequence[AgentNow]) -> Table:
     """One line for each agent."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("CONSUL", "ROLE", "AGENT", "LEADER", "VOTERS", "API"):
-        table.add_column(column, no_wrap=True)
+    table = table_of("CONSUL", "ROLE", "AGENT", "LEADER", "VOTERS", "API")
     names = {one["host"]: one["server"] for one in consul["endpoints"]}
     now = {agent.server: agent for agent in agents}
     for endpoint in consul["endpoints"]:

@@ -10,7 +10,7 @@ from client.outputs import Outputs
 from providers.etcd.control import etcdctl, member_status
 from providers.etcd.errors import EtcdError
 from providers.ssh import Session
-from status.view import TlsEndpoint, View
+from status.view import TlsEndpoint, View, table_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,9 +61,7 @@ def etcd_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
 
 def etcd_table(outputs: Outputs, members: Sequence[EtcdNow]) -> Table:
     """One line for each member."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("ETCD", "SERVER", "STATE", "HEALTH", "VERSION", "DATA", "ALARMS", "ENDPOINT"):
-        table.add_column(column, no_wrap=True)
+    table = table_of("ETCD", "SERVER", "STATE", "HEALTH", "VERSION", "DATA", "ALARMS", "ENDPOINT")
     etcd = outputs.get("etcd", {})
     names = [one["name"] for one in etcd.get("members", ())]
     endpoints = dict(zip(names, etcd.get("endpoints", ()), strict=False))

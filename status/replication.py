@@ -7,7 +7,7 @@ from rich.text import Text
 
 from client.outputs import Outputs
 from providers.replication import AgentReport, ask_agent, holders_report
-from status.view import View
+from status.view import View, table_of
 
 _FAILING = ("refused", "error", "lagging")
 _MEANINGS = {
@@ -22,10 +22,7 @@ _MEANINGS = {
 def replication_table(_outputs: Outputs, rows: Sequence[AgentReport]) -> Table:
     """One line, with problems and warnings in its last column."""
     report = holders_report(rows)
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("REPLICATION", "SOURCE", "ON", "LAG"):
-        table.add_column(column, no_wrap=True)
-    table.add_column("DETAILS")
+    table = table_of("REPLICATION", "SOURCE", "ON", "LAG", "DETAILS", wrapped="DETAILS")
     style = "red" if report.state in _FAILING else "green"
     meaning = report.progress if report.state == "copying" else _MEANINGS.get(report.state)
     details = [

@@ -15,6 +15,7 @@ from status.faults import HEADLINES, stack_faults
 from status.live import MemberNow, StackNow
 from status.services import VIEWS
 from status.tables import table_warnings
+from status.view import table_of
 
 
 def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableType]:
@@ -69,17 +70,10 @@ def _verdict(database: Database, now: StackNow) -> str:
     return f"{members} {len(now.answering)} servers reachable"
 
 
-def _table(*columns: str) -> Table:
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in columns:
-        table.add_column(column, no_wrap=True)
-    return table
-
-
 def _servers(outputs: Outputs, now: StackNow) -> Table:
     costs = now.costs if now.costs and now.costs.prices else None
     columns = ("SERVER", "ID", "PUBLIC", "PRIVATE", "DATACENTER", "SSH", "SWARM NODE", "MANAGER")
-    table = _table(*columns, *(["PER MONTH"] if costs else []))
+    table = table_of(*columns, *(["PER MONTH"] if costs else []))
     nodes = {node.get(key): node for key in ("Hostname", "ID") for node in now.nodes}
     # A server may have another host name than the stack gave it.
     ids = {host["hostname"]: host.get("nodeId") for host in outputs["access"]["hosts"]}
@@ -100,7 +94,7 @@ def _servers(outputs: Outputs, now: StackNow) -> Table:
 
 
 def _members(database: Database, now: StackNow) -> Table:
-    table = _table("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT")
+    table = table_of("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT")
     endpoints = {one["member"]: one for one in database.get("endpoints", ())}
     for member in now.members:
         endpoint = endpoints.get(member.member)
@@ -130,7 +124,7 @@ def _other_services(database: Database, now: StackNow) -> Table | None:
     rest = [service for service in now.services if service.get("Name") not in members]
     if not rest:
         return None
-    table = _table("SERVICE", "RUNNING", "IMAGE")
+    table = table_of("SERVICE", "RUNNING", "IMAGE")
     for service in rest:
         table.add_row(str(service.get("Name")), str(service.get("Replicas")), str(service.get("Image")))
     return table

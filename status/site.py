@@ -8,7 +8,7 @@ from rich.table import Table
 from client.outputs import Outputs
 from providers.ssh import Session
 from providers.wordpress.replicas import page_fault
-from status.view import View
+from status.view import View, table_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,9 +32,7 @@ def ask_site(session: Session, hostname: str, port: int) -> SiteNow:
 
 def site_table(outputs: Outputs, sites: Sequence[SiteNow]) -> Table:
     """One line for each server."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("WORDPRESS", "STATE", "ADDRESS"):
-        table.add_column(column, no_wrap=True)
+    table = table_of("WORDPRESS", "STATE", "ADDRESS")
     site = outputs["wordpress"]
     where = {one["server"]: f"http://{one['host']}:{int(one['port'])}" for one in site["endpoints"]}
     for now in sites:

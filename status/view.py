@@ -31,3 +31,11 @@ class View:
     fails: Callable[[Sequence[Any]], bool] = lambda _: False
     as_json: Callable[[Sequence[Any]], object] | None = None
     tls_endpoints: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()
+
+
+def table_of(*columns: str, wrapped: str = "") -> Table:
+    """An empty table of the status screen. Only the column `wrapped` breaks its lines."""
+    table = Table(box=None, pad_edge=False, header_style="dim")
+    for column in columns:
+        table.add_column(column, no_wrap=column != wrapped)
+    return table
