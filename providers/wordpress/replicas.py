@@ -61,7 +61,9 @@ def page_fault(server: Session, port: int) -> str:
         channel.sendall(b"GET /wp-login.php HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
         answer = HTTPResponse(cast("socket.socket", channel))
         answer.begin()
-        return "" if answer.status == 200 else f"{server.name}:{port} answers {answer.status} {answer.reason}"
+        # The login page redirects to HTTPS or to single sign-on, and to the installer if there is no site.
+        serves = answer.status < 400 and "install.php" not in answer.getheader("Location", "")
+        return "" if serves else f"{server.name}:{port} answers {answer.status} {answer.reason}"
     except (OSError, EOFError, HTTPException) as exc:
         return f"{server.name}:{port} does not answer: {exc or type(exc).__name__}"
     finally:

@@ -1,14 +1,17 @@
 """Installing WordPress on one member: interrupted and restarted, and never over an existing site."""
 
 import json
+import socket
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from providers.wordpress.replicas import page_fault
 from settings.model.wordpress import WordPress
 from tests.e2e.cloud import ROOT, build_image
 from tests.e2e.galera_service.members import Members, docker, eventually
@@ -114,7 +117,7 @@ def site(lasting: Members, tmp_path_factory: pytest.TempPathFactory) -> Iterator
 
 
 def _files(scratch: Path, database: str) -> dict[str, Path]:
-    facts = {"database": "wordpress", "user": "wordpress", "host": database, "url": "http://site.test"}
+    facts = {"database": "wordpress", "user": "wordpress", "host": database, "url": "https://site.test"}
     facts |= {"reachesOut": False, "uploads": "", "addresses": []}
     made = {"site.json": json.dumps(facts), "cut.php": CUT, "password": "a-word\n", "salt": "salt\n"}
     for name, text in made.items():
@@ -223,3 +226,19 @@ def test_content_without_its_options_is_refused(site: Site, whole: dict[str, str
     assert "has content, but lacks the site's options" in site.install()["failed"]
     assert site.sql("SELECT COUNT(*) FROM wp_posts") == whole["posts"]
     assert "wp_options" not in site.sql("SHOW TABLES")
+
+
+def test_a_site_behind_a_tls_proxy_counts_as_available_once_it_is_installed(site: Site) -> None:
+    address = docker(
+        "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", site.replica
+    )
+    fake_session: Any = SimpleNamespace(
+        name="db-1", open_channel=lambda _, port: socket.create_connection((address, port))
+    )
+    site.empty()
+    site.install()
+    assert page_fault(fake_session, 80) == ""
+    site.empty()
+    assert "answers 302" in page_fault(fake_session, 80)
+    site.sql("DROP DATABASE wordpress")
+    assert "answers 500" in page_fault(fake_session, 80)

@@ -88,6 +88,8 @@ def test_an_installation_that_fails_says_why() -> None:
     [
         ("HTTP/1.1 200 OK\r\n\r\n", ""),
         ("HTTP/1.1 503 Service Unavailable\r\n\r\n", "db-1:8080 answers 503 Service Unavailable"),
+        ("HTTP/1.1 302 Found\r\nLocation: https://sso.test/login\r\n\r\n", ""),
+        ("HTTP/1.1 302 Found\r\nLocation: /wp-admin/install.php\r\n\r\n", "db-1:8080 answers 302"),
         ("", "db-1:8080 does not answer: "),
     ],
 )
