@@ -80,4 +80,5 @@ VIEW = View(
     ask=lambda session, server, node, _: ask_aerospike(session, server, node),
     silent=lambda server, node: AerospikeNow(server=server, node=node[0]),
     table=aerospike_table,
+    fails=lambda nodes: any(one.state != "joined" or int(one.size) < len(nodes) for one in nodes),
 )

@@ -11,7 +11,7 @@ from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
 from services.agent_common.masking import printable
-from status.view import View
+from status.view import View, table_of
 
 #: How long an agent may take to answer, in seconds.
 PATIENCE_SECONDS = 15.0
@@ -93,9 +93,7 @@ def summary(rows: Sequence[AgentNow]) -> list[Health]:
 
 def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
     """One line for each subject."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in ("BACKUPS", "STATE", "LAST (UTC)", "AGE", "PROBLEM"):
-        table.add_column(column, no_wrap=column != "PROBLEM")
+    table = table_of("BACKUPS", "STATE", "LAST (UTC)", "AGE", "PROBLEM", wrapped="PROBLEM")
     now = datetime.now(UTC)
     for one in summary(rows):
         # The server's clock may be ahead of this machine's.

@@ -73,5 +73,6 @@ VIEW = View(
     ask=lambda session, server, port, _: ask_agent(session, server, port),
     silent=lambda server, _: AgentNow(server=server, answers=False),
     table=lambda outputs, agents: consul_table(outputs["consul"], agents),
+    fails=lambda agents: not all(one.leader for one in agents),
     tls_endpoints=consul_tls_endpoints,
 )

@@ -15,7 +15,7 @@ from status.view import TlsEndpoint, View, table_of
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdNow:
-    """A member's own status; `health` is whether it reaches a majority."""
+    """A member's own status; `health` is whether it reaches a majority and has no alarm."""
 
     member: str
     server: str
@@ -85,5 +85,6 @@ VIEW = View(
     ask=lambda session, server, service, _: ask_etcd(session, server, service),
     silent=lambda server, service: EtcdNow(member=service, server=server, state="unreachable"),
     table=etcd_table,
+    fails=lambda members: any(one.health != "healthy" for one in members),
     tls_endpoints=etcd_tls_endpoints,
 )

@@ -3,13 +3,14 @@
 import dataclasses
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from datetime import date
+from datetime import UTC, date, datetime
 from typing import Any
 
 from client.declared import read_declared
 from client.outputs import Outputs
 from client.stack import DeployedStack
 from status import checks, consistency
+from status.certificates import certificates
 from status.cluster import is_whole
 from status.costs import ask_costs
 from status.faults import stack_faults
@@ -29,6 +30,8 @@ SCHEMA_CHANGE = "schemaChange"
 WRITES = "writes"
 #: The members cannot be compared, or have not been for too long.
 CHECKS = "checks"
+#: A certificate of the stack has expired.
+CERTIFICATES = "certificates"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,6 +48,9 @@ class Report:
         shown = zip(VIEWS, self.now.shown, strict=False)
         failing = [view.name for view, rows in shown if rows and view.fails(rows)]
         failing += [*stack_faults(self.now), *[CHECKS] * bool(checks.lapse(self.now.checked))]
+        issued = certificates(self.outputs, self.now.certificates)
+        if any(one.state(datetime.now(UTC)) == "expired" for one in issued):
+            failing.append(CERTIFICATES)
         if checks.problem(self.now.checked):
             failing.insert(0, WRITES)
         if self.now.schema_change:

@@ -13,6 +13,7 @@ from status.cluster import by_cluster, faults
 from status.costs import cost_line
 from status.faults import HEADLINES, stack_faults
 from status.live import MemberNow, StackNow
+from status.report import Report
 from status.services import VIEWS
 from status.tables import table_warnings
 from status.view import table_of
@@ -21,7 +22,8 @@ from status.view import table_of
 def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableType]:
     """The parts from top to bottom. Problems come last, where they stay visible."""
     database = outputs.get("database", {})
-    yield Text(f"stack {stack}: {_verdict(database, now)}", style="bold")
+    problems = Report(stack=stack, outputs=outputs, now=now).problems
+    yield Text(f"stack {stack}: {_verdict(database, now, problems)}", style="bold")
     yield ""
     yield _servers(outputs, now)
     if now.costs:
@@ -57,7 +59,7 @@ def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableTy
     yield from certificate_trouble(issued)
 
 
-def _verdict(database: Database, now: StackNow) -> str:
+def _verdict(database: Database, now: StackNow, problems: list[str]) -> str:
     synced = sum(member.state == "Synced" for member in now.members)
     blocked = "a schema change blocks writes" if now.schema_change else checks.problem(now.checked)
     further = [blocked]
@@ -66,6 +68,8 @@ def _verdict(database: Database, now: StackNow) -> str:
     wrong = ", ".join(
         filter(None, [*faults(database, now.members), *consistency.problems(now.findings), *further])
     )
+    if problems and not wrong and synced == len(now.members):
+        wrong = f"unhealthy: {', '.join(problems)}"
     members = f"{synced} of {len(now.members)} members Synced{f', but {wrong};' if wrong else ','}"
     return f"{members} {len(now.answering)} servers reachable"
 

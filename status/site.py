@@ -46,4 +46,5 @@ VIEW = View(
     ask=lambda session, server, port, _: ask_site(session, server, port),
     silent=lambda server, _: SiteNow(server=server, fault="unreachable"),
     table=site_table,
+    fails=lambda sites: any(one.fault for one in sites),
 )

@@ -28,7 +28,7 @@ class View:
     ask: Callable[[Session, str, Any, Outputs], Any]
     silent: Callable[[str, Any], Any]
     table: Callable[[Outputs, Sequence[Any]], Table]
-    fails: Callable[[Sequence[Any]], bool] = lambda _: False
+    fails: Callable[[Sequence[Any]], bool]
     as_json: Callable[[Sequence[Any]], object] | None = None
     tls_endpoints: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()
 

@@ -76,7 +76,8 @@ def test_certificates_that_have_all_expired_are_renewed_by_one_up(
     for hostname in where:  # existing connections would survive, so end them
         on_node(hostname, "kill -9 $(pidof etcd) $(pidof consul)")
     await_condition("them all again", lambda: {_end(front) for front in endpoints} == {soon}, 180, every=1.0)
-    status = _status(stack, codes=(0, 2))  # 2 until Swarm counts the restarted agents as running
+    assert {"certificates", "etcd"} <= set(json.loads(_status(stack, "--json", code=2))["problems"])
+    status = _status(stack, code=2)
     assert "certificates that have expired" in status
     for service in ("etcd expired", "consul expired", "authority expired"):
         assert service in status
@@ -105,11 +106,11 @@ def _end(endpoint: tuple[str, int]) -> datetime | None:
         return None
 
 
-def _status(stack: Stack, codes: tuple[int, ...] = (0,)) -> str:
+def _status(stack: Stack, *options: str, code: int = 0) -> str:
     """What `make status` shows, each run of spaces as one."""
-    command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name]
+    command = [str(ROOT / "tools" / "run"), "python", "-m", "status", "--stack", stack.name, *options]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode in codes, done.stdout + done.stderr
+    assert done.returncode == code, done.stdout + done.stderr
     return "\n".join(" ".join(line.split()) for line in done.stdout.splitlines())
 
 
