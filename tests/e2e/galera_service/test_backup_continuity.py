@@ -187,7 +187,10 @@ def test_the_archived_log_is_purged_early_unless_a_replica_could_need_it(agents:
 
 def test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed(agents: Agents, tmp_path: Path) -> None:
     members, metrics = agents.members, agents.members.scratch / "store/metrics"
-    agents.remove(2, 3)
+    agents.remove(*ALL)
+    # Agents 2 and 3 never return, so their locks would stay until restic expires them after 30 minutes.
+    for lock in (members.scratch / "store/locks").iterdir():
+        lock.unlink()
     for n in (3, 2):
         members.stop(n)
     metrics.mkdir()
