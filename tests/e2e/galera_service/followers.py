@@ -67,6 +67,10 @@ class Followers:
                 *(f"--env=GALERA_MEMBER=galera-{n}", f"--env=REPLICATION_MEMBER_HOST={of.name(n)}"),
                 *(Backup().agent_image, "bash", "/opt/agent.sh", "serve"),
             )
+        eventually("the agents to be unpacked", lambda: not any(map(self._is_unpacking, numbers)))
+
+    def _is_unpacking(self, n: int) -> bool:
+        return "/opt/agent.sh" in docker("exec", self.name(n), "cat", "/proc/1/cmdline", check=False)
 
     def stop(self, *numbers: int) -> None:
         for n in self.started & set(numbers):
