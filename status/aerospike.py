@@ -25,6 +25,10 @@ class AerospikeNow:
     key: str = "-"
     to_move: str = "-"
 
+    def is_in_cluster_of(self, nodes: int) -> bool:
+        """Whether it has joined a cluster of at least that many nodes."""
+        return self.state == "joined" and int(self.size) >= nodes
+
 
 def aerospike_nodes(outputs: Outputs) -> dict[str, tuple[str, int]]:
     """Server to the name and port of its node; none while Aerospike is off."""
@@ -80,5 +84,5 @@ VIEW = View(
     ask=lambda session, server, node, _: ask_aerospike(session, server, node),
     silent=lambda server, node: AerospikeNow(server=server, node=node[0]),
     table=aerospike_table,
-    fails=lambda nodes: any(one.state != "joined" or int(one.size) < len(nodes) for one in nodes),
+    fails=lambda nodes: not all(one.is_in_cluster_of(len(nodes)) for one in nodes),
 )

@@ -82,14 +82,15 @@ class Watch:
 
     def _of_services(self, rows: Mapping[View, Sequence[Any]], *, is_complete: bool) -> Iterator[str]:
         for member in rows.get(etcd_members.VIEW, ()):
-            if member.health != "healthy" or member.state not in ("leader", "follower"):
+            if etcd_members.VIEW.fails([member]) or member.state not in ("leader", "follower"):
                 yield f"the etcd member {member.member} is not healthy ({member.state})"
         for agent in rows.get(consul.VIEW, ()):
-            if not agent.leader or (is_complete and agent.voters < len(self._outputs["consul"]["servers"])):
+            lacks_voter = is_complete and agent.voters < len(self._outputs["consul"]["servers"])
+            if consul.VIEW.fails([agent]) or lacks_voter:
                 yield f"Consul on {agent.server} lacks a leader or a voter"
         nodes = rows.get(aerospike.VIEW, ())
         for node in nodes:
-            if node.state != "joined" or node.to_move != "0" or int(node.size) < len(nodes):
+            if not node.is_in_cluster_of(len(nodes)) or node.to_move != "0":
                 yield f"the Aerospike node {node.node} has not joined, or is migrating partitions"
         fronts = rows.get(balancers.VIEW, ())
         for front in fronts:

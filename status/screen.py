@@ -19,11 +19,11 @@ from status.tables import table_warnings
 from status.view import table_of
 
 
-def screen(stack: str, outputs: Outputs, now: StackNow) -> Iterator[RenderableType]:
+def screen(report: Report) -> Iterator[RenderableType]:
     """The parts from top to bottom. Problems come last, where they stay visible."""
+    stack, outputs, now = report.stack, report.outputs, report.now
     database = outputs.get("database", {})
-    problems = Report(stack=stack, outputs=outputs, now=now).problems
-    yield Text(f"stack {stack}: {_verdict(database, now, problems)}", style="bold")
+    yield Text(f"stack {stack}: {_verdict(database, now, report.problems)}", style="bold")
     yield ""
     yield _servers(outputs, now)
     if now.costs:

@@ -66,6 +66,6 @@ def _rendered(report: Report) -> str:
     # No markup: text from the servers stays text, whatever it has in brackets.
     console = Console(markup=False, highlight=False, width=None if Console().is_terminal else 160)
     with console.capture() as captured:
-        for part in screen(report.stack, report.outputs, report.now):
+        for part in screen(report):
             console.print(part)
     return captured.get()

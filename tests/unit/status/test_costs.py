@@ -8,6 +8,7 @@ from rich.console import Console
 from providers.softlayer.price import Price
 from status.costs import CostsNow, ask_costs, cost_line
 from status.live import StackNow
+from status.report import Report
 from status.screen import screen
 
 HOURLY = Price(hourly=Decimal(".1"), monthly=Decimal(73))
@@ -44,7 +45,8 @@ def test_each_server_has_its_price_where_one_is_known(now: CostsNow | None, row:
     console = Console(width=200)
     seen = StackNow(answering=frozenset(), nodes=(), services=(), members=(), costs=now)
     with console.capture() as captured:
-        for part in screen("dev", {"servers": SERVERS, "access": {"hosts": []}}, seen):
+        outputs = {"servers": SERVERS, "access": {"hosts": []}}
+        for part in screen(Report(stack="dev", outputs=outputs, now=seen)):
             console.print(part)
     lines = [" ".join(line.split()) for line in captured.get().splitlines()]
     assert row in lines

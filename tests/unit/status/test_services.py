@@ -11,6 +11,7 @@ from rich.console import Console
 from providers.ssh import Completed, Session, Target, UnreachableError
 from status import live
 from status.live import ask_stack
+from status.report import Report
 from status.screen import screen
 
 HOSTS = {"10.0.0.1": "db-1", "10.0.0.2": "db-2"}
@@ -67,7 +68,7 @@ def lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     outputs = {"access": ACCESS, **SERVICES}
     console = Console(width=200)
     with console.capture() as shown:
-        for part in screen("dev", outputs, ask_stack(outputs)):
+        for part in screen(Report(stack="dev", outputs=outputs, now=ask_stack(outputs))):
             console.print(part)
     return [" ".join(line.split()) for line in shown.get().splitlines()]
 

@@ -25,9 +25,9 @@ HEALTHY = {
 
 
 def problems(**now):
-    seen = replace(WELL, **now)
-    found = Report(stack="dev", outputs=outputs(), now=seen).problems
-    headline = str(next(screen("dev", outputs(), seen)))
+    report = Report(stack="dev", outputs=outputs(), now=replace(WELL, **now))
+    found = report.problems
+    headline = str(next(screen(report)))
     assert (f"but unhealthy: {', '.join(found)}" in headline) == bool(found)
     return found
 

@@ -125,7 +125,7 @@ def asked(tmp_path: Path, given: dict[str, Any]) -> StackNow:
 def shown(given: dict[str, Any], now: StackNow) -> list[str]:
     console = Console(width=200)
     with console.capture() as lines:
-        for part in screen("dev", given, now):
+        for part in screen(Report(stack="dev", outputs=given, now=now)):
             console.print(part)
     return [" ".join(line.split()) for line in lines.get().splitlines()]
 
