@@ -1,7 +1,6 @@
 """Load balancers as plain containers beside plain members."""
 
 import csv
-import json
 import re
 import time
 import urllib.request
@@ -19,7 +18,7 @@ from components.load_balancer.config import (
     statistics_page,
 )
 from settings.model.load_balancer import LoadBalancer
-from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.galera_service.members import Members, address_of, docker, eventually
 from tests.e2e.ledger import Endpoint, ask
 
 IMAGE = LoadBalancer().image
@@ -62,10 +61,7 @@ class Balancers:
             *([] if segment is None else [f"--env=GALERA_SEGMENT={segment}"]),
             *(IMAGE, f"{INSIDE}/serve", "haproxy", "-W", "-db", "-f", f"{INSIDE}/haproxy.cfg"),
         )
-        networks = json.loads(docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", name))
-        self.endpoints[number - 1 : number] = [
-            Endpoint(name, networks[self.members.prefix]["IPAddress"], 6446)
-        ]
+        self.endpoints[number - 1 : number] = [Endpoint(name, address_of(name, self.members.prefix), 6446)]
 
     def restart(self, number: int) -> float:
         """Stops one gracefully and restarts it at the same address; returns the seconds of its stop."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.e2e.cloud import sandbox
-from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.galera_service.members import Members, address_of, docker, eventually
 
 VERSION = "4.18"
 IMAGE = f"chrislusf/seaweedfs:{VERSION}"
@@ -74,9 +74,7 @@ def s3_storage(members: Members) -> Iterator[Storage]:
         *("server", "-dir=/s3", f"-ip={name}", "-ip.bind=0.0.0.0", "-volume.max=100"),
         *("-master.volumeSizeLimitMB=1000", "-s3", "-s3.port=9000", "-s3.config=/s3/accounts.json"),
     )
-    address = docker(
-        "inspect", "--format", f'{{{{(index .NetworkSettings.Networks "{members.prefix}").IPAddress}}}}', name
-    )
+    address = address_of(name, members.prefix)
     storage = Storage(url=f"http://{name}:9000", files=f"http://{address}:8888")
     try:
         for url in (f"http://{address}:9000", storage.files):

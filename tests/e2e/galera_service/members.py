@@ -31,6 +31,11 @@ def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: f
     return done.stdout.strip()
 
 
+def address_of(container: str, network: str) -> str:
+    networks = json.loads(docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", container))
+    return str(networks[network]["IPAddress"])
+
+
 def eventually(what: str, ask: Callable[[], bool], seconds: float = LIMIT_SECONDS) -> float:
     """Waits for a condition, and returns how long it took."""
     start = time.monotonic()
@@ -180,10 +185,7 @@ class Members:
         return docker("inspect", "--format", "{{.State.Running}}", self.name(n)) == "true"
 
     def address(self, n: int) -> str:
-        networks = json.loads(
-            docker("inspect", "--format", "{{json .NetworkSettings.Networks}}", self.name(n))
-        )
-        return str(networks[self.prefix]["IPAddress"])
+        return address_of(self.name(n), self.prefix)
 
     @contextlib.contextmanager
     def connection(self, n: int, seconds: int = 3) -> Iterator["pymysql.Connection[pymysql.cursors.Cursor]"]:

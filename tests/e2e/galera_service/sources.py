@@ -15,7 +15,7 @@ import pytest
 from services.replication.replication_agent.errors import SqlError
 from services.replication.replication_agent.server import Login
 from tests.e2e.cloud import alone, build_image, sandbox
-from tests.e2e.galera_service.members import IMAGE, docker, eventually
+from tests.e2e.galera_service.members import IMAGE, address_of, docker, eventually
 from tests.source_grants import grant_statements
 
 KINDS = ("mariadb:10.11", "mariadb:11.8", "mysql:8")
@@ -123,8 +123,7 @@ def source_server(kind: str, network: str, *options: str, zone: str = "UTC") -> 
         fixed = [option for option in options if option.replace("_", "-").startswith("--lower-case-table")]
         docker("exec", name, *install, *fixed, timeout=600)
         docker("exec", "-i", name, "sh", "-c", "cat >/tmp/accounts.sql", stdin=_accounts(is_mysql))
-        address = docker("inspect", "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", name)
-        source = Source(kind, name, address, options, zone)
+        source = Source(kind, name, address_of(name, network), options, zone)
         source.start("--init-file=/tmp/accounts.sql")
         yield source
     finally:

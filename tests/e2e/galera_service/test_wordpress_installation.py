@@ -14,7 +14,7 @@ import pytest
 from providers.wordpress.replicas import page_fault
 from settings.model.wordpress import WordPress
 from tests.e2e.cloud import ROOT, build_image
-from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.galera_service.members import Members, address_of, docker, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -229,9 +229,7 @@ def test_content_without_its_options_is_refused(site: Site, whole: dict[str, str
 
 
 def test_a_site_behind_a_tls_proxy_counts_as_available_once_it_is_installed(site: Site) -> None:
-    address = docker(
-        "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", site.replica
-    )
+    address = address_of(site.replica, site.members.prefix)
     fake_session: Any = SimpleNamespace(
         name="db-1", open_channel=lambda _, port: socket.create_connection((address, port))
     )

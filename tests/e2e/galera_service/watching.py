@@ -26,7 +26,7 @@ from tests.e2e.galera_service import letterbox
 from tests.e2e.galera_service.balancers import PASSWORD as STATS_WORD
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.letterbox import MAIL_PORT, POST_PORT
-from tests.e2e.galera_service.members import Members, docker
+from tests.e2e.galera_service.members import Members, address_of, docker
 
 SECTION = Monitoring(enabled=True)
 PASSWORD = "the-page's-word"
@@ -214,8 +214,7 @@ class Watching:
         docker("kill", "--signal=HUP", f"{self.members.prefix}-prometheus")
 
     def _page(self, role: str, port: int) -> str:
-        where = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
-        return f"http://{docker('inspect', '--format', where, f'{self.members.prefix}-{role}')}:{port}"
+        return f"http://{address_of(f'{self.members.prefix}-{role}', self.members.prefix)}:{port}"
 
     @property
     def figures(self) -> Figures:
