@@ -9,10 +9,6 @@ from dataclasses import dataclass
 
 from providers.galera.evidence import PREFIX
 
-#: Inside a member's container: why it does not serve clients. Missing while it serves, and in old members.
-REASON_FILE = "/dev/shm/galera-swarm/reason"  # noqa: S108
-#: The last time that the member closed its sessions or restarted its server because it had stopped applying.
-INCIDENT_FILE = "/dev/shm/galera-swarm/incident"  # noqa: S108
 VERSION = 1
 
 DISK_FULL = "disk-full"
@@ -38,7 +34,7 @@ class Report:
 
 
 def parse_report(line: str) -> Report:
-    """A line of the log, with or without its prefix, or the content of `REASON_FILE`."""
+    """A line of the log, with or without its prefix, or the content of the file `reason` or `incident`."""
     line = line.removeprefix(PREFIX).rstrip()
     if tagged := _TAGGED.fullmatch(line):
         is_known = int(tagged["version"]) == VERSION

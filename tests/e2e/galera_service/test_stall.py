@@ -11,7 +11,7 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
-from providers.galera.reports import INCIDENT_FILE, REASON_FILE, parse_report
+from providers.galera.reports import parse_report
 from settings.model.backup import Backup
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
@@ -21,6 +21,8 @@ from tests.e2e.galera_service.stalls import frozen_appliers, health
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 NUMBERS = (1, 2, 3)
+REASON_FILE = "/dev/shm/galera-swarm/reason"
+INCIDENT_FILE = "/dev/shm/galera-swarm/incident"
 #: Without the watchdog a stall never ends. `make faults` measures against the targets of 5 s and 10 s.
 LIMIT_SECONDS = 40.0
 #: Well beyond the time after which a stalled member is restarted.
