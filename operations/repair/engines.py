@@ -5,6 +5,8 @@ have stopped there is none, even after a reboot.
 
 Docker stores a container's ports before it stores whose they are. After a crash between the two, it reserves
 the ports for nobody until its next start (libnetwork, cleanupLocalEndpoints).
+
+A node with a full disk cannot store a new task, and never reports on it again (swarmkit, updateTaskStatus).
 """
 
 import re
@@ -44,9 +46,16 @@ def has_leaked_port(server: Session) -> bool:
     return done.ok and any(n > 1 and all(port not in one for one in used) for port, n in refused.items())
 
 
-def free_ports(leaking: Iterable[Host], servers: Collection[Host]) -> Iterator[str]:
+def nodes_with_lost_tasks(manager: Session) -> list[str]:
+    """The ids of the nodes on which a task has been Accepted for a minute; that state lasts milliseconds."""
+    tasks = "--no-resolve --filter desired-state=running --format '{{.Node}} {{.CurrentState}}'"
+    done = manager.run("timeout 10 sh", stdin=f"docker node ps {tasks} $(docker node ls -q)")
+    return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
+
+
+def restart_stuck(stuck: Iterable[Host], servers: Collection[Host]) -> Iterator[str]:
     """Yields lines of progress. A member that may be at work is only restarted while all serve."""
-    waiting = {host.name: host for host in leaking}
+    waiting = {host.name: host for host in stuck}
     while waiting:
         batch = [host for host in waiting.values() if _is_idle(host)] or [next(iter(waiting.values()))]
         restarted = []
@@ -55,7 +64,7 @@ def free_ports(leaking: Iterable[Host], servers: Collection[Host]) -> Iterator[s
             obstacle = _run(host, _OBSTACLE).strip()
             if not _is_idle(host) and not all(map(_serves, servers)):
                 obstacle = "run up again when all members are Synced"
-            yield f"{host.name}: Docker holds ports of a lost container; {obstacle or 'restarting Docker'}"
+            yield f"{host.name}: Docker has lost a task or a port; {obstacle or 'restarting Docker'}"
             if not obstacle:
                 _run(host, restart_script(host.name))
                 restarted.append(host)

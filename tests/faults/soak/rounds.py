@@ -157,6 +157,8 @@ class Round:
                 site.repeat_up()
             elif scene.needs_up:
                 site.note_deployed()
+            if self.plan.fault == "full-disk" and site.has_lost_task():
+                site.repeat_up()
             await_condition(
                 "all members Synced",
                 lambda: site.cluster.synced() or site.has_refused_port(),

@@ -18,7 +18,7 @@ from tests.e2e.cloud import bring_images, docker
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import images_of
 from tests.e2e.galera_stack.test_takeover import checkout_of
-from tests.e2e.stack import ROOT, Stack, dev_config
+from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
 _SETTINGS = {
     "database.failureDetection": "tolerant",
@@ -101,6 +101,15 @@ class Site:
         """After a power cut, Docker may need `up` to release a port."""
         ask = "docker ps -aqn 3 | xargs -r docker inspect -f '{{.State.Error}}' || true"
         return any("port is already allocated" in server.run(ask) for server in self.servers())
+
+    def has_lost_task(self) -> bool:
+        """After a full disk, a task may stay Accepted until `up`. It can take a minute to tell."""
+        ask = "timeout 10 sh -c 'docker node ps -f desired-state=running $(docker node ls -q)' || true"
+        manager = self.servers()[0]
+        await_condition(
+            "tasks to start", lambda: not re.search("Accepted .*second", manager.run(ask)), 180, 2
+        )
+        return "Accepted" in manager.run(ask)
 
     def _wanted(self) -> str:
         """A digest of the program and the configuration."""

@@ -90,11 +90,26 @@ def test_a_port_is_leaked_only_if_no_container_has_it(output, ok, is_leaked) -> 
         ("ac", "ab", "b", [0, 0, 0]),
     ],
 )
-def test_freeing_ports_spares_a_member_that_is_needed(
-    monkeypatch, serving, leaking, foreign, restarts
-) -> None:
+def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking, foreign, restarts) -> None:
     servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
     monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
     monkeypatch.setattr(engines, "query", lambda server, _: server)
-    list(engines.free_ports([one for one in servers if one.name in leaking], servers))
+    list(engines.restart_stuck([one for one in servers if one.name in leaking], servers))
     assert [one.restarts for one in servers] == restarts
+
+
+@pytest.mark.parametrize(
+    ("state", "nodes"),
+    [
+        ("Accepted about a minute ago", ["b"]),
+        ("Accepted 3 days ago", ["b"]),
+        ("Accepted 59 seconds ago", []),
+        ("Accepted less than a second ago", []),
+        ("Preparing 9 minutes ago", []),
+        ("Starting 2 hours ago", []),
+    ],
+)
+def test_a_task_is_lost_if_it_stays_accepted(state, nodes) -> None:
+    output = f"a Running 2 days ago\nb {state}\nc Running 2 seconds ago\n"
+    fake_session = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=output))
+    assert engines.nodes_with_lost_tasks(fake_session) == nodes
