@@ -49,7 +49,8 @@ def has_leaked_port(server: Session) -> bool:
 def nodes_with_lost_tasks(manager: Session) -> list[str]:
     """The ids of the nodes on which a task has been Accepted for a minute; that state lasts milliseconds."""
     tasks = "--no-resolve --filter desired-state=running --format '{{.Node}} {{.CurrentState}}'"
-    done = manager.run("timeout 10 sh", stdin=f"docker node ps {tasks} $(docker node ls -q)")
+    script = f"docker node ps {tasks} $(docker node ls -q)"
+    done = manager.run("timeout 10 sh", stdin=script, timeout_seconds=30)
     return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
 
 
