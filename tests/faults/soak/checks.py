@@ -80,7 +80,8 @@ def members(site: Site, record: Record) -> Iterator[str]:
     for name, schema in schemas.items():
         if own := schema - set.intersection(*schemas.values()):
             yield f"{name} has definitions that another member lacks: {sorted(own)[:5]}"
-    record.settle(held[cluster.members[0].name])
+    if len(set(held.values())) == 1:  # otherwise the repair decides which writes count
+        record.settle(held[cluster.members[0].name])
 
 
 def status_of(site: Site) -> dict[str, Any]:
