@@ -24,8 +24,6 @@ _READ_SECONDS = 2.0
 _MIXED = "the members run different releases"
 _DIED = "cluster-checks restarted before it had finished; see `galera-swarm logs cluster-checks`"
 _LEAST_REST_SECONDS = 5.0
-#: A comparison of schemas that takes longer has waited, as for an ALTER, which cost the members nothing.
-_MOST_SCHEMA_WORK_SECONDS = 30.0
 #: The timeout for one query. A table without a primary key is read in one statement.
 _ANSWER_SECONDS = 6 * 3600
 
@@ -140,11 +138,16 @@ class Comparer:
         try:
             touched = self._schemas.compare(members)
         finally:
-            work = min(time.monotonic() - begun - self._schemas.waited, _MOST_SCHEMA_WORK_SECONDS)
+            work = min(time.monotonic() - begun - self._schemas.waited, _most_work(self._schemas.objects))
             self._schemas_rested = time.monotonic() + REST_FACTOR * work
         self.schemas = self._schemas.result
         self._schemas_due = max(time.monotonic() + _SCHEMA_SECONDS, self._schemas_rested)
         return touched
+
+
+def _most_work(objects: int) -> float:
+    """A comparison of schemas that takes more seconds has waited, as for an ALTER, which costs nothing."""
+    return min(2 + objects / 500, 30)
 
 
 def _close(connection: Connection) -> None:

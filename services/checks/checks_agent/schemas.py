@@ -29,11 +29,11 @@ _IDS = f"""SELECT {_DECODED.format("SUBSTRING_INDEX(name, '/', 1)")},
 
 class SchemaCheck:
     """The schema comparison. tables: those with replicated rows and one definition on all members, sorted.
-    waited: seconds spent pausing between readings."""
+    waited: seconds spent pausing between readings. objects: the size of the latest catalog."""
 
     def __init__(self) -> None:
         self.result = Compared()
-        self.waited = 0.0
+        self.waited, self.objects = 0.0, 0
         self.tables: list[str] = []
         self._different: dict[Item, Observation] = {}
         self._versions: dict[str, Sequence[int]] = {}
@@ -44,6 +44,7 @@ class SchemaCheck:
         for session in members.values():
             rows(session, "SET SESSION wsrep_sync_wait = 1")
         catalogs = _catalogs(members)
+        self.objects = sum(1 for _ in next(iter(catalogs.values())))
         self._different = self._confirmed(members, _differences(catalogs))
         listed = checksums.replicated_tables(next(iter(members.values())))
         self.tables = tables = [name for name in listed if Item("table", name) not in self._different]

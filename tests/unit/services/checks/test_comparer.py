@@ -88,3 +88,22 @@ def test_an_agent_that_keeps_dying_waits_longer_and_is_reported(cluster):
     cluster.barrier.side_effect = None
     cluster.attempt(agent := start())
     assert (agent.has_died, agent.failure, alerts(agent), start().has_died) == (False, "", [], False)
+
+
+@pytest.mark.parametrize(("tables", "least", "most"), [(2, 0, 120), (15_000, 1200, 1210)])
+def test_only_a_large_schema_earns_a_long_rest(cluster, monkeypatch, tables, least, most):
+    cluster.members = {one: FakeMember(range(tables)) for one in SAMPLES}
+    compare, times = comparer.SchemaCheck.compare, []
+
+    def behind_an_alter(check, members):
+        times.append(cluster.now)
+        cluster.now += 300
+        return compare(check, members)
+
+    monkeypatch.setattr(comparer.SchemaCheck, "compare", behind_an_alter)
+    monkeypatch.setattr(comparer.RowCheck, "plan", lambda *_: False)
+    agent = comparer.Comparer(cluster)
+    while len(times) < 2:
+        rest = agent.turn(SAMPLES)
+        cluster.now += rest
+    assert least <= times[1] - times[0] - 300 <= most
