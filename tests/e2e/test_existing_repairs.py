@@ -190,7 +190,9 @@ def test_the_stack_is_rebuilt_around_the_survivor_and_shuts_out_a_lost_server(si
         address = site.entries[machine]["privateIp"]
         assert site.on("db-2", f"timeout 2 bash -c '</dev/tcp/{address}/2377'; echo $?").strip() == "124"
     nodes = site.on("db-3", "docker node ls --format '{{.Status}} {{if .ManagerStatus}}manager{{end}}'")
-    assert nodes.splitlines() == ["Ready manager"] * 3
+    assert nodes.splitlines() == ["Ready manager"] * 3, site.on(
+        "db-3", "docker node inspect $(docker node ls -q)"
+    )
     site.on("db-2", uninstall)
 
 
