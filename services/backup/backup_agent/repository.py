@@ -26,7 +26,7 @@ from .notebook import Notebook, TakenError, is_claimed
 from .owner import ForeignError, other_stacks, require_own, seen_by
 from .restic import LOCKED, MISSING, Restic, ResticError
 from .sql import SqlError
-from .system import locked, note, now, remove, say, text_of
+from .system import locked, note, now, output_of, remove, say, text_of
 
 T = TypeVar("T")
 
@@ -171,6 +171,8 @@ class Repository:
         if (store / "config").exists():
             return
         try:
+            # Docker does not sync a new volume's options, and does not start if a power cut empties them.
+            output_of("sync", "--file-system", self._config.restic.parent)
             with suppress(TakenError), self._notebook.claim("store"):
                 if not (store / "config").exists() and not any(store.glob("data/*/*")):
                     files = [path for path in store.glob("*/*") if path.is_file()]
