@@ -49,7 +49,9 @@ def test_a_power_cut_while_a_container_starts(site: Site) -> None:
 def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
     manager, _, victim = site.servers()
     manager.run(f"docker node demote {victim.name}; docker service scale galera-3=0")
-    await_condition("a worker", lambda: victim.run("docker info -f '{{.Swarm.ControlAvailable}}'") == "false")
+    is_manager = "docker info -f '{{.Swarm.ControlAvailable}}'"
+    await_condition("a worker", lambda: victim.run(is_manager) == "false", 120)
+    await_condition("its member to stop", lambda: not victim.run("docker ps -qf name=galera-"), 120)
     try:
         full_disk([victim], lambda: None)
         manager.run("docker service scale --detach galera-3=1")
