@@ -25,7 +25,7 @@ from providers.swarm.manager_link import (
     same_server,
 )
 from providers.swarm.node_changes import DEMOTION_SECONDS, remove_node, update_node
-from providers.swarm.quorum import refuse_loss
+from providers.swarm.quorum import IN_MEMBERS, refuse_loss
 from providers.swarm.silence import await_answer, silent_are_gone
 
 #: Seconds for `docker swarm leave`, which stops what still runs.
@@ -95,8 +95,7 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
 
 def _await_shutdown(server: Session) -> None:
     """Leaving the swarm would kill a member whose service is removed, but which still flushes its data."""
-    members = "timeout 10 docker ps -qf volume=/var/lib/mysql -f label=com.docker.swarm.task"
-    command = f"{members} | xargs -I @ -P 0 timeout 10 docker exec @ sh -c '{SHUTTING_DOWN}'"
+    command = f"{IN_MEMBERS} sh -c '{SHUTTING_DOWN}'"
     while not await_(lambda: not server.run(command, timeout_seconds=LEAVE_SECONDS).stdout, 10):
         print(f"{server.name}: waiting for a member's shutdown", file=sys.stderr, flush=True)
 
