@@ -222,6 +222,10 @@ _ANSWERS: list[tuple[str, Callable[[FakeServer, re.Match[str], str], str]]] = [
     (r"docker swarm leave --force", _leave),
     (r".*-qx stopping phase.*", lambda server, _f, _s: "worked" * (server.cloud.now < server.flushes_until)),
     (
+        r".* grep -sE '(.*)' /dev/shm/galera-swarm/reason",
+        lambda server, found, _s: server.reason * bool(re.search(found[1], server.reason)),
+    ),
+    (
         r"docker swarm leave \|\| docker swarm leave --force",
         _leave,
     ),

@@ -90,6 +90,8 @@ class FakeServer:
     """Whether its joins cannot reach the managers."""
     flushes_until: float = 0
     """The time at which its member's shutdown ends."""
+    reason: str = ""
+    """Why its member does not serve."""
 
     @property
     def private(self) -> str:
