@@ -69,23 +69,21 @@ rm -f "$enough"; echo "$most"
 
 
 @contextmanager
-def _backed_up() -> Iterator[tuple[Members, Agents, str]]:
-    """Three members after their first backup and restore test, their agents, and restic's server."""
+def _backed_up() -> Iterator[tuple[Members, Agents, sysbench.Access]]:
+    """Three members after their first backup and restore test, their agents, and an account."""
+    sysbench.build()
     with plain_members() as members, closing(Agents(members)) as agents, rest_store(members) as store:
         members.bootstrap(1, 2, 3)
         agents.secret("repository", f"rest:http://{store}:8000/first/")
         agents.start(1, 2, 3, more=SETTINGS)
         agents.await_first_test()
-        yield members, agents, store
+        with sysbench.account(lambda text: members.sql(1, text), members.address(1), 3306) as access:
+            yield members, agents, access
 
 
 def replay(stage: Stage) -> None:
     """How much longer a restore to the newest transaction takes than one of the backup alone."""
-    sysbench.build()
-    with (
-        _backed_up() as (members, agents, _),
-        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as access,
-    ):
+    with _backed_up() as (members, agents, access):
         sysbench.make_tables(access)
         job(agents, 3, "take")
         written = sum(sysbench.write_for(access, seconds) * seconds for seconds in WRITE_SECONDS)
@@ -99,11 +97,7 @@ def replay(stage: Stage) -> None:
 
 def restore_test(stage: Stage) -> None:
     """Client throughput with and without a restore test, alternating."""
-    sysbench.build()
-    with (
-        _backed_up() as (members, agents, _),
-        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as access,
-    ):
+    with _backed_up() as (members, agents, access):
         sysbench.prepare(access)
         _fill(members, f"{sysbench.ACCOUNT}.filling")
         job(agents, 3, "take")
@@ -122,11 +116,7 @@ def restore_test(stage: Stage) -> None:
 
 def continuity(stage: Stage) -> None:
     """Throughput over a whole run against that between the checks. Separate runs vary by more than 2 %."""
-    sysbench.build()
-    with (
-        _backed_up() as (members, agents, _),
-        sysbench.account(lambda statement: members.sql(1, statement), members.address(1), 3306) as access,
-    ):
+    with _backed_up() as (members, agents, access):
         agents.remove(1, 2)
         agents.start(3, more=["BACKUP_ARCHIVE_SECONDS=3600"])
         sysbench.prepare(access)
