@@ -46,26 +46,6 @@ def test_a_power_cut_while_a_container_starts(site: Site) -> None:
     assert "restarting Docker" not in again.stdout + again.stderr
 
 
-def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
-    manager, _, victim = site.servers()
-    manager.run(f"docker node demote {victim.name}; docker service scale galera-3=0")
-    is_manager = "docker info -f '{{.Swarm.ControlAvailable}}'"
-    await_condition("a worker", lambda: victim.run(is_manager) == "false", 120)
-    await_condition("its member to stop", lambda: not victim.run("docker ps -qf name=galera-"), 120)
-    try:
-        full_disk([victim], lambda: None)
-        manager.run("docker service scale --detach galera-3=1")
-        await_condition("a lost task", site.has_lost_task, 180, every=2)
-    finally:
-        undo([victim])
-    repaired = site.up()
-    manager.run(f"docker node promote {victim.name}")
-    assert repaired.returncode == 0, repaired.stdout + repaired.stderr
-    assert (repaired.stdout + repaired.stderr).count("restarting Docker") == 1
-    assert site.cluster.synced()
-    site.cluster.await_managers()
-
-
 def test_most_managers_stop_on_full_disks(site: Site) -> None:
     servers = site.servers()
     asks_error = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
@@ -82,3 +62,21 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
     site.repeat_up()
     assert site.cluster.synced()
     assert all("Leader" in one.run("docker node ls") for one in servers)
+
+
+def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
+    manager, _, victim = site.servers()
+    manager.run(f"docker node demote {victim.name}; docker service scale galera-3=0")
+    is_manager = "docker info -f '{{.Swarm.ControlAvailable}}'"
+    await_condition("a worker", lambda: victim.run(is_manager) == "false", 120)
+    await_condition("its member to stop", lambda: not victim.run("docker ps -qf name=galera-"), 120)
+    try:
+        full_disk([victim], lambda: None)
+        manager.run("docker service scale --detach galera-3=1")
+        await_condition("a lost task", site.has_lost_task, 180, every=2)
+    finally:
+        undo([victim])
+    repaired = site.up()
+    assert repaired.returncode == 0, repaired.stdout + repaired.stderr
+    assert f"{victim.name}: Docker has lost a task" in repaired.stdout + repaired.stderr
+    assert site.cluster.synced()

@@ -109,7 +109,7 @@ class Site:
         await_condition(
             "tasks to start", lambda: not re.search("Accepted .*second", manager.run(ask)), 180, 2
         )
-        return "Accepted" in manager.run(ask)
+        return bool(re.search("Accepted (?!.*second)", manager.run(ask)))
 
     def _wanted(self) -> str:
         """A digest of the program and the configuration."""
