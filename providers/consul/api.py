@@ -103,9 +103,7 @@ class Api:
 
 
 @contextmanager
-def any_agent(
-    servers: Sequence[Mapping[str, Any]], port: int, token: str, *, with_leader: bool = True
-) -> Iterator[Api]:
+def any_agent(servers: Sequence[Mapping[str, Any]], port: int, token: str) -> Iterator[Api]:
     """A client for the first server (given by its `ssh` input) whose agent answers and knows a leader.
 
     Raises ConsulError, with each server's reason, if there is none.
@@ -116,7 +114,7 @@ def any_agent(
         try:
             with connect(Target.from_inputs(ssh), deadline_seconds=PATIENCE_SECONDS) as server:
                 api = Api(server, port, token)
-                if api.leader() or not with_leader:
+                if api.leader():
                     found = True
                     yield api
                     return
