@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -25,7 +26,7 @@ from providers.swarm.manager_link import (
     same_server,
 )
 from providers.swarm.node_changes import DEMOTION_SECONDS, remove_node, update_node
-from providers.swarm.quorum import IN_MEMBERS, refuse_loss
+from providers.swarm.quorum import refuse_loss
 from providers.swarm.silence import await_answer, silent_are_gone
 
 #: Seconds for `docker swarm leave`, which stops what still runs.
@@ -35,6 +36,9 @@ SHUTTING_DOWN = (
     "cd /dev/shm/galera-swarm && { grep -qx stopping phase || test -e draining; }"
     " && find phase draining worked -mmin -2"
 )
+_MEMBERS = "timeout 10 docker ps -qf volume=/var/lib/mysql -f label=com.docker.swarm.task"
+_IN_MEMBERS = f"{_MEMBERS} | xargs -I @ -P 0 timeout 10 docker exec @"
+_WAITS_FOR_PEERS = f"{_IN_MEMBERS} grep -sE ' (no-quorum|member-unreachable)]' /dev/shm/galera-swarm/reason"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -95,7 +99,7 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
 
 def _await_shutdown(server: Session) -> None:
     """Leaving the swarm would kill a member whose service is removed, but which still flushes its data."""
-    command = f"{IN_MEMBERS} sh -c '{SHUTTING_DOWN}'"
+    command = f"{_IN_MEMBERS} sh -c '{SHUTTING_DOWN}'"
     while not await_(lambda: not server.run(command, timeout_seconds=LEAVE_SECONDS).stdout, 10):
         print(f"{server.name}: waiting for a member's shutdown", file=sys.stderr, flush=True)
 
@@ -105,9 +109,23 @@ def _is_ready(leaver: Leaver) -> bool:
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
             _await_shutdown(server)
+            if not silent_are_gone():  # as in `down`
+                _refuse_while_awaited(leaver)
             return local_swarm(server) is not None
     except SshError:
         return False
+
+
+def _refuse_while_awaited(leaver: Leaver) -> None:
+    """Its member's service may be gone already, while its volume holds the newest transactions."""
+    for ssh in leaver.others:
+        with suppress(SshError), reach(ssh, PATIENCE_SECONDS) as peer:
+            if reason := peer.run(_WAITS_FOR_PEERS, timeout_seconds=30).stdout.strip():
+                message = (
+                    f"{leaver.hostname} is kept, since the cluster may need its data ({reason}); copy its"
+                    " volume, restore the quorum (docs/runbooks/cluster.md), and run `galera-swarm up` again"
+                )
+                raise SwarmError(message)
 
 
 def _try_leave(leaver: Leaver, *, alone: bool) -> str | None:

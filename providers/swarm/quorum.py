@@ -15,13 +15,6 @@ from providers.swarm.joining import await_
 from providers.swarm.manager_link import PATIENCE_SECONDS, reach
 from providers.swarm.node_changes import DEMOTION_SECONDS, update_node
 
-#: Runs the command that follows in each of a server's members.
-IN_MEMBERS = (
-    "timeout 10 docker ps -qf volume=/var/lib/mysql -f label=com.docker.swarm.task"
-    " | xargs -I @ -P 0 timeout 10 docker exec @"
-)
-_WAITS_FOR_PEERS = f"{IN_MEMBERS} grep -sE ' (no-quorum|member-unreachable)]' /dev/shm/galera-swarm/reason"
-
 
 def refuse_loss(manager: Session, node: Node) -> None:
     """Raise SwarmError if taking this node out leaves a swarm or a Galera cluster without a quorum."""
@@ -104,13 +97,6 @@ def _refuse_member_loss(manager: Session, node: Node, all_nodes: Sequence[Node])
     unreachable = {other.node_id for other in all_nodes if other.is_raft_member and not other.reachable}
     ready = {other.node_id for other in all_nodes if other.state == "ready"} - {node.node_id, *unreachable}
     for cluster, services in services_of_cluster(manager).items():
-        # Its own service may be gone already, while its volume holds the newest transactions.
-        if reason := manager.run(_WAITS_FOR_PEERS, timeout_seconds=30).stdout.strip():
-            message = (
-                f"{node.server} is kept, since Galera cluster {cluster} may need its data ({reason});"
-                " see docs/runbooks/cluster.md#quorum-is-lost, then run `galera-swarm up` again"
-            )
-            raise SwarmError(message)
         carried = [name for name in here if any(service.name == name for service in services)]
         away = {
             service: service.wanted

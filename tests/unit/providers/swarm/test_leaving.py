@@ -185,16 +185,18 @@ def test_the_member_of_a_dead_manager_is_missed_before_its_node_is_down(cloud: F
 
 
 @pytest.mark.parametrize("code", ["no-quorum", "member-unreachable"])
-def test_a_removed_members_server_stays_while_the_others_wait(cloud: FakeCloud, code: str) -> None:
+@pytest.mark.parametrize("leaderless", [False, True])
+def test_a_removed_members_server_stays_while_the_others_wait(cloud: FakeCloud, code, leaderless) -> None:
     swarm, servers = cloud.made(managers=3, workers=1)
-    with_members(swarm, servers, carriers={1, 2, 3}, running={1, 2, 3})
-    servers[0].reason = f"galera-4 did not answer [v1 {code}]"
+    for manager in servers[:3]:
+        manager.leaderless = leaderless
+    servers[2].reason = f"galera-4 did not answer [v1 {code}]"
     with pytest.raises(SwarmError, match=r"db4 is kept, .*galera-4 did not answer"):
-        leave(servers[3], servers[:1])
+        leave(servers[3], servers[:3])
     assert swarm.nodes[servers[3].node_id].availability == "active"
-    servers[0].reason = "Joining [v1 joining]"
-    leave(servers[3], servers[:1])
-    assert len(swarm.nodes) == 3
+    servers[2].reason = "Joining [v1 joining]"
+    leave(servers[3], servers[:3])
+    assert servers[3].node is None
 
 
 def with_members(swarm: FakeSwarm, servers: list[FakeServer], carriers: set[int], running: set[int]) -> None:
