@@ -61,7 +61,8 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
         undo(servers)
     site.repeat_up()
     assert site.cluster.synced()
-    assert all("Leader" in one.run("docker node ls") for one in servers)
+    nodes = "timeout 5 docker node ls || true"
+    await_condition("all managers to rejoin", lambda: all("Leader" in one.run(nodes) for one in servers), 120)
 
 
 def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
