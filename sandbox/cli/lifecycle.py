@@ -154,12 +154,13 @@ def _remove(docker: Docker, layout: Layout, progress: Progress) -> None:
 
 
 def _remove_objects(docker: Docker, label: str, progress: Progress, disks: Disks | None = None) -> None:
-    removed = _remove_containers(docker, label)
+    removed = _remove_labelled(docker, label, "containers", ["ps", "--all"], ["rm", "--force", "--volumes"])
     if disks:
         disks.remove_all()
     remove_networks(docker, label)
-    _remove_volumes(docker, label)
-    _remove_captured(docker, label)
+    _remove_labelled(docker, label, "volumes", ["volume", "ls"], ["volume", "rm"])
+    # Only images captured from servers have the label. Others are shared by all sandboxes.
+    _remove_labelled(docker, label, "images", ["image", "ls"], ["rmi", "--force"])
     progress.say(f"removed {removed} containers with their disks, and the networks")
 
 
@@ -176,34 +177,14 @@ def exclusive(layout: Layout, progress: Progress) -> Iterator[None]:
         yield
 
 
-def _remove_containers(docker: Docker, label: str) -> int:
-    purpose = "list the sandbox's containers"
-    names = docker.listed("ps", "--all", "--quiet", f"--filter=label={label}", purpose=purpose)
+def _remove_labelled(docker: Docker, label: str, what: str, listing: list[str], removal: list[str]) -> int:
+    """Returns the number of objects that were removed."""
+    names = docker.listed(
+        *listing, "--quiet", f"--filter=label={label}", purpose=f"list the sandbox's {what}"
+    )
     if names:
-        docker.run(
-            "rm",
-            "--force",
-            "--volumes",
-            *names,
-            purpose="remove the sandbox's containers",
-            timeout_seconds=300.0,
-        )
+        docker.run(*removal, *names, purpose=f"remove the sandbox's {what}", timeout_seconds=300.0)
     return len(names)
-
-
-def _remove_volumes(docker: Docker, label: str) -> None:
-    purpose = "list the sandbox's volumes"
-    names = docker.listed("volume", "ls", "--quiet", f"--filter=label={label}", purpose=purpose)
-    if names:
-        docker.run("volume", "rm", *names, purpose="remove the sandbox's volumes")
-
-
-def _remove_captured(docker: Docker, label: str) -> None:
-    """Remove the images captured from servers. Others are shared by all sandboxes, and lack the label."""
-    purpose = "list the images of servers"
-    names = docker.listed("image", "ls", "--quiet", f"--filter=label={label}", purpose=purpose)
-    if names:
-        docker.run("rmi", "--force", *names, purpose="remove the images of servers", timeout_seconds=300.0)
 
 
 def _write_slcli_conf(layout: Layout) -> None:

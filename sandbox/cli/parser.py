@@ -31,13 +31,6 @@ def _seconds(text: str) -> float:
 def _add_lifecycle(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
     up = commands.add_parser("up", help="start whatever is not running; safe to repeat")
     up.add_argument(
-        "--provision-seconds",
-        type=_seconds,
-        default=0.0,
-        metavar="N",
-        help="minimum time to provision an ordered server (default: 0)",
-    )
-    up.add_argument(
         "--image",
         action="append",
         default=[],
@@ -74,13 +67,14 @@ def _add_lifecycle(commands: "argparse._SubParsersAction[argparse.ArgumentParser
     serve = commands.add_parser(
         "serve", help="run the API in the foreground (`up` does it in the background)"
     )
-    serve.add_argument(
-        "--provision-seconds",
-        type=_seconds,
-        default=0.0,
-        metavar="N",
-        help="minimum time to provision an ordered server (default: 0)",
-    )
+    for command in (up, serve):
+        command.add_argument(
+            "--provision-seconds",
+            type=_seconds,
+            default=0.0,
+            metavar="N",
+            help="minimum time to provision an ordered server (default: 0)",
+        )
     serve.add_argument("--revision", default="", help="the code's revision, shown in the process list")
     serve.set_defaults(run=serving.serve_command)
 
