@@ -66,14 +66,14 @@ def test_most_managers_stop_on_full_disks(site: Site) -> None:
 
 
 def test_a_task_that_a_worker_got_on_a_full_disk(site: Site) -> None:
-    manager, _, victim = site.servers()
-    manager.run(f"docker node demote {victim.name}; docker service scale galera-3=0")
-    is_manager = "docker info -f '{{.Swarm.ControlAvailable}}'"
-    await_condition("a worker", lambda: victim.run(is_manager) == "false", 120)
+    site.stack.set("servers.count", 4)
+    site.repeat_up(times=1)
+    manager, *_, victim = site.servers()
+    manager.run("docker service scale galera-4=0")
     await_condition("its member to stop", lambda: not victim.run("docker ps -qf name=galera-"), 120)
     try:
         full_disk([victim], lambda: None)
-        manager.run("docker service scale --detach galera-3=1")
+        manager.run("docker service scale --detach galera-4=1")
         await_condition("a lost task", site.has_lost_task, 180, every=2)
     finally:
         undo([victim])
