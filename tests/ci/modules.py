@@ -256,7 +256,7 @@ MODULES = (
     Module(
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
     ),
-    Module("engine_repairs", 12, 30, "operations/repair/engines components/host/shell/manager_restart"),
+    Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
     Module("power_cut", 2, 9, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),
