@@ -177,9 +177,12 @@ def test_killed_during_the_initial_bootstrap(members: Members, after: float) -> 
     members.synced(1)
     members.start(2)
     members.synced(1, 2)
-    eventually("born", lambda: members.inside(1, f"cat {NOTES}/born", check=False) == "permit-1")
-    notes = set(members.inside(1, f"ls {NOTES}").split()) - {"lineage", "quiet", "scheduler", "schema-synced"}
-    assert notes == {"born", "lock", "peers", "reserve", "server", "view"}
+    # `born` appears before the permit is deleted, and a kill during the deletion leaves an empty `birth`.
+    used = f"cat {NOTES}/born; ls {NOTES}/birth 2>/dev/null"
+    eventually("the permit is used up", lambda: members.inside(1, used, check=False) == "permit-1")
+    optional = {"birth", "lineage", "quiet", "scheduler", "schema-synced"}
+    expected = {"born", "lock", "peers", "reserve", "server", "view"}
+    eventually("no leftovers", lambda: set(members.inside(1, f"ls {NOTES}").split()) - optional == expected)
 
 
 def test_no_password_in_sight(members: Members) -> None:
