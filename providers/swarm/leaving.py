@@ -105,7 +105,7 @@ def _await_shutdown(server: Session) -> None:
 
 
 def _is_ready(leaver: Leaver) -> bool:
-    """Waits for the server's members, before the lock is taken. False if the server is unreachable."""
+    """Awaits its members' shutdown, outside the lock. False if unreachable; SwarmError if peers need it."""
     try:
         with reach(leaver.ssh, PATIENCE_SECONDS) as server:
             _await_shutdown(server)
