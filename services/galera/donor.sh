@@ -131,15 +131,15 @@ is_stranded() {
             "$log_file" | tail -n 1) == @(|resuming*) ]]
 }
 
-# Do all other members of the view serve clients, with none joining or leaving?
+# A member that serves clients may leave only if all others in the view do, with none joining or leaving.
 can_leave() {
-    local address count=0
+    local address
     ! somebody_is_outside || return 1 # another member may be restarting
+    [[ $(noted "$run_dir/status") != joined* ]] || return 0 # it serves nobody, and its joiner may wait until it leaves
     while read -r _ address; do
         [[ $(status_of "$address" /) == 200 ]] || return 1 # 404 means that it is draining
-        ((count += 1))
     done < <(others)
-    ((count))
+    [[ -n $(others) ]]
 }
 
 # ---- a joiner that keeps failing -----------------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 import pytest
@@ -93,20 +93,21 @@ def writes_pass(members: Members) -> None:
 
 
 @contextmanager
-def cut(members: Members, n: int) -> Iterator[None]:
-    """Silently drops all packets to and from the member."""
+def cut(members: Members, n: int, match: str = "") -> Iterator[None]:
+    """Silently drops the packets to and from the member: all, or those that the iptables options match."""
     process = docker("inspect", "--format", "{{.State.Pid}}", members.name(n))
 
     def drop(action: str) -> None:
         for chain in ("INPUT", "OUTPUT"):
-            rule = f"nsenter --net=/proc/{process}/ns/net iptables -w {action} {chain} -j DROP"
+            rule = f"nsenter --net=/proc/{process}/ns/net iptables -w {action} {chain} {match} -j DROP"
             subprocess.run(rule.split(), check=True, timeout=30)
 
     drop("-A")
     try:
         yield
     finally:
-        drop("-D")
+        with suppress(subprocess.CalledProcessError):  # a restarted container has lost the rules
+            drop("-D")
 
 
 def test_a_joiner_that_is_cut_off(slow: Members) -> None:
@@ -176,6 +177,25 @@ def test_a_donor_that_cannot_report_the_end_of_its_transfer(lasting: Members) ->
         eventually("both are over", lambda: lasting.log(3).count("Sending JOIN failed") == 2, 30)
     eventually("it is seen", lambda: "still a donor although it has no joiner" in lasting.log(3))
     lasting.synced(1, 2, 3)
+
+
+def test_a_transfer_that_is_cancelled_while_no_member_has_a_quorum(slow: Members) -> None:
+    """Galera restores both roles afterwards, and the joiner has not seen its connection end."""
+    slow.start(3)
+    slow.restart_on_failure(3)
+    eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
+    before = slow.log(1) + slow.log(2)
+
+    def donor_says(text: str) -> bool:
+        return (slow.log(1) + slow.log(2)).count(text) > before.count(text)
+
+    with cut(slow, 3, "-p tcp --dport 4444"):
+        with cut(slow, 2), cut(slow, 3):
+            eventually("the cancellation", lambda: donor_says("sst sent called when not SST donor"))
+        eventually("the joiner's return", lambda: "Restored state OPEN -> JOINER" in slow.log(3))
+        eventually("the donor's restart", lambda: donor_says("still a donor although it has no joiner"))
+    slow.synced(1, 2, 3, seconds=300)
+    writes_pass(slow)
 
 
 @pytest.mark.long

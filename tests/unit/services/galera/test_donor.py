@@ -178,7 +178,7 @@ program() { echo fake_client; }
 timeout() { printf 'wsrep_local_recv_queue\\t%s\\nwsrep_local_state\\t%s\\n%s\\n' $sql_says; }
 status_of() { printf '%s' "$others_say"; }
 drain() { :; }
-somebody_is_outside() { return 1; }
+somebody_is_outside() { "$outside"; }
 say() { :; }
 leave_to_vote() { echo "after $SECONDS s"; exit; }
 unset SECONDS
@@ -214,6 +214,8 @@ RESUMED = "WSREP: resuming provider at 12\n"
         ({"sql_says": "0 3 0"}, ""),
         ({"sql_says": "500 2 0"}, ""),  # it catches up
         ({"others_say": "503"}, ""),
+        ({"others_say": "503", "status": "joined yes u"}, "after 11 s"),  # its joiner still waits for it
+        ({"outside": "true", "status": "joined yes u"}, ""),
         ({"view": VIEW.partition(",")[2]}, ""),
     ],
 )
@@ -225,9 +227,8 @@ def test_when_a_donor_without_a_joiner_restarts_its_server(
         (shell.run_dir / name).write_text(f"{case[name]}\n")
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {case['view']}\n")
     shell.log.write_text(case["log"])
-    answers = {
-        name: differs.get(name, usual) for name, usual in (("sql_says", "0 2 0"), ("others_say", "200"))
-    }
+    usual = {"sql_says": "0 2 0", "others_say": "200", "outside": "false"}
+    answers = {name: differs.get(name, value) for name, value in usual.items()}
     assert shell.run(STRANDED, GALERA_MEMBER=case["member"], **answers) == ends
 
 
