@@ -165,7 +165,8 @@ class Round:
                 PATIENCE_SECONDS,
                 2,
             )
-            if site.has_refused_port():
+            # `up` restarts a working member's Docker only while all are Synced, and says so.
+            if site.has_refused_port() or (self.plan.fault == "full-disk" and site.has_lost_task()):
                 site.repeat_up()
             await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
             site.cluster.await_recovered(PATIENCE_SECONDS)
