@@ -90,7 +90,16 @@ def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
                 _refuse_other_keys(server, manager, joiner.hostname)
             node_id = _join(server, manager, view, joiner)
             _promote(manager, node_id, joiner)
+        _remove_nameless(manager)
         yield manager, node_id
+
+
+def _remove_nameless(manager: Session) -> None:
+    """Docker repeats a slow join request, and each creates a node. Another joiner's node is named soon."""
+    patience = Patience(2 * ATTEMPT_SECONDS)
+    for node in (one for one in nodes(manager) if not one.server):
+        if all((now := node_by_id(manager, node.node_id)) and not now.server for _ in patience.pauses()):
+            remove_node(manager, node)
 
 
 def _refuse_other_keys(server: Session, manager: Session, hostname: str) -> None:
@@ -249,8 +258,7 @@ def _join_failure(server: Session, joiner: Joiner, address: str, reason: str) ->
     if not is_open:
         return (
             f"{joiner.hostname} cannot reach the manager at {address}: open TCP 2377 and 7946, and UDP 7946"
-            " and"
-            f" 4789, between the servers' private addresses ({reason})"
+            f" and 4789, between the servers' private addresses ({reason})"
         )
     return f"{joiner.hostname} could not join the swarm through {address} in {JOIN_SECONDS:.0f} s: {reason}"
 

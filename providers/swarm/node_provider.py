@@ -150,7 +150,7 @@ class SwarmNode(ResourceOf[SwarmNodeArgs], module="swarm", name="SwarmNode"):
 
 
 def _change_role(node_id: str, props: Mapping[str, Any]) -> None:
-    managers, role = _manager_targets(props), _role(props)
+    managers, role = _joiner(props).doors, _role(props)
     others = [ssh for ssh in managers if not same_server(ssh, props["ssh"])]
     with (
         membership_lock([*others, props["ssh"]]),
@@ -169,11 +169,10 @@ def _change_role(node_id: str, props: Mapping[str, Any]) -> None:
 
 
 def _joiner(props: Mapping[str, Any]) -> Joiner:
-    role = _role(props)
     return Joiner(
         ssh=props["ssh"],
         hostname=str(props["hostname"]),
-        role=role,
+        role=_role(props),
         advertise_address=str(props["advertise_address"]),
         managers=props.get("managers") or (),
         join_address=str(props.get("join_address") or ""),
@@ -187,11 +186,7 @@ def _manager(
     props: Mapping[str, Any], patience_seconds: float = MANAGER_PATIENCE_SECONDS
 ) -> AbstractContextManager[tuple[Session, LocalSwarm]]:
     swarm_id = props.get("swarm_id") or None
-    return any_manager(_manager_targets(props), patience_seconds=patience_seconds, swarm_id=swarm_id)
-
-
-def _manager_targets(props: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
-    return _joiner(props).doors
+    return any_manager(_joiner(props).doors, patience_seconds=patience_seconds, swarm_id=swarm_id)
 
 
 def _role(props: Mapping[str, Any]) -> Role:

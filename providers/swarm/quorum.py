@@ -70,11 +70,8 @@ def _own_id(ssh: Mapping[str, Any]) -> str | None:
 
 def _known_nodes(manager: Session) -> list[Node]:
     """All nodes, once none is in the state "unknown", as all are right after an election."""
-    seen = nodes(manager)
-    if any(node.state == "unknown" for node in seen):
-        await_(lambda: all(node.state != "unknown" for node in nodes(manager)), NOTICED_SECONDS)
-        seen = nodes(manager)
-    return seen
+    await_(lambda: all(node.state != "unknown" for node in nodes(manager)), NOTICED_SECONDS)
+    return nodes(manager)
 
 
 def _refuse_vote_loss(node: Node, all_nodes: Sequence[Node], action: str) -> None:

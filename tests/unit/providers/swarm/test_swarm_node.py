@@ -7,7 +7,7 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from providers.swarm import SwarmError, SwarmNodeProvider
 from tests.unit.providers.swarm.fake_docker import ssh
-from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeServer, FakeService, FakeSwarm
+from tests.unit.providers.swarm.fake_swarm import FakeCloud, FakeNode, FakeServer, FakeService, FakeSwarm
 
 
 def props(
@@ -40,6 +40,17 @@ def test_a_worker_joins_and_is_labelled(cloud: FakeCloud) -> None:
     assert (node.role, node.address) == ("worker", "10.141.0.9")
     assert made.outs is not None
     assert made.outs["node_id"] == made.id
+
+
+def test_the_nodes_of_repeated_join_requests_are_removed_and_a_slow_joiner_stays(cloud: FakeCloud) -> None:
+    swarm, servers = cloud.made(managers=3)
+    before = set(swarm.nodes)
+    swarm.nodes |= {name: FakeNode(name, "", "", state="unknown") for name in ("first", "slow", "second")}
+    cloud.later(20, lambda: setattr(swarm.nodes["first"], "state", "down"))
+    cloud.later(60, lambda: setattr(swarm.nodes["slow"], "hostname", "db8"))
+    made = SwarmNodeProvider().create(props(cloud.server(9), servers))
+    assert set(swarm.nodes) - before == {made.id, "slow"}
+    assert cloud.now < 100
 
 
 def test_a_manager_joins_as_a_worker_and_is_promoted(cloud: FakeCloud) -> None:
