@@ -197,6 +197,7 @@ def test_a_removed_members_server_stays_while_the_others_wait(cloud: FakeCloud, 
     servers[2].reason = "Joining [v1 joining]"
     leave(servers[3], servers[:3])
     assert servers[3].node is None
+    assert len(swarm.nodes) == (4 if leaderless else 3)  # only a leader can remove the node's record
 
 
 def with_members(swarm: FakeSwarm, servers: list[FakeServer], carriers: set[int], running: set[int]) -> None:
