@@ -1,5 +1,6 @@
-"""Writes `stored_resources.json`, the inputs that the last release stored for each resource.
+"""Extends `stored_resources.json`, the inputs that releases stored for each resource.
 
+Earlier entries stay. Inputs that have changed get the key `NAME/2`, and so on.
 After a release: `python -m tests.unit.providers.stored_resources`.
 """
 
@@ -41,5 +42,10 @@ def checked(name: str, before: dict[str, Any]) -> tuple[ResourceProvider, dict[s
 
 
 if __name__ == "__main__":
-    stored = {name: checked(name, {})[1] for name in RESOURCES}
+    stored = json.loads(FILE.read_text())
+    for resource in RESOURCES:
+        earlier = [value for key, value in stored.items() if key.partition("/")[0] == resource]
+        current = json.loads(json.dumps(checked(resource, {})[1]))
+        if current not in earlier:
+            stored[f"{resource}/{len(earlier) + 1}" if earlier else resource] = current
     FILE.write_text(json.dumps(stored, indent=1, sort_keys=True) + "\n")

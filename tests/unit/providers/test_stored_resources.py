@@ -24,7 +24,7 @@ BASES = {
 
 @pytest.mark.parametrize("name", STORED)
 def test_stored_inputs_cause_no_diff(name: str) -> None:
-    provider, inputs = checked(name, STORED[name])
+    provider, inputs = checked(name.partition("/")[0], STORED[name])
     found = provider.diff("id", dict(STORED[name]), inputs)
     assert (found.changes, found.replaces) == (False, [])
 
