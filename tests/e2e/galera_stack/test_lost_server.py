@@ -64,11 +64,7 @@ def test_two_of_three_servers_are_replaced_around_the_survivor(stack: Stack) -> 
 
     on_node(kept["hostname"], f"docker swarm init --force-new-cluster --advertise-addr {kept['privateIp']}")
     on_node(kept["hostname"], "service docker restart")
-    await_condition(
-        "the survivor Synced",
-        lambda: cluster.status(survivor).get("wsrep_local_state_comment") == "Synced",
-        300,
-    )
+    Cluster(members=cluster.members[-1:], password=cluster.password, uuid=cluster.uuid).await_synced(300)
     targets = [f"--target=**VirtualGuest::{server['hostname']}" for server in lost]
     stack.run("refresh", "--yes", "--skip-preview", *targets)
     stack.up(timeout=1200)
