@@ -152,7 +152,7 @@ def configuration(targets: Targets, alertmanager: str) -> str:
         },
     ]
     intervals = {"scrape_interval": f"{_SCRAPE_SECONDS}s", "evaluation_interval": f"{_SCRAPE_SECONDS}s"}
-    return _text(
+    return as_json(
         {
             "global": intervals,
             "rule_files": [ALERTS, FACTS, OWN_RULES],
@@ -239,7 +239,7 @@ def facts(certificates: Mapping[str, str]) -> str:
         }
         for name, end in sorted(certificates.items())
     ]
-    return _text({"groups": [{"name": "facts", "rules": rules}]})
+    return as_json({"groups": [{"name": "facts", "rules": rules}]})
 
 
 def alert_arguments(url: str) -> list[str]:
@@ -288,8 +288,9 @@ def page_access(password: str, salt: str) -> str:
     """
     digest = base64.b64encode(hashlib.sha256(salt.encode()).digest()[:16]).rstrip(b"=")
     bcrypt_salt = b"$2b$10$" + digest.translate(bytes.maketrans(_BASE64, _BCRYPT))
-    return _text({"basic_auth_users": {PAGE_USER: bcrypt.hashpw(password.encode(), bcrypt_salt).decode()}})
+    return as_json({"basic_auth_users": {PAGE_USER: bcrypt.hashpw(password.encode(), bcrypt_salt).decode()}})
 
 
-def _text(content: Any) -> str:
+def as_json(content: Any) -> str:
+    """The text of a configuration file."""
     return json.dumps(content, indent=1, ensure_ascii=False) + "\n"

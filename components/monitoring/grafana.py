@@ -3,10 +3,9 @@
 Written from the documentation and source of Grafana 13.3, and not tested against a real Grafana.
 """
 
-import json
 from pathlib import Path
 
-from components.monitoring.config import PAGE_PORT, PAGE_USER
+from components.monitoring.config import PAGE_PORT, PAGE_USER, as_json
 
 PORT = 3000
 #: The uid that the image runs as, which must be able to read the files.
@@ -57,7 +56,7 @@ def source(prometheus: str, password: str) -> str:
         # Grafana expands $NAME in any value from the environment.
         "secureJsonData": {"basicAuthPassword": password.replace("$", "$$")},
     }
-    return _text({"apiVersion": 1, "prune": True, "datasources": [datasource]})
+    return as_json({"apiVersion": 1, "prune": True, "datasources": [datasource]})
 
 
 def provider() -> str:
@@ -68,7 +67,7 @@ def provider() -> str:
         "type": "file",
         "options": {"path": _BOARDS},
     }
-    return _text({"apiVersion": 1, "providers": [dashboard_provider]})
+    return as_json({"apiVersion": 1, "providers": [dashboard_provider]})
 
 
 def dashboards() -> dict[str, str]:
@@ -84,7 +83,3 @@ def dashboard(name: str) -> str:
 def start() -> str:
     """The container's entrypoint script."""
     return (_SERVICES / "grafana.sh").read_text()
-
-
-def _text(content: object) -> str:
-    return json.dumps(content, indent=1, ensure_ascii=False) + "\n"

@@ -4,7 +4,7 @@ import hmac
 from dataclasses import dataclass
 
 from sandbox.api.driver import NodeDriver
-from sandbox.api.errors import refuse, refuse_missing
+from sandbox.api.errors import or_missing, refuse, refuse_missing
 from sandbox.api.records import Guest, SshKey, now
 from sandbox.api.store import Store
 from sandbox.api.transactions import Transactions
@@ -59,9 +59,7 @@ class Cloud:
     def key(self, key_id: object) -> SshKey:
         """An SSH key by its id."""
         found = next((key for key in self.store.ssh_keys() if str(key.id) == str(key_id)), None)
-        if found is None:
-            refuse_missing(key_id)
-        return found
+        return or_missing(found, key_id)
 
 
 def hidden(guest: Guest) -> bool:

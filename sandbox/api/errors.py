@@ -3,7 +3,9 @@
 The functions raise, so that a validation rule is just a condition and `refuse(...)`.
 """
 
-from typing import NoReturn
+from typing import NoReturn, TypeVar
+
+T = TypeVar("T")
 
 
 class ApiError(Exception):
@@ -38,6 +40,11 @@ def refuse_value(name: str, value: object, rule: str) -> NoReturn:
 def refuse_missing(identifier: object) -> NoReturn:
     """No object of the service has this id (any more)."""
     refuse_as("ObjectNotFound", f"Unable to find object with id of '{identifier}'.")
+
+
+def or_missing(found: T | None, identifier: object) -> T:
+    """What a lookup of this id found; refuses the call if it found nothing."""
+    return refuse_missing(identifier) if found is None else found
 
 
 def refuse_unbuilt(what: str) -> NoReturn:

@@ -11,7 +11,7 @@ from typing import Any
 
 from sandbox.api.catalogue import DEDICATED_HOST, PACKAGES, Price
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import refuse, refuse_as, refuse_missing
+from sandbox.api.errors import or_missing, refuse, refuse_as
 from sandbox.api.places import BY_ROUTER
 from sandbox.api.records import Guest, Host, PriceLine, stamp
 from sandbox.api.wanted import Wanted, as_dict, as_flag, as_int, as_list, check_domain, check_hostname
@@ -37,10 +37,7 @@ def hosts(cloud: Cloud) -> list[Host]:
 
 def host_of(cloud: Cloud, host_id: object) -> Host:
     """A host by its id."""
-    found = next((host for host in hosts(cloud) if str(host.id) == str(host_id)), None)
-    if found is None:
-        refuse_missing(host_id)
-    return found
+    return or_missing(next((host for host in hosts(cloud) if str(host.id) == str(host_id)), None), host_id)
 
 
 def put_host(cloud: Cloud, host: Host) -> None:

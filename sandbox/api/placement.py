@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import refuse, refuse_missing
+from sandbox.api.errors import or_missing, refuse
 from sandbox.api.places import BY_ROUTER
 from sandbox.api.records import Guest
 from sandbox.api.wanted import Wanted
@@ -16,9 +16,7 @@ LARGEST_GROUP = 5
 def group_of(cloud: Cloud, group_id: object) -> dict[str, Any]:
     """A placement group by its id."""
     found = next((group for group in cloud.store.objects(KIND) if str(group["id"]) == str(group_id)), None)
-    if found is None:
-        refuse_missing(group_id)
-    return found
+    return or_missing(found, group_id)
 
 
 def guests_in(cloud: Cloud, group_id: int) -> list[Guest]:

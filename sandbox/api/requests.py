@@ -7,7 +7,7 @@ choice. `from_container` reads that of `verifyOrder` and `placeOrder`, which has
 from typing import Any
 
 from sandbox.api.catalogue import FLAVORS, PACKAGES, PRICES, Package, Price
-from sandbox.api.errors import refuse, refuse_as, refuse_missing, refuse_value
+from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_missing, refuse_value
 from sandbox.api.images import named_image
 from sandbox.api.offers import DISK_CATEGORIES, REQUIRED
 from sandbox.api.places import BY_ID, BY_NAME, Datacenter
@@ -160,9 +160,7 @@ def container_prices(container: dict[str, Any]) -> dict[str, Price]:
 
 def _package(container: dict[str, Any]) -> Package:
     number = as_int("packageId", container.get("packageId"))
-    if number not in PACKAGES:
-        refuse_missing(number)
-    return PACKAGES[number]
+    return or_missing(PACKAGES.get(number), number)
 
 
 def _location(container: dict[str, Any]) -> Datacenter:

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import refuse, refuse_missing, refuse_value
+from sandbox.api.errors import or_missing, refuse, refuse_value
 from sandbox.api.records import stamp
 from sandbox.api.wanted import as_int
 
@@ -32,9 +32,7 @@ def component_id(guest_id: int, *, public: bool) -> int:
 def security_group(cloud: Cloud, group_id: object) -> dict[str, Any]:
     """A group by its id."""
     found = next((group for group in cloud.store.objects(GROUP) if str(group["id"]) == str(group_id)), None)
-    if found is None:
-        refuse_missing(group_id)
-    return found
+    return or_missing(found, group_id)
 
 
 def bindings(

@@ -62,11 +62,6 @@ class Server:
         """The endpoint of the API."""
         return f"{self.base_url}/xmlrpc/v3.1"
 
-    @property
-    def rest_url(self) -> str:
-        """The endpoint of the same API for clients that speak REST."""
-        return f"{self.base_url}{rest.ROOT}"
-
     def close(self) -> None:
         """Stop at once: open connections are cut, unfinished transactions stay in the database."""
         if self._closed:

@@ -5,7 +5,7 @@ from typing import Any
 
 from sandbox.api.catalogue import FLAVORS, PACKAGES, Flavor, Price
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import refuse, refuse_as, refuse_missing, refuse_unbuilt
+from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_unbuilt
 from sandbox.api.hosts import on_host
 from sandbox.api.offers import CATEGORY_IDS, DISK_CATEGORIES
 from sandbox.api.records import MAX_DISKS, Guest
@@ -63,9 +63,7 @@ def plan_upgrade(cloud: Cloud, container: dict[str, Any]) -> Upgrade:
 def _flavor(guest: Guest, preset: Any) -> Flavor | None:
     if not preset:
         return None
-    flavor = FLAVORS.get(as_int("presetId", preset))
-    if flavor is None:
-        refuse_missing(preset)
+    flavor = or_missing(FLAVORS.get(as_int("presetId", preset)), preset)
     if guest.flavor is None:
         refuse(f"Could not place order. Guest {guest.id} was not ordered with a flavor.")
     if flavor.local != guest.local_disk:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sandbox.api.catalogue import FLAVORS_BY_NAME, Flavor
-from sandbox.api.errors import refuse, refuse_as, refuse_missing, refuse_value
+from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_missing, refuse_value
 from sandbox.api.offers import (
     CORES,
     DISK_CATEGORIES,
@@ -215,9 +215,7 @@ def check_vlan(component: dict[str, Any], place: Datacenter, *, public: bool) ->
     if not asked.get("id"):
         return None
     number = as_int("networkVlan.id", asked["id"])
-    vlan = VLANS.get(number)
-    if vlan is None:
-        refuse_missing(number)
+    vlan = or_missing(VLANS.get(number), number)
     if vlan.place != place or vlan.public != public:
         refuse(f"Could not place order. VLAN {number} is not a {kind} VLAN of {place.name}.")
     subnet = as_dict("primarySubnet", asked.get("primarySubnet")).get("id") or asked.get("primarySubnetId")

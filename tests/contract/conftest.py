@@ -17,7 +17,7 @@ from SoftLayer.auth import BasicAuthentication
 from SoftLayer.CLI import core, environment
 from SoftLayer.transports import XmlRpcTransport
 
-from sandbox.api import Server, serve
+from sandbox.api import Server, rest, serve
 from sandbox.api.memory import MemoryDriver
 from tests.memory import keep_temporary_files_in_memory
 
@@ -66,7 +66,7 @@ class RunningCloud:
     @property
     def rest_url(self) -> str:
         """The REST endpoint."""
-        return self._server.rest_url
+        return f"{self._server.base_url}{rest.ROOT}"
 
     def client(self, *, timeout: float = 10) -> SoftLayer.API.BaseClient:
         """A stock client that reads no configuration of the machine."""

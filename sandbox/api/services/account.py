@@ -5,7 +5,7 @@ from typing import Any
 
 from sandbox.api.cloud import ACCOUNT_ID, Cloud
 from sandbox.api.dispatch import Call, finder, method, object_id
-from sandbox.api.errors import refuse_missing
+from sandbox.api.errors import or_missing, refuse_missing
 from sandbox.api.hosts import hosts
 from sandbox.api.images import images
 from sandbox.api.places import VLANS, Vlan
@@ -91,9 +91,7 @@ def _user(cloud: Cloud, call: Call) -> dict[str, Any]:
 @finder("Billing_Order")
 def _order(cloud: Cloud, call: Call) -> dict[str, Any]:
     text = str(object_id(call))
-    known = cloud.store.order(int(text)) if text.isdigit() else None
-    if known is None:
-        refuse_missing(call.object_id)
+    known = or_missing(cloud.store.order(int(text)) if text.isdigit() else None, call.object_id)
     return billing_order(cloud, known)
 
 
@@ -104,10 +102,7 @@ def _orders(cloud: Cloud, _call: Call) -> list[dict[str, Any]]:
 
 @finder("Billing_Item")
 def _billing_item(cloud: Cloud, call: Call) -> dict[str, Any]:
-    found = find_billing_item(cloud, object_id(call))
-    if found is None:
-        refuse_missing(call.object_id)
-    return found[1]
+    return or_missing(find_billing_item(cloud, object_id(call)), call.object_id)[1]
 
 
 @finder("Billing_Invoice")

@@ -4,7 +4,7 @@ from typing import Any
 
 from sandbox.api.cloud import Cloud
 from sandbox.api.dispatch import Call, finder, method, object_id
-from sandbox.api.errors import refuse_missing
+from sandbox.api.errors import or_missing, refuse_missing
 from sandbox.api.places import BY_ID, DATACENTERS, VLANS, Datacenter, Vlan
 from sandbox.api.tagging import SUBNET, VLAN, read_tags, set_tags
 from sandbox.api.views.guests import guest_view
@@ -18,10 +18,7 @@ def _location(_cloud: Cloud, call: Call) -> dict[str, Any]:
 
 
 def _datacenter(number: object) -> Datacenter:
-    known = BY_ID.get(as_int("id", number))
-    if known is None:
-        refuse_missing(number)
-    return known
+    return or_missing(BY_ID.get(as_int("id", number)), number)
 
 
 @method("Location", "getDatacenters", returns="Location[]")
@@ -42,10 +39,7 @@ def _pods(_cloud: Cloud, _call: Call) -> list[dict[str, Any]]:
 
 
 def _vlan_of(call: Call) -> Vlan:
-    known = VLANS.get(as_int("id", object_id(call)))
-    if known is None:
-        refuse_missing(call.object_id)
-    return known
+    return or_missing(VLANS.get(as_int("id", object_id(call))), call.object_id)
 
 
 @finder("Network_Vlan")
@@ -94,10 +88,7 @@ def _tag_subnet(cloud: Cloud, call: Call) -> bool:
 
 @finder("Network_Subnet_IpAddress")
 def _address(cloud: Cloud, call: Call) -> dict[str, Any]:
-    found = address(cloud, str(object_id(call)))
-    if found is None:
-        refuse_missing(call.object_id)
-    return found
+    return or_missing(address(cloud, str(object_id(call))), call.object_id)
 
 
 @method("Network_Subnet_IpAddress", "getByIpAddress", returns="Network_Subnet_IpAddress")

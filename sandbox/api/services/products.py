@@ -6,7 +6,7 @@ from typing import Any
 from sandbox.api.catalogue import FLAVORS, PACKAGES
 from sandbox.api.cloud import Cloud
 from sandbox.api.dispatch import Call, finder, method, object_id
-from sandbox.api.errors import refuse, refuse_as, refuse_missing, refuse_unbuilt, unbuilt
+from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_unbuilt, unbuilt
 from sandbox.api.host_orders import is_for_hosts, place_hosts, verify_hosts
 from sandbox.api.ordering import place, verify
 from sandbox.api.views.catalogue import (
@@ -55,10 +55,7 @@ def _packages(_cloud: Cloud, call: Call) -> list[dict[str, Any]]:
 
 @finder("Product_Package_Preset")
 def _preset(_cloud: Cloud, call: Call) -> dict[str, Any]:
-    known = FLAVORS.get(as_int("id", object_id(call)))
-    if known is None:
-        refuse_missing(call.object_id)
-    return preset(known)
+    return preset(or_missing(FLAVORS.get(as_int("id", object_id(call))), call.object_id))
 
 
 @method(_IMAGE, "getVhdImportSoftwareDescriptions", returns="Software_Description[]")

@@ -5,7 +5,7 @@ from typing import Any
 
 from sandbox.api.cloud import ACCOUNT_ID, Cloud
 from sandbox.api.dispatch import Call, finder, method, object_id
-from sandbox.api.errors import refuse, refuse_missing
+from sandbox.api.errors import or_missing, refuse, refuse_missing
 from sandbox.api.records import stamp
 from sandbox.api.security import (
     BINDING,
@@ -130,9 +130,7 @@ def _edit_rules(cloud: Cloud, call: Call) -> dict[str, Any]:
         for raw in as_list("ruleTemplates", call.arg(0)):
             changes = as_dict("ruleTemplates", raw)
             number = as_int("id", changes.get("id"))
-            if number not in rules:
-                refuse_missing(number)
-            rule = rules[number]
+            rule = or_missing(rules.get(number), number)
             rules[number] = rule | check_rule(cloud, rule | changes) | {"modifyDate": stamp()}
             edited.append(rules[number])
         put_rules(cloud, group, [*rules.values()])
