@@ -18,7 +18,7 @@ class Evidence:
 
     uuid, seqno: its position, as far as it is known. view: the members of its last Primary view.
     data: what its volume holds, as the member names it ("position", "foreign", "none", …).
-    flaw: "inconsistent" after a lost vote, "ddl" if a schema change may have been interrupted.
+    flaw: "inconsistent" after a lost vote, or how a schema change was left (services/galera/decide.sh).
     """
 
     member: str

@@ -119,6 +119,7 @@ def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
             message = f"{chosen.member} does not know its position, so it cannot bootstrap"
             raise OperationError(message)
     elif able:
+        able.sort(key=lambda one: {"filled": 0, "ddl": 2, "unfilled": 3}.get(one.flaw, 1))  # as in elect.sh
         chosen = max(able, key=lambda one: (not one.is_unusable, one.view_seqno, one.seqno or 0))
     else:
         message = "no parked member knows its position, so none can bootstrap"

@@ -208,10 +208,11 @@ _decide_inconsistent_ahead() {
     return 1
 }
 
-# In a tie, data without a flaw wins. A member that reports no flaw at all does not know this rule, and goes by name.
+# In a tie, the flaw that is listed first wins. A member that reports none does not know this rule, and goes by name.
 _is_better() { # MEMBER OTHER
+    local order='(filled)(no)(ddl)(unfilled)'
     ((${field[$1.seqno]} > ${field[$2.seqno]})) ||
-        [[ ${field[$1.seqno]} == "${field[$2.seqno]}" && ${field[$1.flaw]} == no && ${field[$2.flaw]} == ddl ]]
+        [[ ${field[$1.seqno]} == "${field[$2.seqno]}" && $order == *"(${field[$1.flaw]})"*"(${field[$2.flaw]})"* ]]
 }
 
 _decide_voters() {

@@ -114,7 +114,31 @@ recover_state() {
         has_saved_uuid || { was_alter_undone "$before" && write_grastate "$uuid" -1 0; } || flaw=ddl
         [[ $mark != bootstrap || $marked_seqno != "$seqno" || $marked_flaw == no ]] || flaw=ddl
         [[ $mark != unsynced ]] || flaw=ddl
+        [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw)
     fi
+}
+
+# CREATE TABLE ... SELECT writes no undo log on the client's member, so InnoDB records no position for it there. The other
+# members commit the table before its rows. Galera does not treat it as DDL, so its definition is newer than grastate.dat.
+copied_table_flaw() { # prints filled or unfilled for the newest such table; no without one, or if the server logs an error
+    local table out=$run_dir/copied_table
+    table=$(find "$data_dir" -maxdepth 2 -name '[!#]*.frm' -newer "$data_dir/grastate.dat" -printf '%T@ %P\n' |
+        grep -vE ' (mysql|sys)/' | sort -n | sed -nE '$s|^\S+ ([[:alnum:]_@/]+)\.frm$|\1|p')
+    table=${table//@0060/@0060@0060} # quoted in MariaDB's encoding of file names: @0060 is a backtick, @002e a dot
+    rm -f "$out"
+    [[ -z $table ]] || setup_server "$data_dir" --bootstrap "${founding_options[@]}" --disable-log-error --secure-file-priv= >&2 <<-SQL
+		SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;
+		SET NAMES utf8, sql_mode = '', sql_big_selects = ON, max_statement_time = 0;
+		SET @name = CONVERT(CONVERT(BINARY '@0060${table/\//@0060@002e@0060}@0060' USING filename) USING utf8);
+		EXECUTE IMMEDIATE CONCAT("SELECT IF(EXISTS(SELECT 1 FROM ", @name, "), 'filled', 'unfilled') INTO OUTFILE '$out'");
+	SQL
+    noted "$out" no
+}
+
+# Do the other members need an SST because of such a table? Never if that could overwrite the only copy of its rows.
+must_share_copied_table() {
+    [[ $flaw != unfilled ]] && ! grep -qsw flaw=filled "$run_dir/answers" || return 1
+    [[ $flaw == filled ]] || grep -qsw flaw=unfilled "$run_dir/answers"
 }
 
 table_definitions() { find "$data_dir" -maxdepth 2 '(' -name '*.frm' -o -name '*.par' ')' -printf '%P %i\n' | LC_ALL=C sort; }
@@ -150,7 +174,8 @@ unrecovered_state() {
 # cluster then skips a seqno, which no gcache has, so that Galera gives every other member an SST.
 prepare_bootstrap() {
     local first=$seqno
-    [[ $data == position ]] || flaw=ddl
+    [[ $data == position ]] && ! must_share_copied_table || flaw=ddl
+    [[ $flaw == ddl ]] || flaw=no
     note_last_gtid || return 1
     note_durably "$mark_file" "bootstrap $uuid $seqno $flaw" || return 1
     if [[ $flaw != no ]]; then

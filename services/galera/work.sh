@@ -73,7 +73,7 @@ kill_when_idle() { # PID
 # control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of 100,000 rows or
 # more. That keeps the position, and is tried once. It also purges, and only a join starts it.
 finish_rollback() { # 1 if it ran, since the peers' answers are old by then; sets verdict
-    [[ $data == position && $flaw == no && -z $(verdict_field discard) ]] || return 0
+    [[ $data == position && $flaw != ddl && -z $(verdict_field discard) ]] || return 0
     grep -qsE 'in total [0-9]{6,} row operations to undo' "$run_dir/recovery.log" || return 0
     rm -f "$run_dir/recovery.log"
     set_reason recovering "Rolling back interrupted transactions before joining"

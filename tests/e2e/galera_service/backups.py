@@ -292,6 +292,8 @@ def survives_a_crash(agents: Agents) -> None:
     members.start(*numbers)
     members.synced(*numbers, seconds=300)
     assert members.sql(1, "SELECT @@wsrep_gtid_domain_id") == domain
+    kept = [members.sql(n, "SELECT i FROM crashed.t") for n in numbers]
+    assert kept == [((0,),)] * len(numbers), f"the members have {kept}"
     agents.until("a backup", lambda: agents.noted()["full"] > crashed, 300)
     agents.follow_a_restore()
     for n in numbers:
@@ -301,7 +303,7 @@ def survives_a_crash(agents: Agents) -> None:
     written = time.time()
     agents.until("the archive", lambda: agents.reach().timestamp() > written + 1, 120)
     with agents.fetched("-") as data, data.cursor() as cursor:
-        assert cursor.execute("SELECT * FROM crashed.t") == len(numbers) + 1
+        assert cursor.execute("SELECT * FROM crashed.t") == len(numbers) + 1, cursor.fetchall()
     assert all("\tfailed\t" not in agents.do(n, "ask", "health") for n in numbers)
 
 

@@ -22,6 +22,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 DATA = "/var/lib/mysql"
 NULL = "00000000-0000-0000-0000-000000000000"
 ZERO_UUID = f"sed -i 's/^uuid:.*/uuid: {NULL}/; s/^seqno:.*/seqno: -1/' {DATA}/grastate.dat"
+COPIED = 300_000
 SST = "Proceeding with SST"
 #: A small gcache starts sooner, and slow DDL on all members must not cost the quorum.
 SETTINGS = (
@@ -151,6 +152,57 @@ def test_ddl_that_committed_on_the_winner_alone_reaches_all(three: Members) -> N
         three.in_volume(n, ZERO_UUID)
     restart_all(three)
     assert "`c`" in assert_rows(three, 1005)
+
+
+def copy_table(members: Members, n: int, name: str = "copy") -> None:
+    """Returns while the other members still apply it."""
+    columns = "id INT PRIMARY KEY, h CHAR(32), KEY (h)"
+    rows = f"SELECT seq id, MD5(seq) h FROM d.seq_1_to_{COPIED}"
+    members.sql(n, f"CREATE TABLE d.`{name}` ({columns}) {rows}", 300)
+
+
+def await_created(members: Members, *numbers: int, name: str = "copy") -> None:
+    for n in numbers:
+        eventually("the table", lambda n=n: (name,) in members.sql(n, "SHOW TABLES FROM d"))
+
+
+def assert_copied(members: Members, name: str = "copy") -> None:
+    count = f"SET STATEMENT wsrep_sync_wait=1 FOR SELECT COUNT(*) FROM d.`{name}`"
+    assert [members.sql(n, count) for n in (1, 2, 3)] == [((COPIED,),)] * 3
+
+
+@pytest.mark.parametrize("is_altering", [False, True])
+def test_all_crash_while_a_create_select_is_applied(three: Members, is_altering: bool) -> None:
+    copy_table(three, 3, name := "Kopie 'für' 1.1.")
+    if is_altering:
+        begin_alter(three, 3)
+    await_created(three, 1, 2, name=name)
+    three.kill(1, 2, 3)
+    restart_all(three)
+    assert_copied(three, name)
+
+
+def test_all_crash_before_a_create_select_is_applied(three: Members) -> None:
+    """The second recovery of galera-3 shows that reading the table has kept the position."""
+    with three.connection(1, 60) as one, three.connection(2, 60) as two:
+        for dump in (one, two):
+            dump.query("FLUSH TABLES WITH READ LOCK")
+        copy_table(three, 3)
+        three.kill(1, 2, 3)
+    three.start(3)
+    three.parked(3, "[v1 member-unreachable]")
+    restart_all(three)
+    assert_copied(three)
+
+
+def test_an_earlier_create_select_costs_no_sst(three: Members) -> None:
+    copy_table(three, 1)
+    add_five_rows(three, 1)
+    assert_copied(three)
+    three.kill(1, 2, 3)
+    restart_all(three)
+    assert_copied(three)
+    assert SST not in "".join(map(three.log, (1, 2, 3)))
 
 
 def leave_rows_on_the_third(members: Members) -> None:

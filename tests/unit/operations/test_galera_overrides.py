@@ -124,6 +124,11 @@ def test_refuses(judge: Judge, seen: list[Evidence], names: tuple[str, str], wor
         judge(seen, *names)
 
 
+@pytest.mark.parametrize(("worse", "better"), [("no", "filled"), ("ddl", "no"), ("unfilled", "ddl")])
+def test_a_tie_is_broken_as_in_an_election(worse: str, better: str) -> None:
+    assert bootstrap([parked(1, flaw=worse), parked(2, flaw=better)], "", "").member.member == "galera-2"
+
+
 def test_possible_losses_are_warned_about() -> None:
     forced = "\n".join(discard([parked(1), member(2, **SILENT)], "", "galera-1").warnings)
     assert "the last copy" in forced

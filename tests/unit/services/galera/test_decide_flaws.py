@@ -17,6 +17,7 @@ WAITS, UNKNOWN = "peer-bootstraps", "peer-recovery-failed"
     [
         (A.but(flaw="ddl", seqno=6), ["bootstrapping", WAITS, WAITS]),
         (A.but(flaw="ddl"), [WAITS, "bootstrapping", WAITS]),
+        (A.but(flaw="unfilled", seqno=6), ["bootstrapping", WAITS, WAITS]),
         (A.but(data="lost"), ["position-lost", UNKNOWN, UNKNOWN]),
         (A.but(data="lost", discard=UUID_A), ["position-lost", UNKNOWN, UNKNOWN]),
         (A.but(data="lost", discard="unusable"), ["no-data", "bootstrapping", WAITS]),
@@ -42,8 +43,14 @@ def test_the_operator_may_pass_over_a_member_of_an_earlier_release(decider: Deci
     assert decider.decide("b", answers).verdict == "bootstrap"
 
 
+def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table(decider: Decider) -> None:
+    for better, worse in itertools.combinations(("filled", "no", "ddl", "unfilled"), 2):
+        answers = [A.but(flaw=worse), B.but(flaw=better), C.but(flaw=worse)]
+        assert decider.decide(B.member, answers).verdict == "bootstrap", (better, worse)
+
+
 def test_a_tie_has_one_winner_while_some_members_ignore_flaws(decider: Decider) -> None:
-    for flaws in itertools.product(("-", "no", "ddl"), repeat=3):
+    for flaws in itertools.product(("-", "filled", "no", "ddl", "unfilled"), repeat=3):
         answers = [one.but(flaw=flaw) for one, flaw in zip((A, B, C), flaws, strict=True)]
         as_in_0_4 = [one.but(flaw="-") for one in answers]
         verdicts = [decider.decide(one.member, as_in_0_4 if one.flaw == "-" else answers) for one in answers]

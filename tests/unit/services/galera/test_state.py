@@ -127,6 +127,30 @@ def test_only_an_alter_that_was_rolled_back_allows_an_ist(
     assert [shell.run(FLAW), shell.run(FLAW)] == [f"position 42 {flaw}"] * 2
 
 
+@pytest.mark.parametrize(
+    ("own", "others", "skips"),
+    [
+        ("filled", "no no", True),
+        ("filled", "unfilled unfilled", True),
+        ("no", "no unfilled", True),
+        ("ddl", "filled no", True),
+        ("no", "no ddl", False),
+        ("filled", "unfilled filled", False),
+        ("no", "unfilled filled", False),
+        ("unfilled", "unfilled no", False),
+    ],
+)
+def test_when_a_copied_table_gives_the_others_an_sst(
+    shell: Shell, own: str, others: str, skips: bool
+) -> None:
+    (shell.run_dir / "answers").write_text(
+        "".join(f"answer flaw={one} line=1011\n" for one in others.split())
+    )
+    shell.run(f"data=position uuid={UUID_A} seqno=42 flaw={own}; prepare_bootstrap")
+    assert (shell.data / "grastate.dat").read_text() == grastate(UUID_A, 42 + skips, 1)
+    assert (shell.data / MARK).read_text().split()[-1] == ("ddl" if skips else "no")
+
+
 def test_a_restore_that_crashed_in_its_bootstrap_keeps_its_position(shell: Shell) -> None:
     with_data(shell, grastate(UUID_A, 0))
     (shell.keep / "operator").mkdir()
