@@ -238,6 +238,7 @@ def test_a_joiner_whose_donor_loses_its_power(members: Members) -> None:
         docker("network", "disconnect", members.prefix, members.name(n))
     members.kill(1, 2)
     assert "SST succeeded" not in members.log(3), "it was cut off too late"
+    members.restart_on_failure(3)
     members.start(1, 2)
     members.synced(1, 2, 3)
     assert members.sql(3, "SELECT COUNT(*) FROM big.t") == ((8,),)
