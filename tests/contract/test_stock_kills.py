@@ -19,10 +19,10 @@ from tests.contract.stock import AMBIGUOUS, place, ready, wanted
 
 ROUNDS = 3
 # Together with the guest that all are compared with, no more than the account may have.
-ORDERS_AT_ONCE = 6
-# Counted in statements that change the database, from the first order of a round on, so that it is the same
-# on fast machines and slow ones. An order takes 33 of them, and what follows it some more.
-MOMENTS = (40, 190)
+ORDERS_PER_ROUND = 6
+# Counted in statements that change the database, from the second order of a round on, so that it is the
+# same on fast machines and slow ones. An order takes 33 of them, and what follows it some more.
+MOMENTS = (7, 157)
 
 SERVE = """
 import os, signal, sqlite3, sys
@@ -30,12 +30,12 @@ from pathlib import Path
 from sandbox.api import serve
 from sandbox.api.memory import MemoryDriver
 
-connect, left, ordering = sqlite3.connect, int(sys.argv[2]), False
+connect, left, orders = sqlite3.connect, int(sys.argv[2]), 0
 
 def count(statement):
-    global left, ordering
-    ordering = ordering or statement.startswith("insert or replace into sequences values ('order'")
-    left -= ordering and not statement.startswith("select")
+    global left, orders
+    orders += statement.startswith("insert or replace into sequences values ('order'")
+    left -= orders > 1 and not statement.startswith("select")
     if left == 0:
         os.kill(os.getpid(), signal.SIGKILL)
 
@@ -99,7 +99,9 @@ def order_until_killed(database: Path, moment: int, names: list[str]) -> dict[st
     ) as process:
         try:
             assert process.stdout is not None
-            receipts = order_all_at_once(process.stdout.readline().strip(), names)
+            url = process.stdout.readline().strip()
+            # The first order goes alone: simultaneous orders can all be stored before any receipt is sent.
+            receipts = order_all_at_once(url, names[:1]) | order_all_at_once(url, names[1:])
             assert process.wait(timeout=10) == -signal.SIGKILL
         finally:
             process.kill()
@@ -120,9 +122,9 @@ def test_killed_while_orders_come_in_it_keeps_each_whole_or_not_at_all(
     chance = random.Random(20)  # noqa: S311 -- chooses moments, keeps no secret
     receipts: dict[str, int] = {}
     for turn in range(ROUNDS):
-        names = [f"k-{turn}-{number}" for number in range(ORDERS_AT_ONCE)]
+        names = [f"k-{turn}-{number}" for number in range(ORDERS_PER_ROUND)]
         receipts |= order_until_killed(database, chance.randint(*MOMENTS), names)
-    assert 0 < len(receipts) < ROUNDS * ORDERS_AT_ONCE
+    assert ROUNDS <= len(receipts) < ROUNDS * ORDERS_PER_ROUND
 
     cloud = start_cloud(database=database)
     client = cloud.client()
