@@ -18,6 +18,7 @@ from components.load_balancer.config import (
     statistics_page,
 )
 from settings.model.load_balancer import LoadBalancer
+from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import Members, address_of, docker, eventually
 from tests.e2e.ledger import Endpoint, ask
 
@@ -36,6 +37,7 @@ class Balancers:
 
     def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
         """segments: of each one, for members in several datacenters."""
+        build_image(IMAGE)
         for number in range(1, count + 1):
             self.replace(number, segments[number - 1] if segments else None, client_address=client_address)
 

@@ -11,7 +11,7 @@ import pytest
 
 from operations.drill.ledger import is_alive
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.ledger import Endpoint, Ledger, ask, connect
@@ -32,7 +32,6 @@ def balancers(
     tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Balancers]:
     """Two members, and two load balancers that begin without the setting."""
-    build_image(IMAGE)
     build_image("mariadb:11.8")
     scratch = tmp_path_factory.mktemp("client-address")
     for members in closed_at_the_end(

@@ -10,9 +10,8 @@ import pytest
 
 from operations.drill.ledger import is_alive
 from status.balancers import read_statistics
-from tests.e2e.cloud import build_image
 from tests.e2e.doors import behind
-from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.ledger import Endpoint, Ledger, connect
@@ -67,7 +66,6 @@ class Sites:
 def sites(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Sites]:
-    build_image(IMAGE)
     scratch = tmp_path_factory.mktemp("datacenters")
     settings = [f"{name}={value}" for name, value in WAN_ENVIRONMENT.items()]
     for members in closed_at_the_end(Members(scratch, settings=settings), request):

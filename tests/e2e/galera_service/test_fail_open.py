@@ -8,8 +8,7 @@ from dataclasses import replace
 import pytest
 
 from operations.drill.ledger import is_alive
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.ledger import ask, connect
 from tests.unit.settings.config import WAN_ENVIRONMENT
@@ -22,7 +21,6 @@ NOTES = "/dev/shm/galera-swarm"
 
 @pytest.fixture(scope="module")
 def balancers(lasting: Members) -> Iterator[Balancers]:
-    build_image(IMAGE)
     lasting.settings = [f"{name}={value}" for name, value in WAN_ENVIRONMENT.items()]
     lasting.bootstrap(*ALL)
     lasting.sql(1, "CREATE DATABASE app")

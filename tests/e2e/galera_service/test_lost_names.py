@@ -6,8 +6,7 @@ from contextlib import closing
 import pytest
 
 from operations.drill.ledger import is_alive
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
 from tests.e2e.ledger import connect
@@ -22,7 +21,6 @@ def balancers(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Balancers]:
     """Three members and a load balancer that met by name. Then the name goes, and the addresses stay."""
-    build_image(IMAGE)
     scratch = tmp_path_factory.mktemp("names")
     for members in closed_at_the_end(Members(scratch), request):
         made = Balancers(members, scratch)

@@ -9,8 +9,7 @@ import pytest
 from pymysql.converters import escape_string
 
 from operations.drill.ledger import is_alive
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.ledger import Endpoint, Ledger, ask, connect
@@ -26,7 +25,6 @@ def balancers(
     database_image: None, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> Iterator[Balancers]:
     """Three members and two load balancers for all tests here; each leaves all of them running."""
-    build_image(IMAGE)
     scratch = tmp_path_factory.mktemp("writer")
     for members in closed_at_the_end(Members(scratch), request):
         made = Balancers(members, scratch)

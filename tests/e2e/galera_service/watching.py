@@ -198,7 +198,8 @@ class Watching:
         )
 
     def close(self) -> None:
-        docker("rm", "--force", "--volumes", *self.started)
+        if self.started:
+            docker("rm", "--force", "--volumes", *self.started)
         self.balancers.close()
 
     def etcdctl(self, *words: str) -> str:

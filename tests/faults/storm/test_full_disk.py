@@ -12,8 +12,7 @@ import pytest
 from bench.results import Figure
 from components.load_balancer.config import READER_PORT
 from settings.model.backup import Backup
-from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.balancers import IMAGE, Balancers
+from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.members import Members, eventually
 from tests.e2e.galera_service.small_disks import fill, make_room, small_disks
 from tests.e2e.ledger import Endpoint, Ledger, ask
@@ -27,7 +26,6 @@ FULL_SECONDS = 20.0
 
 @pytest.fixture
 def balancers(members: Members, tmp_path: Path) -> Iterator[Balancers]:
-    build_image(IMAGE)
     (members.scratch / "user.cnf").write_text(Backup(enabled=True).server_options(""))
     with small_disks(members, NUMBERS), contextlib.closing(Balancers(members, tmp_path)) as made:
         members.bootstrap(*NUMBERS)
