@@ -56,7 +56,18 @@ class Watch:
 
     looks: int = 0
     most_away: int = 0
+    states: dict[str, str | None] = field(default_factory=dict)
+    """Each member's state when the most were down; None for no answer."""
     failure: Exception | None = None
+    _away: set[str] = field(default_factory=set, repr=False)
+
+    def record(self, states: dict[str, str | None]) -> None:
+        """Count one poll. A donor is not down, nor is it while Joined, on its way back to Synced."""
+        away = {name for name, state in states.items() if state not in {"Synced", "Donor/Desynced"}}
+        away -= {name for name, state in states.items() if state == "Joined"} - self._away
+        if (count := len(away & self._away)) > self.most_away:
+            self.most_away, self.states = count, states
+        self.looks, self._away = self.looks + 1, away
 
 
 @contextmanager
@@ -68,7 +79,6 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
     watch, ended = Watch(), threading.Event()
 
     def look() -> None:
-        before: set[str] = set()
         with ThreadPoolExecutor(len(ledger.endpoints)) as askers:
             while not ended.wait(0.2):
                 answers = askers.map(ledger.status, ledger.endpoints)
@@ -76,10 +86,7 @@ def watched(ledger: Ledger) -> Iterator[Watch]:
                     endpoint.member: answer.get("wsrep_local_state_comment")
                     for endpoint, answer in zip(ledger.endpoints, answers, strict=True)
                 }
-                # A donor still serves clients.
-                away = {name for name, state in states.items() if state not in {"Synced", "Donor/Desynced"}}
-                watch.most_away = max(watch.most_away, len(away & before))
-                watch.looks, before = watch.looks + 1, away
+                watch.record(states)
 
     def looking() -> None:
         try:
