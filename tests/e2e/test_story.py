@@ -80,6 +80,8 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
     shutil.copy(ROOT / "Pulumi.dev.yaml", FILE)
     try:
         galera_swarm("config", "set", "servers.hostnamePrefix", "story")
+        # The other tests share the cores, and can starve a member for longer than the default allows.
+        galera_swarm("config", "set", "database.failureDetection", "tolerant")
         for key, image in ({} if os.environ.get(STOCK_ONLY) else STABLE_IMAGES).items():
             galera_swarm("config", "set", key, image)
         galera_swarm("config", "set", "loadBalancer.enabled", "true")
@@ -156,7 +158,7 @@ def test_a_setting_rolls_through_one_member_at_a_time(outputs: dict[str, Any]) -
     galera_swarm("config", "set", "database.myCnf", options)
     with witnessed(cluster) as witness, watched(witness.ledger) as watch:
         galera_swarm("up")
-    assert watch.most_away == 1
+    assert watch.most_away == 1, watch.states
     for member in cluster.members:
         assert cluster.ask(member, "SELECT @@slow_query_log_file") == [("rolled.log",)]
     *_, stopped, started = galera_swarm("logs", "galera-1").split("--- container")
