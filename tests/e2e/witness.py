@@ -62,9 +62,8 @@ class Watch:
     _away: set[str] = field(default_factory=set, repr=False)
 
     def record(self, states: dict[str, str | None]) -> None:
-        """Count one poll. A donor is not down, nor is it while Joined, on its way back to Synced."""
+        """Count one poll. A donor still serves clients."""
         away = {name for name, state in states.items() if state not in {"Synced", "Donor/Desynced"}}
-        away -= {name for name, state in states.items() if state == "Joined"} - self._away
         if (count := len(away & self._away)) > self.most_away:
             self.most_away, self.states = count, states
         self.looks, self._away = self.looks + 1, away

@@ -9,7 +9,8 @@ from tests.e2e.witness import Watch
     ("second_member", "most_away"),
     [
         (["Synced", None, "Synced"], 1),
-        (["Donor/Desynced", "Joined", "Joined", "Synced"], 1),
+        (["Donor/Desynced", "Joined", "Synced"], 1),
+        (["Donor/Desynced", "Joined", "Joined", "Synced"], 2),
         (["Synced", None, None], 2),
         (["Synced", "Initialized", "Initialized"], 2),
         ([None, "Joined", "Synced"], 2),
