@@ -18,7 +18,10 @@ pytestmark = pytest.mark.timeout(300)
 def test_nodes_find_each_other_and_share_one_key_and_all_copies(tmp_path: Path) -> None:
     with cluster(tmp_path, "127.11.1", 3) as nodes:
         eventually("one cluster", lambda: is_one(nodes))
-        assert sum(number(node.facts(), "fake_partitions_held") for node in nodes) == 2 * 4096
+        eventually(
+            "two copies of each partition",
+            lambda: sum(number(node.facts(), "fake_partitions_held") for node in nodes) == 2 * 4096,
+        )
         assert {node.facts()["cluster_principal"] for node in nodes} == {"A03"}
         assert lost(nodes) == 0
         key = nodes[0].facts()["cluster_key"]

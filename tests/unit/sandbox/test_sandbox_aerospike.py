@@ -1,5 +1,6 @@
 """The pure parts of the sandbox's fake Aerospike: its configuration file, and partition assignment."""
 
+from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -50,18 +51,28 @@ def test_first_returns_a_subset_of_the_given_size(bits: int, count: int) -> None
     assert taken.bit_count() == min(count, bits.bit_count())
 
 
+def _node(number: int, copies: int = 1) -> Cluster:
+    pulse = Pulse(number, 1, f"n{number}", "", is_quiescing=False, made=Made(), held=0)
+    return Cluster(pulse, copies=copies, interval=0.1, timeout=10, rate=4096)
+
+
+@pytest.mark.parametrize("copies", [1, 2])
+@pytest.mark.parametrize("delay", range(9))
+def test_a_node_that_starts_while_the_first_cluster_forms_counts_no_loss(copies: int, delay: int) -> None:
+    nodes = [_node(number, copies) for number in range(1, copies + 3)]
+    for tenth in range(30):
+        running = nodes if tenth >= delay else nodes[:-1]
+        for node, peer in permutations(running, 2):
+            node.hear(peer.own, tenth / 10)
+        for node in running:
+            node.tick(tenth / 10)
+    assert [node.lost for node in nodes] == [0] * len(nodes)
+    assert sum(node.own.held.bit_count() for node in nodes) == 4096 * copies
+
+
 def test_a_recluster_waits_for_a_fresh_heartbeat_from_each_node() -> None:
     """A heartbeat sent before the request does not show whether its node was quiesced since."""
-    first, second = (
-        Cluster(
-            Pulse(number, 1, f"n{number}", "", is_quiescing=False, made=Made(), held=0),
-            copies=1,
-            interval=0.1,
-            timeout=10,
-            rate=4096,
-        )
-        for number in (1, 2)
-    )
+    first, second = _node(1), _node(2)
     for tenth in range(20):
         now = tenth / 10
         first.hear(second.own, now)

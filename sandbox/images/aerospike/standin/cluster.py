@@ -153,6 +153,9 @@ class Cluster:
         nobodys = self._wanted().get(self.own.node, 0) & ~made.existing & ~self.own.held
         if made.existing:
             self.lost += nobodys.bit_count()
+        else:
+            # A peer may never adopt this first cluster, and its share would then count as lost.
+            nobodys = partitions.ALL
         # A partition without any copy starts empty, so it needs no migration.
         self.own = replace(self.own, held=self.own.held | nobodys)
 
