@@ -36,7 +36,7 @@ network {{
     port 3002
 {seeds}
     interval 50
-    timeout 40
+    timeout 60
   }}
   fabric {{
     address {address}
@@ -155,6 +155,11 @@ def is_one(nodes: Sequence[Node], *, settled: bool = True) -> bool:
         and all(facts.get("cluster_integrity") == "true" for facts in seen)
         and (not settled or not any(number(facts, "migrate_partitions_remaining") for facts in seen))
     )
+
+
+def held(nodes: Sequence[Node]) -> int:
+    """Copies of partitions, including surplus copies that are about to be dropped."""
+    return sum(number(node.facts(), "fake_partitions_held") for node in nodes)
 
 
 def lost(nodes: Sequence[Node]) -> int:

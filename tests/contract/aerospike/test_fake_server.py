@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from providers.aerospike.info_protocol import InfoError, RefusedError, ask, number, pairs, seeds
-from tests.contract.aerospike.nodes import ENTERPRISE, HOME, cluster, eventually, is_one, lost
+from providers.aerospike.info_protocol import InfoError, RefusedError, ask, pairs, seeds
+from tests.contract.aerospike.nodes import ENTERPRISE, HOME, cluster, eventually, held, is_one, lost
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -18,10 +18,7 @@ pytestmark = pytest.mark.timeout(300)
 def test_nodes_find_each_other_and_share_one_key_and_all_copies(tmp_path: Path) -> None:
     with cluster(tmp_path, "127.11.1", 3) as nodes:
         eventually("one cluster", lambda: is_one(nodes))
-        eventually(
-            "two copies of each partition",
-            lambda: sum(number(node.facts(), "fake_partitions_held") for node in nodes) == 2 * 4096,
-        )
+        eventually("two copies of each partition", lambda: held(nodes) == 2 * 4096)
         assert {node.facts()["cluster_principal"] for node in nodes} == {"A03"}
         assert lost(nodes) == 0
         key = nodes[0].facts()["cluster_key"]
@@ -87,7 +84,7 @@ def test_community_edition_has_no_quiesce(tmp_path: Path) -> None:
 
 def test_a_quiesced_node_hands_everything_over_at_the_next_recluster(tmp_path: Path) -> None:
     with cluster(tmp_path, "127.11.7", 3, edition=ENTERPRISE, copies=1) as nodes:
-        eventually("one cluster", lambda: is_one(nodes))
+        eventually("one cluster", lambda: is_one(nodes) and held(nodes) == 4096)
         before = nodes[0].facts()["cluster_key"]
         assert nodes[0].ask("quiesce") == "ok"
         facts = pairs(nodes[0].ask("namespace/test"))
@@ -118,7 +115,7 @@ def test_the_text_port_speaks_text_and_the_binary_form_too(tmp_path: Path) -> No
 
 @pytest.mark.parametrize("noise", [b"\x02\x03\x00\x00\x00\x00\x00\x01x", b"\x02\x01" + b"\xff" * 6, b"GET /"])
 def test_noise_on_the_service_port_ends_the_connection_and_nothing_else(tmp_path: Path, noise: bytes) -> None:
-    with cluster(tmp_path, "127.11.9", 1) as (only,):
+    with cluster(tmp_path, f"127.14.{len(noise)}", 1) as (only,):
         eventually("a cluster of one", lambda: is_one([only]))
         with socket.create_connection((only.address, 3000), timeout=20) as stream:
             stream.sendall(noise)

@@ -2,6 +2,7 @@
 
 from itertools import permutations
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given, settings
@@ -10,6 +11,8 @@ from hypothesis import strategies as st
 from sandbox.images.aerospike.standin import partitions
 from sandbox.images.aerospike.standin.cluster import Cluster, Made, Pulse
 from sandbox.images.aerospike.standin.conf import ConfError, read
+from sandbox.images.aerospike.standin.mesh import Mesh
+from sandbox.images.aerospike.standin.metadata import Metadata
 
 
 @pytest.mark.parametrize(
@@ -52,7 +55,7 @@ def test_first_returns_a_subset_of_the_given_size(bits: int, count: int) -> None
 
 
 def _node(number: int, copies: int = 1) -> Cluster:
-    pulse = Pulse(number, 1, f"n{number}", "", is_quiescing=False, made=Made(), held=0)
+    pulse = Pulse(number, 1, f"n{number}:3002", "", is_quiescing=False, made=Made(), held=0)
     return Cluster(pulse, copies=copies, interval=0.1, timeout=10, rate=4096)
 
 
@@ -68,6 +71,20 @@ def test_a_node_that_starts_while_the_first_cluster_forms_counts_no_loss(copies:
             node.tick(tenth / 10)
     assert [node.lost for node in nodes] == [0] * len(nodes)
     assert sum(node.own.held.bit_count() for node in nodes) == 4096 * copies
+
+
+def test_a_heartbeat_introduces_unknown_peers_and_does_not_circulate(tmp_path: Path) -> None:
+    (tmp_path / "smd").mkdir()
+    meshes = {f"n{number}": Mesh(_node(number), Metadata(tmp_path), "unit", [], 0.1) for number in (1, 2, 3)}
+    sent = []
+    for mesh in meshes.values():
+        mesh.connection_made(SimpleNamespace(sendto=lambda data, target: sent.append((data, target[0]))))
+        meshes["n1"].cluster.hear(mesh.cluster.own, 0)
+    meshes["n1"]._beat()
+    for count, (data, target) in enumerate(sent):
+        assert count < 20
+        meshes[target].datagram_received(data, ("", 0))
+    assert [len(mesh.cluster.peers) for mesh in meshes.values()] == [2, 2, 2]
 
 
 def test_a_recluster_waits_for_a_fresh_heartbeat_from_each_node() -> None:

@@ -62,7 +62,8 @@ class Mesh(asyncio.DatagramProtocol):
             self.seeds = [seed for seed in self.seeds if seed not in own]
             return
         self.cluster.hear(pulse, time.monotonic())
-        for address in message["heard"]:
+        known = {node.address for node in (self.cluster.own, *self.cluster.peers.values())}
+        for address in set(message["heard"]) - known:
             self._send(address)
 
     async def run(self) -> None:
