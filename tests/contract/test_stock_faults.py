@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 from collections.abc import Callable
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ import SoftLayer
 from SoftLayer.auth import BasicAuthentication
 from SoftLayer.transports import XmlRpcTransport
 
+from sandbox.api.records import now
 from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
 from tests.contract.stock import AMBIGUOUS, LOOKUP, gone, place, ready, until
 
@@ -124,9 +126,9 @@ def test_a_transaction_can_be_held_and_released(
 
 
 def test_an_order_can_be_pending_while_its_guest_is_not_seen(
-    cloud: RunningCloud, client: SoftLayer.API.BaseClient
+    cloud: RunningCloud, client: SoftLayer.API.BaseClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    cloud.fault(method="placeOrder", kind="hide", seconds=2)
+    cloud.fault(method="placeOrder", kind="hide", seconds=3600)
     guest_id = place(client)
     assert gone(client, guest_id)
     order = client.call("Account", "getOrders", mask="mask[id,items[hostName,domainName,categoryCode]]")[0]
@@ -135,7 +137,8 @@ def test_an_order_can_be_pending_while_its_guest_is_not_seen(
         "domainName": "example.com",
         "categoryCode": "guest_core",
     }
-    until(lambda: not gone(client, guest_id))
+    monkeypatch.setattr("sandbox.api.cloud.now", lambda: now() + timedelta(hours=1))
+    assert not gone(client, guest_id)
     ready(client, guest_id)
 
 

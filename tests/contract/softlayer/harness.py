@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
+import pytest
 from pulumi.dynamic import ConfigureRequest, ResourceProvider
 from pulumi.dynamic.config import Config
 
@@ -13,6 +14,7 @@ from providers.softlayer.client import Api, connect
 from providers.softlayer.clock import SystemClock
 from providers.softlayer.credentials import from_config
 from providers.softlayer.guest_provider import VirtualGuestProvider
+from providers.softlayer.progress import Progress
 from providers.softlayer.ssh_key_provider import SshKeyProvider
 from tests.contract.conftest import API_KEY, USERNAME, RunningCloud
 
@@ -68,6 +70,19 @@ class HurriedGuests(VirtualGuestProvider):
 
 def hurried_guests() -> HurriedGuests:
     return configured(HurriedGuests, orderDoubtSeconds=3600)
+
+
+def while_waiting(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object], *, after: float = 0) -> None:
+    """Runs `action` at each poll of a provider that has waited for `after` seconds on its own clock."""
+    say = Progress.say
+
+    def say_and_act(progress: Progress, what: str) -> None:
+        is_due = progress.elapsed_seconds >= after
+        say(progress, what)
+        if is_due:
+            action()
+
+    monkeypatch.setattr(Progress, "say", say_and_act)
 
 
 def keys(**cloud: Any) -> SshKeyProvider:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -11,6 +10,7 @@ import SoftLayer
 
 from providers.softlayer.errors import AccountError, CredentialsError, OwnershipError, TransactionTimeoutError
 from providers.softlayer.guest_inputs import GuestInputs
+from providers.softlayer.progress import INTERVAL_SECONDS
 from tests.contract.conftest import RunningCloud
 from tests.contract.softlayer.harness import (
     FQDN,
@@ -19,6 +19,7 @@ from tests.contract.softlayer.harness import (
     guest_props,
     guests,
     hurried_guests,
+    while_waiting,
 )
 
 
@@ -222,9 +223,11 @@ def test_wrong_credentials_are_named(cloud: RunningCloud) -> None:
 
 
 def test_progress_is_shown_while_it_takes_time(
-    start_cloud: Callable[..., RunningCloud], capsys: pytest.CaptureFixture[str]
+    cloud: RunningCloud, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    hurried_guests().create(guest_props(start_cloud(provision_seconds=1.2)))
+    cloud.fault(method="placeOrder", kind="provision-hold")
+    while_waiting(monkeypatch, lambda: cloud.control("POST", "release"), after=INTERVAL_SECONDS)
+    hurried_guests().create(guest_props(cloud, provision_timeout_minutes=600))
     assert "guest db-1.example.com: being provisioned, waiting for '" in capsys.readouterr().err
 
 
@@ -242,13 +245,14 @@ def test_a_stuck_transaction_is_named_and_the_guest_is_kept(
 
 
 def test_a_guest_can_be_cancelled_while_it_is_being_provisioned(
-    start_cloud: Callable[..., RunningCloud],
+    cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    cloud = start_cloud(provision_seconds=1)
+    cloud.fault(method="placeOrder", kind="provision-hold")
     provider, props = guests(), guest_props(cloud)
     with pytest.raises(TransactionTimeoutError):
         hurried_guests().create({**props, "provision_timeout_minutes": 1})
     guest_id = str(cloud.control("GET", "guests")[0]["id"])
+    while_waiting(monkeypatch, lambda: cloud.control("POST", "release"))
     provider.delete(guest_id, props)
     assert cloud.orders()["guests"] == 0
 

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -22,8 +23,15 @@ from providers.softlayer.errors import (
     OrderDoubtError,
     RefusedError,
 )
+from sandbox.api.records import now
 from tests.contract.conftest import RunningCloud
-from tests.contract.softlayer.harness import FQDN, assert_one_order_one_guest, guest_props, guests
+from tests.contract.softlayer.harness import (
+    FQDN,
+    assert_one_order_one_guest,
+    guest_props,
+    guests,
+    while_waiting,
+)
 
 ROOT = Path(__file__).parents[3]
 SURVIVED: list[dict[str, Any]] = [
@@ -87,10 +95,15 @@ def test_a_stalled_order_is_adopted(cloud: RunningCloud, monkeypatch: pytest.Mon
     assert_one_order_one_guest(cloud)
 
 
-def test_a_guest_that_stays_hidden_stops_this_run_and_is_adopted_by_a_later_one(cloud: RunningCloud) -> None:
-    cloud.fault(method="placeOrder", kind="hide", seconds=2.0)
+def test_a_guest_that_stays_hidden_stops_this_run_and_is_adopted_by_a_later_one(
+    cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cloud.fault(method="placeOrder", kind="hide", seconds=3600)
     with pytest.raises(OrderDoubtError):
         guests(orderDoubtSeconds=0.5).create(guest_props(cloud))
+    while_waiting(
+        monkeypatch, lambda: monkeypatch.setattr("sandbox.api.cloud.now", lambda: now() + timedelta(hours=1))
+    )
     guests(orderDoubtSeconds=200).create(guest_props(cloud))
     assert_one_order_one_guest(cloud)
 

@@ -1,6 +1,8 @@
 """The provider stays below the cloud's rate limit, and waits where others have used it up."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
 
@@ -32,8 +34,13 @@ def test_processes_side_by_side_stay_below_the_limit(cloud: RunningCloud) -> Non
 
 
 def test_a_lower_limit_is_reported_once_and_obeyed(
-    cloud: RunningCloud, capfd: pytest.CaptureFixture[str]
+    cloud: RunningCloud, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # The cloud counts the first nine calls as simultaneous, so that a slow machine also reaches the limit.
+    frozen = iter([time.monotonic()] * 9)
+    monkeypatch.setattr(
+        "sandbox.api.faults.time", SimpleNamespace(monotonic=lambda: next(frozen, time.monotonic()))
+    )
     cloud.fault(kind="rate-limit", per_second=8, times=0)
     created = guests().create(guest_props(cloud))
     assert_one_order_one_guest(cloud)

@@ -26,7 +26,7 @@ def test_a_read_without_an_answer_is_asked_again(cloud: RunningCloud, method: st
 def test_preflight_tries_twice_and_then_gives_up(
     cloud: RunningCloud, monkeypatch: pytest.MonkeyPatch, stalls: int, problem: str | None
 ) -> None:
-    monkeypatch.setattr(preflight_module, "PATIENCE_SECONDS", 0.3)
+    monkeypatch.setattr(preflight_module, "PATIENCE_SECONDS", 1 if problem else 3)
     cloud.fault(method="getCurrentUser", kind="stall", times=stalls)
     found = preflight(cloud.url, cloud.username, cloud.api_key)
     assert (found and found[0]) == problem

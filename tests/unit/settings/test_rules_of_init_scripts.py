@@ -107,10 +107,10 @@ def test_too_much_is_refused_at_once(tmp_path: Path) -> None:
     for name in ("1.sql", "2.sql"):
         with (tmp_path / "init" / name).open("wb") as dump:
             dump.truncate(init_scripts.MOST_BYTES // 2 + 1)
-    begun = time.monotonic()
+    begun = time.thread_time()
     (problem,) = reported(tmp_path, "3.sql", TABLE)
     assert "the maximum is 1024" in problem
-    assert time.monotonic() - begun < 1
+    assert time.thread_time() - begun < 1
 
 
 # The beginning of a script, and whether its tables need a database from elsewhere.

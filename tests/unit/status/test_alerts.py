@@ -76,7 +76,7 @@ def test_a_query_without_an_answer_leaves_nothing_running(tmp_path: Path) -> Non
     for name, text in programs.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
         (tmp_path / name).chmod(0o755)
-    command = ASK.replace(f"timeout {PATIENCE_SECONDS:.0f}", "timeout 1")
+    command = ASK.replace(f"timeout {PATIENCE_SECONDS:.0f}", "timeout 3")
     environment = {"PATH": f"{tmp_path}:/usr/bin:/bin", "HERE": str(tmp_path)}
     done = subprocess.run(["sh", "-c", command], env=environment, check=False, timeout=30)
     assert done.returncode == 124

@@ -57,8 +57,11 @@ def test_a_command_that_takes_too_long_is_given_up(session: Session) -> None:
     assert time.monotonic() - began < 5
 
 
-def test_a_session_that_breaks_is_not_taken_for_an_end(session: Session, sshd: FakeSshd) -> None:
-    threading.Timer(0.3, sshd.cut).start()
+def test_a_session_that_breaks_is_not_taken_for_an_end(
+    session: Session, sshd: FakeSshd, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Input is fed once the command has started.
+    monkeypatch.setattr(session_module, "_feed", lambda *_: sshd.cut())
     with pytest.raises(ConnectionLostError, match="was interrupted during: sleep 30"):
         session.run("sleep 30", timeout_seconds=10)
     with pytest.raises(ConnectionLostError, match="was interrupted before"):

@@ -30,17 +30,12 @@ class Listener:
 
     port: int
 
-    def ask(self, *question: str) -> str:
-        """Sends a request in these pieces, and returns the last line of the response."""
+    def get(self, path: str) -> str:
+        """The last line of the response."""
         with socket.create_connection(("127.0.0.1", self.port), timeout=20) as client:
-            for number, part in enumerate(question):
-                time.sleep(0.1 if number else 0)
-                client.sendall(part.encode())
+            client.sendall(f"GET {path} HTTP/1.1\r\nhost: x\r\n\r\n".encode())
             with client.makefile() as output:
                 return output.read().splitlines()[-1]
-
-    def get(self, path: str) -> str:
-        return self.ask(f"GET {path} HTTP/1.1\r\nhost: x\r\n\r\n")
 
 
 @pytest.fixture
@@ -50,15 +45,22 @@ def listener(shell: Shell, tmp_path: Path) -> Iterator[Listener]:
 
 
 @contextmanager
-def opened(shell: Shell, health: Path, *, again_seconds: int) -> Iterator[Listener]:
-    """Starts the listener. again_seconds: how long an answer is cached."""
+def opened(shell: Shell, health: Path, *, again_seconds: int, is_patient: bool = True) -> Iterator[Listener]:
+    """Starts the listener.
+
+    again_seconds: how long an answer is cached. is_patient: extend the 50 ms after which a request bypasses
+    the cache, since a busy machine can delay the test between connecting and sending.
+    """
+    script, source = health.with_name("listener"), (SERVICE / "lb-door").read_text()
+    assert source.count("undef, 0.05)") == 1
+    script.write_text(source.replace("undef, 0.05)", "undef, 20)") if is_patient else source)
     health.write_text(_COUNTS)
     health.chmod(0o755)
     (shell.run_dir / "asked").mkdir()
     notes(shell, phase="joining", status="synced yes u", was_primary="yes")
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    program = ["perl", str(SERVICE / "lb-door"), str(port), str(shell.run_dir), str(health)]
+    program = ["perl", str(script), str(port), str(shell.run_dir), str(health)]
     program.append(str(again_seconds))
     with subprocess.Popen(program, env=os.environ | shell.environment()) as running:
         try:
@@ -163,12 +165,18 @@ def test_stale_state_and_other_paths_are_not_cached(shell: Shell, listener: List
     assert listener.get("/") == "/ 7"
 
 
-def test_a_fragmented_request_blocks_no_other(shell: Shell, listener: Listener) -> None:
-    notes(shell)
-    listener.get("/")
-    with socket.create_connection(("127.0.0.1", listener.port)):
+@pytest.mark.parametrize("cut", [0, 8, 16])
+def test_a_fragmented_request_blocks_no_other(shell: Shell, tmp_path: Path, cut: int) -> None:
+    request = b"GET / HTTP/1.1\r\n\r\n"
+    with (
+        opened(shell, tmp_path / "health", again_seconds=600, is_patient=False) as listener,
+        socket.create_connection(("127.0.0.1", listener.port), timeout=20) as slow,
+        slow.makefile() as response,
+    ):
+        slow.sendall(request[:cut])
         assert listener.get("/") == "/ 1"
-    assert listener.ask("GET / HT", "TP/1.1\r\n", "\r\n") == "/ 2"
+        slow.sendall(request[cut:])
+        assert response.read().splitlines()[-1] == "/ 2"
 
 
 @pytest.mark.parametrize("missing", ["", "Socket", "POSIX"])
@@ -194,10 +202,11 @@ def test_other_members_are_polled_by_one_process(listener: Listener) -> None:
             (closed.getsockname()[1], "000"),
         ):
             asking = ["perl", str(SERVICE / "lb-ask"), str(port)]
-            output = subprocess.run(
-                asking, input="127.0.0.1\n" * 2, capture_output=True, text=True, check=True, timeout=30
+            settings = os.environ | ({"GALERA_EXTRA_ANSWER_SECONDS": "20"} if status == "200" else {})
+            output = subprocess.check_output(
+                asking, input="127.0.0.1\n" * 2, text=True, env=settings, timeout=30
             )
-            assert output.stdout == f"{status}\n" * 2
+            assert output == f"{status}\n" * 2
 
 
 def test_across_datacenters_a_slow_member_is_waited_for() -> None:

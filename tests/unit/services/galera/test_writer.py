@@ -196,7 +196,8 @@ def test_a_fresh_cached_result_saves_starting_a_client(
 def test_a_client_whose_server_hangs_is_killed(shell: Shell) -> None:
     shell.peers.program("mariadb", 'echo $$ >"$run_dir/client"; exec sleep 60')
     output = shell.run(
-        'trap "" PIPE; note_service; cut -d " " -f 2- "$serves_file"; sleep 0.1; '
+        'trap "" PIPE; note_service; cut -d " " -f 2- "$serves_file"; '
+        'for _ in {1..100}; do kill -0 "$(<"$run_dir/client")" 2>/dev/null || break; sleep 0.1; done; '
         'kill -0 "$(<"$run_dir/client")" 2>&1 | wc -l'
     )
     assert output.splitlines() == ["no no answer over SQL", "1"]
