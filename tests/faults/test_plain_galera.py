@@ -20,6 +20,7 @@ import pytest
 from sandbox.nodes.power_cut import await_unmounted
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import docker, eventually
+from tools.install import packages
 
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(600)]
 
@@ -117,6 +118,7 @@ class Servers(contextlib.ExitStack):
         return Server(name)
 
     def disk(self, file: Path, filesystem: str) -> Path:
+        packages.provide(filesystem, [f"mkfs.{filesystem}"])
         run("truncate", "--size=1G", file)
         self.callback(file.unlink)
         run(f"mkfs.{filesystem}", "-q", file)

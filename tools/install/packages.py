@@ -25,6 +25,7 @@ DEBIAN_PACKAGES = {
     "chromedriver": "chromium-driver",
     "qemu-system-x86_64": "qemu-system-x86",
     "mke2fs": "e2fsprogs",
+    "mkfs.btrfs": "btrfs-progs",
 }
 #: The same for the Fedora and Red Hat family.
 FEDORA_PACKAGES = {
