@@ -34,6 +34,7 @@ class Balancers:
     members: Members
     scratch: Path
     endpoints: list[Endpoint] = field(default_factory=list)
+    tolerant: bool = False
 
     def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
         """segments: of each one, for members in several datacenters."""
@@ -45,7 +46,12 @@ class Balancers:
         """A new container, after the graceful stop of the former one."""
         name, peers = self.name(number), f"{self.members.prefix}-peers"
         plan = BalancerPlan(
-            members_name=peers, members=3, image=IMAGE, wan=segment is not None, client_address=client_address
+            members_name=peers,
+            members=3,
+            image=IMAGE,
+            wan=segment is not None,
+            tolerant=self.tolerant,
+            client_address=client_address,
         )
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
         config = configuration(plan) + statistics_page(PASSWORD, metrics=True)

@@ -25,7 +25,7 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
     lasting.bootstrap(*ALL)
     lasting.sql(1, "CREATE DATABASE app")
     lasting.sql(1, "CREATE TABLE app.t (id SERIAL)")
-    with closing(Balancers(lasting, lasting.scratch)) as made:
+    with closing(Balancers(lasting, lasting.scratch, tolerant=True)) as made:
         made.start(1)
         yield made
 
