@@ -10,9 +10,9 @@ from contextlib import AbstractContextManager, nullcontext
 
 from commands.command import Command
 from commands.tree import COMMANDS, overview, parse
-from tools.errors import ToolError, of_another_user
+from tools.errors import PartlyDoneError, ToolError, of_another_user
 
-FAILED, INTERRUPTED = 1, 130
+FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
 #: The hidden command with which the installed `galera-swarm` completes a command line.
 COMPLETE = "complete-words"
 #: The commands that also update the packages. All others must work without the package index.
@@ -48,7 +48,7 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
             return _run(command, options)
     except (ToolError, PermissionError) as exc:
         print(f"{who}: {of_another_user(exc) if isinstance(exc, OSError) else exc}", file=sys.stderr)
-        return FAILED
+        return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED
     except KeyboardInterrupt:
         print(f"\n{who}: interrupted; run it again to continue", file=sys.stderr)
         return INTERRUPTED

@@ -19,9 +19,10 @@ and `--json` a [stable format](json.md).
 
 | Code | Meaning |
 | --- | --- |
-| 0 | Success. For `status`: the stack is healthy. |
+| 0 | The command did all of its work. For `status`: the stack is healthy. |
 | 1 | The command failed, was refused, or has a bad option. `status`: no answer, or nothing is deployed. |
 | 2 | `status`, `doctor`, `check-consistency`, `drill` or `test-alert` found a problem. |
+| 5 | The command did only a part of its work. It lists the missing parts on stderr. |
 | 130 | Interrupted. Run the command again to continue. |
 
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every

@@ -1,4 +1,6 @@
-"""The tools' error class: a sentence about what is wrong, and the command that fixes it."""
+"""The tools' error classes: a sentence about what is wrong, and the command that fixes it."""
+
+from collections.abc import Sequence
 
 
 class ToolError(Exception):
@@ -8,6 +10,19 @@ class ToolError(Exception):
         super().__init__(problem if remedy is None else f"{problem}\n  to fix it:  {remedy}")
         self.problem = problem
         self.remedy = remedy
+
+
+class PartlyDoneError(ToolError):
+    """A command has run to its end, but a part of its work is missing. It exits with 5.
+
+    Raise it last, once everything that can be done is done. `done` says what holds, and each entry of
+    `missing` names one part and the reason.
+    """
+
+    def __init__(self, done: str, missing: Sequence[str], remedy: str | None = None) -> None:
+        parts = "".join(f"\n  - {part}" for part in missing)
+        super().__init__(f"only partly done: {done}, but:{parts}", remedy)
+        self.missing = tuple(missing)
 
 
 def of_another_user(error: PermissionError) -> ToolError:
