@@ -2,10 +2,12 @@
 
 import json
 import re
+from itertools import groupby
 
 from pydantic import SecretStr
 
 from settings import schema
+from settings.effects import RULES, effect_of
 
 #: Errors describe a type in a phrase; a table needs only its name.
 _TYPES = (
@@ -18,25 +20,33 @@ _TYPES = (
 
 
 def markdown() -> str:
-    """One table for each section: key, kind, default, meaning."""
+    """One table for each section: key, kind, default, effect of a change, meaning. Then the effects."""
     lines: list[str] = []
     for key in schema.all_keys():
         if len(key.path) == 1:
             lines += ["", f"### `{key.path[0]}`", "", key.field.description or "", ""]
-            lines += ["| Key | Type | Default | Meaning |", "| --- | --- | --- | --- |"]
+            lines += ["| Key | Type | Default | Change | Meaning |", "| --- | --- | --- | --- | --- |"]
             continue
         cells = (
-            f"`{_path(key.path)}`",
+            f"`{key.name}`",
             _kind(key),
             _default(key),
+            effect_of(key.name) or "",
             " ".join((key.field.description or "").split()),
         )
         lines.append("| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |")
+    lines += ["", "## Effects of changes", "", "| Keys | Change | Details |", "| --- | --- | --- |"]
+    lines += [f"| {_listed(rule.keys)} | {rule.effect} | {rule.text} |" for rule in RULES]
     return "\n".join(lines).strip() + "\n"
 
 
-def _path(path: tuple[str, ...]) -> str:
-    return ".".join(path).replace(".[]", "[]")
+def _listed(keys: tuple[str, ...]) -> str:
+    """Of the keys of one section, only the first has its whole path."""
+    groups = []
+    for above, (first, *others) in groupby(keys, lambda key: key.rpartition(".")[0]):
+        names = [first, *(key.removeprefix(f"{above}.") for key in others)]
+        groups.append(", ".join(f"`{name}`" for name in names))
+    return "; ".join(groups)
 
 
 def _kind(key: schema.Key) -> str:

@@ -25,6 +25,17 @@ class Key:
     annotation: Any
 
     @property
+    def name(self) -> str:
+        """The path as the manual writes it: `database.users[].host`."""
+        return ".".join(self.path).replace(".[]", "[]")
+
+    @property
+    def has_keys(self) -> bool:
+        """Whether it holds further keys instead of a value."""
+        holds = inner(self.annotation)
+        return is_section(holds[1] if holds else self.annotation)
+
+    @property
     def secret(self) -> bool:
         """Whether the value must never be shown."""
         return self.annotation is SecretStr

@@ -96,15 +96,15 @@ def test_a_file_that_cannot_be_read_is_reported(
 
 def test_the_reference_has_a_line_for_every_key_with_its_meaning(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["reference"]) == 0
-    lines = capsys.readouterr().out.splitlines()
+    lines = capsys.readouterr().out.partition("## Effects")[0].splitlines()
     for key in schema.all_keys():
         name = ".".join(key.path).replace(".[]", "[]")
         if len(key.path) == 1:
             assert f"### `{name}`" in lines
             continue
         (line,) = [line for line in lines if line.startswith(f"| `{name}` |")]
-        assert line.split(" | ")[3].rstrip(" |"), name
-        assert line.count(" | ") == 3
+        assert line.split(" | ")[4].rstrip(" |"), name
+        assert line.count(" | ") == 4
     assert "| `cloud.apiKey` | secret | required |" in "\n".join(lines)
     assert "| `servers.count` | integer 1..100 | `3` |" in "\n".join(lines)
 

@@ -183,13 +183,7 @@ def keys_in(config: Any, above: str = "") -> Iterator[str]:
 
 def optional_keys() -> set[str]:
     """Every key of the model that holds a value, and may be left out."""
-    found = {}
-    for key in schema.all_keys():
-        holds = schema.inner(key.annotation)
-        holds_more = schema.is_section(key.annotation) or (holds and schema.is_section(holds[1]))
-        if not holds_more and not key.required:
-            found[".".join(key.path).replace(".[]", "[]")] = key
-    return set(found)
+    return {key.name for key in schema.all_keys() if not key.has_keys and not key.required}
 
 
 def test_every_optional_key_is_in_one_of_the_tables() -> None:
