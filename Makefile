@@ -35,9 +35,14 @@ help: ## list the targets
 # Shims over `galera-swarm`, which reads NAME=value like an option. A value is passed through the environment, so
 # that it stays text. Variables that skip a safeguard count only on make's command line, never from the shell.
 # Those that narrow a command count from both.
-CLI = $(PYTHON) $(HERE)tools/cli $@ --stack $(STACK)
-given = $(foreach name,$(1),$(if $(filter-out undefined,$(origin $(name))),$(name)="$$$(name)"))
-typed = $(foreach name,$(1),$(if $(filter command,$(origin $(name))),$(call given,$(name))))
+CLI = $(check-make) $(PYTHON) $(HERE)tools/cli $@ --stack=$(call quoted,$(strip $(STACK)))
+given = $(foreach .name,$(1),$(if $(filter-out undefined,$(origin $(.name))),$(.name)="$$$(.name)"))
+typed = $(call given,$(filter $(1),$(typed-names)))
+typed-names = $(strip $(foreach .name,$(.VARIABLES),$(if $(filter command,$(origin $(.name))),$(.name))))
+quoted = '$(subst ','\'',$(1))'
+# Refuses unknown goals and variables before the first command runs (commands/make.py).
+check-make = $(if $(filter-out STACK PYTHON,$(typed-names))$(word 2,$(MAKECMDGOALS)), \
+	$(PYTHON) $(HERE)tools/cli check-make $@ $(foreach .list,MAKECMDGOALS typed-names MAKEFILE_LIST,$(call quoted,$($(.list)))) &&)
 .PHONY: recover-state test-alert top-queries report
 .PHONY: check doctor patch drill refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
 
@@ -45,7 +50,7 @@ up: python ## create or update the stack, and wait until every member is Synced 
 	@$(CLI) $(call typed,YES VERBOSE)
 
 preview: python ## show what `make up` would change, restart and cost (RAW=1: Pulumi's full output)
-	@$(CLI) $(call given,RAW)
+	@$(CLI) $(call given,RAW) $(call typed,VERBOSE)
 
 refresh: python ## read the real state of servers and services into Pulumi's state
 	@$(CLI) $(call typed,VERBOSE)
@@ -128,7 +133,7 @@ backup: python ## take a backup now
 	@$(CLI) $(call typed,TAKE_OVER)
 
 backups: python ## list the backups and the moments that can be restored (FIND="DROP TABLE" searches for DDL)
-	@$(CLI) $(call typed,FIND SINCE OWN)
+	@$(CLI) $(call typed,FIND SINCE OWN JSON)
 
 restore: python ## restore the cluster; later writes are lost (TO="2026-12-18 16:20:05" or a GTID, BACKUP=id, ABSENT=galera-3, YES=1), or TABLE=shop.orders INTO=new_db
 	@$(CLI) $(call given,TO BACKUP ABSENT TABLE DATABASE INTO OWN RESUME) $(call typed,YES KEEP_EVENTS)

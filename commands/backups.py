@@ -122,7 +122,6 @@ def _copy(options: Namespace) -> None:
 
 
 def _restore(options: Namespace) -> None:
-    # Also with an empty value, as from an unset shell variable: that must never mean the whole cluster.
     if (options.table, options.database, options.into) != (None, None, None):
         _restore_part(options)
     else:

@@ -18,9 +18,9 @@ class Option:
     variable: str = ""
 
     @property
-    def is_switch(self) -> bool:
-        """Whether it takes no value."""
-        return self.settings.get("action") == "store_true"
+    def takes_value(self) -> bool:
+        """False for a switch."""
+        return self.settings.get("action") in (None, "append")
 
 
 def option(*names: str, variable: str = "", **settings: Any) -> Option:
@@ -61,6 +61,7 @@ def stack_of(options: Namespace) -> "DeployedStack":
     return DeployedStack(options.stack)
 
 
+STACK = option("-s", "--stack", metavar="NAME", variable="STACK", help="the stack (default: $STACK, or dev)")
 YES = switch("--yes", "do not ask for confirmation", "YES")
 VERBOSE = switch("--verbose", "show Pulumi's full output", "VERBOSE")
 JSON = switch("--json", "print JSON in a stable format (docs/reference/json.md)", "JSON")

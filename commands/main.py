@@ -15,6 +15,8 @@ from tools.errors import PartlyDoneError, ToolError, of_another_user
 FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
 #: The hidden command with which the installed `galera-swarm` completes a command line.
 COMPLETE = "complete-words"
+#: The hidden command with which the Makefile has its command line checked.
+CHECK_MAKE = "check-make"
 #: The commands that also update the packages. All others must work without the package index.
 _UPDATING = frozenset({"up", "preview", "refresh", "sandbox"})
 #: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
@@ -36,6 +38,11 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
     atexit.register(gc.freeze)  # skips the collection at exit, 0.2 s after `status`
     who = "galera-swarm"
     try:
+        if words[0] == CHECK_MAKE:
+            from commands.make import check
+
+            check(words[1], *(names.split() for names in words[2:]))
+            return 0
         command, options = parse(words)
         who = f"galera-swarm {command.name}"
         if enter and command.name != "setup":

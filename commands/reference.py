@@ -28,6 +28,17 @@ and `--json` a [stable format](json.md).
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every
 failure into 2, so scripts should call `galera-swarm`.
 
+## Refused arguments
+
+Every command refuses a word that it does not take, and suggests the nearest one. `NAME=value` is accepted for
+the command's own options, and for the [variables](environment.md) that galera-swarm, Pulumi or a provider
+reads. A command that changes anything also refuses these, before it starts:
+
+- An empty value, such as `--to ""` or `STACK=`, which usually comes from a script's unset variable.
+- Two different values for an option that takes one.
+- A variable in the environment that seems to limit a destructive command, but would be ignored: `DRY_RUN=1`,
+  or an option such as `TO` or `SERVER`. Pass the option instead.
+
 ## Confirmation
 
 On a terminal, a command that destroys data outside the sandbox asks for the stack's name (`restore`: the
@@ -40,6 +51,10 @@ ahead; all other commands that ask need `--yes`.
 `make restore STACK=prod TO="2026-12-18 16:20:05" YES=1`. A switch takes 1, true, yes or on, and 0, false, no
 or off. Put variables after `make`: it ignores many in the environment, including `YES`, `FORCE` and `KEPT`.
 Those that narrow a command, such as `TABLE` and `INTO`, count there too.
+
+All targets and variables on make's command line are checked before the first command runs. With several
+targets, a variable that narrows a command must apply to every destructive target. Variables for your own
+targets, and those of a calling make, pass unless they look like such a variable.
 """
 
 

@@ -2,11 +2,11 @@
 
 import argparse
 import os
-import re
 from collections.abc import Mapping, Sequence
 from typing import NoReturn
 
 from commands import (
+    arguments,
     backups,
     configuration,
     consistency,
@@ -19,7 +19,7 @@ from commands import (
     recovery,
     replication,
 )
-from commands.command import Command, Option, option
+from commands.command import STACK, Command, Option
 from tools.checkout import DEV_STACK
 from tools.errors import ToolError
 
@@ -38,11 +38,6 @@ GROUPS: Mapping[str, Sequence[Command]] = {
 COMMANDS = {command.name: command for group in GROUPS.values() for command in group}
 #: Former names of commands. The members' logs still advise `consent`.
 ALIASES = {"consent": "force-bootstrap"}
-STACK = option("-s", "--stack", metavar="NAME", variable="STACK", help="the stack (default: $STACK, or dev)")
-
-_ASSIGNMENT = re.compile(r"([A-Z][A-Z0-9_]*)=(.*)", re.DOTALL)
-_NARROWING = {"TABLE", "TABLES", "DATABASE", "DATABASES", "INTO"}
-_TRUE, _FALSE = ("1", "true", "yes", "y", "on"), ("", "0", "false", "no", "n", "off")
 
 
 class _Parser(argparse.ArgumentParser):
@@ -70,64 +65,49 @@ def parse(words: Sequence[str]) -> tuple[Command, argparse.Namespace]:
     name = words[before] if len(words) > before else ""
     name = ALIASES.get(name, name)
     if name not in COMMANDS:
-        message = f"there is no command {name}" if name else "a command is missing"
-        raise ToolError(message, "galera-swarm --help")
+        message = f"there is no command {name}{arguments.suggestion(name, COMMANDS)}"
+        raise ToolError(message if name else "a command is missing", "galera-swarm --help")
     command, rest = COMMANDS[name], [*words[:before], *words[before + 1 :]]
-    parser = parser_of(command)
     if any(one.settings.get("nargs") == argparse.REMAINDER for one in command.options):
-        options = _parse_with_remainder(parser, command, rest)
+        options, unknown = _parse_with_remainder(command, rest)
     else:
-        options = parser.parse_intermixed_args(_as_options(command, rest) if command.is_target else rest)
-    is_whole = not any(map(vars(options).get, ("table", "database", "into", "differing", "resume")))
-    if name in ("restore", "recopy") and is_whole and (unread := sorted(_NARROWING & os.environ.keys())):
-        message = f"{unread[0]} is set, but this would {name} everything; nothing was changed"
-        raise ToolError(message, "use --table, or unset it")
+        rest = arguments.as_options(command, rest) if command.is_target else rest
+        options, unknown = parser_of(command).parse_known_intermixed_args(rest)
+        arguments.check_values(command, _values_in(command, rest))
+    if unknown:
+        raise arguments.unknown_word(command, unknown[0])
+    if name == "sandbox" and options.words[:1] == ["down"] and options.stack:
+        message = "`sandbox down` deletes the servers of all stacks; nothing was changed"
+        raise ToolError(message, f"galera-swarm down --stack {options.stack}")
+    arguments.check_environment(command, rest, names_stack=bool(options.stack))
     options.stack = options.stack or os.environ.get("STACK") or DEV_STACK
     return command, options
 
 
-def _parse_with_remainder(
-    parser: argparse.ArgumentParser, command: Command, words: Sequence[str]
-) -> argparse.Namespace:
+def _values_in(command: Command, words: Sequence[str]) -> list[tuple[Option, str]]:
+    """Every option's values as they were typed. The real parser converts them, and keeps only the last."""
+    flags = [one for one in (*command.options, STACK) if one.names[0].startswith("-")]
+    parser = _Parser(add_help=False, allow_abbrev=False)
+    for one in flags:
+        parser.add_argument(*one.names, action="append" if one.takes_value else "count", dest=one.names[-1])
+    found = vars(parser.parse_known_args(words)[0])
+    return [(one, value) for one in flags if one.takes_value for value in found[one.names[-1]] or ()]
+
+
+def _parse_with_remainder(command: Command, words: Sequence[str]) -> tuple[argparse.Namespace, list[str]]:
     """In `ssh db-1 --stack prod uptime` the option is ours: it must never select the wrong stack's server."""
     ours = list(words[: words.index("--")] if "--" in words else words)
     theirs = list(words[len(ours) + 1 :])
-    stack = _Parser(prog=parser.prog, add_help=False, allow_abbrev=False)
-    stack.add_argument("--stack")
-    chosen, others = stack.parse_known_args(ours)
-    options = parser.parse_args(others, chosen)
+    parser = parser_of(command)
+    anywhere = _Parser(prog=parser.prog, add_help=False, allow_abbrev=False)
+    anywhere.add_argument("--stack", action="append", default=[])
+    chosen, others = anywhere.parse_known_args(ours)
+    options, unknown = parser.parse_known_args(others)
+    stacks = [stack for stack in (*chosen.stack, options.stack) if stack is not None]
+    arguments.check_values(command, [(STACK, stack) for stack in stacks])
+    options.stack = stacks[-1] if stacks else None
     getattr(options, command.options[-1].names[0]).extend(theirs)
-    return options
-
-
-def _as_options(command: Command, words: Sequence[str]) -> list[str]:
-    """The words with make's `NAME=value` turned into options. Other variables go into the environment."""
-    known = {one.variable: one for one in (*command.options, STACK) if one.variable}
-    takes_value = {name for one in (*command.options, STACK) if not one.is_switch for name in one.names}
-    found: list[str] = []
-    for previous, word in zip(["", *words], words, strict=False):
-        assigned = None if previous in takes_value else _ASSIGNMENT.fullmatch(word)
-        if assigned is None:
-            found.append(word)
-        elif assigned[1] in known:
-            found += _as_option(known[assigned[1]], assigned[2])
-        else:
-            os.environ[assigned[1]] = assigned[2]
-    return found
-
-
-def _as_option(one: Option, value: str) -> list[str]:
-    if not value and one.variable in _NARROWING:  # which must not mean everything
-        message = f"{one.variable} is set but empty; nothing was changed"
-        raise ToolError(message, "give it a value, or unset it")
-    if not one.is_switch:
-        # FORCE names a member here, and is a switch of `down`; FORCE=0 means the same for both.
-        is_unset = value.lower() in (_FALSE if one.variable == "FORCE" else ("",))
-        return [] if is_unset else [f"{one.names[-1]}={value}"]
-    if value.lower() not in (*_TRUE, *_FALSE):
-        message = f"{one.variable}={value} is neither true nor false; nothing was changed"
-        raise ToolError(message, f"{one.variable}=1, or {one.variable}=0")
-    return [one.names[-1]] if value.lower() in _TRUE else []
+    return options, unknown
 
 
 def overview() -> str:

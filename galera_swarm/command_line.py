@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
+from difflib import get_close_matches
 from pathlib import Path
 
 from galera_swarm import carried, completion, pin, projects
@@ -75,10 +76,23 @@ def _run(words: list[str]) -> int:
     if words[0] in ("-V", "--version"):
         print(f"galera-swarm {version()}")
     elif words[0] in OWN:
-        _own(_parser().parse_args(words))
+        _own(_parse(words))
     else:
         _target(words[0], words[1:], started_in)
     return 0
+
+
+def _parse(words: list[str]) -> argparse.Namespace:
+    parser = _parser()
+    options, unknown = parser.parse_known_args(words)
+    if unknown:
+        word = unknown[0].partition("=")[0]
+        nearest = get_close_matches(word.lower(), vars(options).keys() - {"command", "directory", "shell"})
+        hint = f" (did you mean --{nearest[0].replace('_', '-')}?)" if nearest else ""
+        parser.error(f"{words[0]} does not take {word}{hint}; nothing was changed")
+    if words[0] == "new" and ("" in words or options.name == ""):
+        parser.error("an argument of new is empty; nothing was changed")
+    return options
 
 
 def _parser() -> argparse.ArgumentParser:

@@ -4,12 +4,12 @@ import sys
 
 from sandbox.api.driver import NodeError
 from sandbox.cli.control import ControlError
-from sandbox.cli.parser import build_parser
+from sandbox.cli.parser import parse
 
 
 def main(arguments: list[str] | None = None) -> int:
     """Run one command and return its exit status. Expected errors become one line on standard error."""
-    options = build_parser().parse_args(arguments)
+    options = parse(arguments)
     try:
         status: int = options.run(options)
     except (NodeError, ControlError) as exc:

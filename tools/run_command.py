@@ -82,7 +82,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _named_stack(command: Sequence[str], verb: str) -> str | None:
     """The stack that Pulumi is made to act on. It is never left open where Pulumi gets a stack's file."""
-    named = option(command, "--stack", "-s") or os.environ.get("STACK") or os.environ.get("PULUMI_STACK")
+    given = option(command, "--stack", "-s")
+    if verb in _CHANGING and (os.environ.get("STACK") if given is None else given) == "":
+        message = "the stack's name is set but empty; nothing was changed"
+        raise ToolError(message, "pass --stack NAME")
+    named = given or os.environ.get("STACK") or os.environ.get("PULUMI_STACK")
     if named or verb not in _CONFIGURED:
         return named
     return _selected(stack_environment(DEV_STACK)) or DEV_STACK
@@ -127,7 +131,7 @@ def option(command: Sequence[str], long: str, short: str | None) -> str | None:
     value = None
     for word, following in zip(words, [*words[1:], None], strict=True):
         if found := re.match("|".join(forms), word):
-            value = word[found.end() :] or following
+            value = word[found.end() :] or ("" if word.endswith("=") else following)
     return value
 
 

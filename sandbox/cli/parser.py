@@ -1,9 +1,28 @@
 """The commands and their options."""
 
 import argparse
+import sys
+from difflib import get_close_matches
 
 from sandbox.api.faults import KINDS
 from sandbox.cli import access, faults, lifecycle, machine, plain, serving, status
+
+
+def parse(arguments: list[str] | None) -> argparse.Namespace:
+    """The options. Exits for an unknown word, and for an empty value that would mean the default."""
+    parser = build_parser()
+    words = sys.argv[1:] if arguments is None else arguments
+    options, unknown = parser.parse_known_args(words)
+    if unknown:
+        nearest = get_close_matches(unknown[0].lower(), vars(options).keys() - {"run"})
+        hint = f" (did you mean --{nearest[0].replace('_', '-')}?)" if nearest else ""
+        parser.error(f"unrecognized arguments: {' '.join(unknown)}{hint}")
+    for word, following in zip(words, [*words[1:], None], strict=True):
+        name, equals, value = word.partition("=")
+        may_be_empty = words[0] in ("ssh", "serve") or name in ("--body", "--message")
+        if name.startswith("--") and (value if equals else following) == "" and not may_be_empty:
+            parser.error(f"{name} is set but empty; give it a value, or leave it out")
+    return options
 
 
 def build_parser() -> argparse.ArgumentParser:

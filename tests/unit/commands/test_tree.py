@@ -1,7 +1,6 @@
 """The command line: options, make's variables, exit codes, and what loads before a command runs."""
 
 import io
-import os
 import subprocess
 import sys
 from argparse import Namespace
@@ -18,13 +17,6 @@ from commands.tree import COMMANDS, parse
 from galera_swarm.make_commands import commands as other_targets
 from tools.checkout import ROOT
 from tools.errors import ToolError
-
-#: Stands in for Python below make, and prints how the command tree reads the words that it was given.
-FAKE_PYTHON = f"""#!/bin/sh
-case $1 in *suitable_python.py) exit ;; esac
-shift
-exec {sys.executable} -c 'import sys; from commands.tree import parse; print(parse(sys.argv[1:])[1])' "$@"
-"""
 
 
 @pytest.fixture(autouse=True)
@@ -63,8 +55,8 @@ def test_options(words, expected):
     [
         (["upp"], "there is no command upp"),
         (["--stack"], "a command is missing"),
-        (["status", "--jsno"], "unrecognized arguments: --jsno"),
-        (["down", "--y"], "unrecognized arguments"),
+        (["status", "--jsno"], "does not take --jsno (did you mean --json?)"),
+        (["down", "--y"], "does not take --y (did you mean --yes?)"),
         (["down", "FORCE=perhaps"], "FORCE=perhaps is neither true nor false"),
         (["logs"], "required: NAME"),
     ],
@@ -72,50 +64,6 @@ def test_options(words, expected):
 def test_a_bad_command_line_exits_with_1_since_2_means_unhealthy(capsys, words, problem):
     assert main(words) == 1
     assert problem in capsys.readouterr().err
-
-
-@pytest.mark.parametrize(
-    ("words", "shell", "expected"),
-    [
-        (["restore", "YES=1"], {}, "yes=True"),
-        (["restore", "YES=0"], {}, "yes=False"),
-        (["restore"], {"YES": "1"}, "yes=False"),
-        (["restore"], {"TO": "a $b 'c'"}, "to=\"a $b 'c'\""),
-        (["restore"], {"TABLE": "shop.t"}, "table=['shop.t']"),
-        (["restore"], {"DATABASE": "shop"}, "database=['shop']"),
-        (["restore"], {"INTO": "copy"}, "into='copy'"),
-        (["restore"], {}, "table=None"),
-        (["recopy"], {"TABLE": "shop.t"}, "table=['shop.t']"),
-        (["recopy"], {"DIFFERING": "1"}, "differing=True"),
-        (["patch"], {"SERVER": "node-2"}, "'node-2'"),
-        (["restore", "TO=; false `x`"], {}, "to='; false `x`'"),
-        (["down", "FORCE=0", "KEPT=no"], {}, "force=False, kept=False"),
-        (["down", "FORCE=1", "KEPT=yes"], {}, "force=True, kept=True"),
-        (["down"], {"FORCE": "1", "KEPT": "1", "YES": "1"}, "yes=False, force=False, kept=False"),
-        (["discard"], {"FORCE": "galera-1"}, "force=''"),
-        (["force-bootstrap", "FORCE=galera-2"], {}, "force='galera-2'"),
-        (["consent", "MEMBER=galera-2", "YES=1"], {"FORCE": "a"}, "member='galera-2', force='', yes=True"),
-        (
-            ["etcd-restore", "FILE=my file", "STACK=prod"],
-            {},
-            "file=PosixPath('my file'), yes=False, stack='prod'",
-        ),
-    ],
-)
-def test_make_variables(tmp_path, words, shell, expected):
-    python = tmp_path / "python"
-    python.write_text(FAKE_PYTHON)
-    python.chmod(0o755)
-    environment = {"PATH": os.environ["PATH"], **shell}
-    command = ["make", *words, f"PYTHON={python}"]
-    done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
-    assert expected in done.stdout
-
-
-@pytest.mark.parametrize("line", ["restore TABLE=", "restore DATABASE=", "restore INTO=", "recopy TABLE="])
-def test_an_empty_variable_does_not_mean_everything(line):
-    with pytest.raises(ToolError, match="set but empty"):
-        parse(line.split())
 
 
 @pytest.mark.parametrize("command", ["restore", "recopy"])

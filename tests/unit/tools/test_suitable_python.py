@@ -93,7 +93,7 @@ def test_make_uses_the_newer_one(tmp_path: Path) -> None:
         timeout=30,
         check=False,
     )
-    assert "newer: ./tools/cli up --stack dev" in done.stdout, done.stderr
+    assert "newer: ./tools/cli check-make up" in done.stdout, done.stderr
 
 
 @pytest.mark.parametrize("name", [*STARTERS, "suitable_python.py", "__init__.py"])

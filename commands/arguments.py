@@ -1,0 +1,161 @@
+"""Reads a command's words, and refuses those that it would otherwise ignore.
+
+An ignored word is dangerous because most options narrow a command: without `--table`, `restore` takes the
+whole cluster.
+"""
+
+import os
+import re
+from collections.abc import Iterable, Sequence
+from difflib import get_close_matches
+
+from commands import variables
+from commands.command import STACK, Command, Option
+from tools.errors import ToolError
+
+_READ_ONLY = frozenset(
+    {"preview", "check", "status", "watch", "doctor", "output", "connect", "logs", "top-queries", "report"}
+    | {"backups", "check-consistency"}
+)
+_ADDITIVE = frozenset({"setup", "test-alert", "backup", "verify-backup", "backup-copy", "etcd-snapshot"})
+#: Variables that format the output, skip a safeguard or ask for more work. A command that ignores them does
+#: less than was asked. Every other option's variable, also a future one, is taken to narrow its command.
+NOT_NARROWING = frozenset(
+    {"VERBOSE", "JSON", "RAW", "YES", "FORCE", "KEPT", "DELETE_DATA", "ALL", "REBOOT", "ALLOW_DOWNTIME"}
+    | {"KEEP_EVENTS", "SKIP_CHECK", "TAKE_OVER", "CREATE", "STALE"}
+)
+#: Alternative ways to select a part of the data, with the plurals that users try.
+_SCOPES = frozenset({"TABLE", "TABLES", "DATABASE", "DATABASES", "INTO", "DIFFERING", "RESUME"})
+#: What users mean by words whose spelling is far from the option's.
+_SYNONYMS = {"DB": "DATABASE", "Y": "YES", "ENV": "STACK", "PULUMI_STACK": "STACK", "HOST": "SERVER"}
+_ASSIGNMENT = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
+_TRUE, _FALSE = ("1", "true", "yes", "y", "on"), ("", "0", "false", "no", "n", "off")
+
+
+def changes_anything(command: Command) -> bool:
+    """True unless the command is known only to read."""
+    return command.name not in _READ_ONLY
+
+
+def can_destroy(command: Command) -> bool:
+    """Whether this make target can stop a service or delete data; true unless it is known not to."""
+    return command.is_target and changes_anything(command) and command.name not in _ADDITIVE
+
+
+def variables_of(command: Command) -> dict[str, Option]:
+    """The command's options by the `NAME` of `NAME=value`."""
+    return {one.variable: one for one in (*command.options, STACK) if one.variable}
+
+
+def _flags_of(command: Command) -> dict[str, Option]:
+    return {name: one for one in (*command.options, STACK) for name in one.names if name.startswith("-")}
+
+
+def suggestion(word: str, candidates: Iterable[str]) -> str:
+    """` (did you mean …?)` with the candidate nearest to `word`, or nothing if none is near."""
+
+    def plain(text: str) -> str:
+        return text.lstrip("-").upper().replace("-", "_")
+
+    by_spelling = {plain(one): one for one in candidates}
+    meant = _SYNONYMS.get(plain(word), plain(word))
+    nearest = get_close_matches(meant, by_spelling, n=1)
+    nearest += [one for one in by_spelling if meant and one.startswith(meant)]
+    return f" (did you mean {by_spelling[nearest[0]]}?)" if nearest else ""
+
+
+def unknown_word(command: Command, word: str) -> ToolError:
+    """The error for a word that the command does not take. It omits the value, which may be a secret."""
+    name, equals, _ = word.partition("=")
+    remedy = f"galera-swarm {command.name} --help"
+    if equals and command.is_target and not name.startswith("-"):
+        candidates = list(variables_of(command))
+        hint = suggestion(name, [*candidates, *variables.NAMES])
+        if not hint and "DRY" not in name.upper():
+            remedy += f"; if your own program reads {name}, set it in the environment"
+    else:
+        candidates = [flag for flag in _flags_of(command) if flag.startswith("--")]
+        hint = suggestion(name, [*candidates, "--help"])
+        if not command.is_target and not name.startswith("-"):
+            name = "a further argument"  # such as the second half of an unquoted password
+    if command.name == "up" and "DRY" in name.upper():
+        remedy = "galera-swarm preview"
+    hint = hint or f" (it takes {', '.join(candidates)})"
+    message = f"{command.name} does not take {name or 'an empty argument'}{hint}; nothing was changed"
+    return ToolError(message, remedy)
+
+
+def as_options(command: Command, words: Sequence[str]) -> list[str]:
+    """The words with `NAME=value` turned into options, or put into the environment. Raises ToolError."""
+    known = variables_of(command)
+    takes_value = {name for name, one in _flags_of(command).items() if one.takes_value}
+    found: list[str] = []
+    for previous, word in zip(["", *words], words, strict=False):
+        assigned = None if previous in takes_value else _ASSIGNMENT.fullmatch(word)
+        if assigned is None:
+            found.append(word)
+        elif assigned[1] in known:
+            found += _as_option(command, known[assigned[1]], assigned[2])
+        elif variables.is_read(assigned[1]):
+            os.environ[assigned[1]] = assigned[2]
+        else:
+            raise unknown_word(command, word)
+    return found
+
+
+def _as_option(command: Command, one: Option, value: str) -> list[str]:
+    _refuse_empty(command, one.variable, value)
+    if one.takes_value:
+        # FORCE names a member here, and is a switch of `down`; FORCE=0 means the same for both.
+        is_unset = value.lower() in (_FALSE if one.variable == "FORCE" else ("",))
+        return [] if is_unset else [f"{one.names[-1]}={value}"]
+    if value.lower() not in (*_TRUE, *_FALSE):
+        message = f"{one.variable}={value} is neither true nor false; nothing was changed"
+        raise ToolError(message, f"{one.variable}=1, or {one.variable}=0")
+    return [one.names[-1]] if value.lower() in _TRUE else []
+
+
+def _refuse_empty(command: Command, name: str, value: str) -> None:
+    """An empty value usually comes from a script's unset variable, and must not mean the default."""
+    if changes_anything(command) and not value.strip():
+        message = f"{name} is set but empty; nothing was changed"
+        raise ToolError(message, "give it a value, or leave it out")
+
+
+def check_values(command: Command, given: Sequence[tuple[Option, str]]) -> None:
+    """Refuse empty values, and two values of which only the last would count."""
+    first: dict[str, str] = {}
+    for one, value in given:
+        name = one.names[-1]
+        _refuse_empty(command, name, value)
+        is_repeatable = one.settings.get("action") == "append"
+        if changes_anything(command) and not is_repeatable and first.setdefault(name, value) != value:
+            message = f"{name} is given twice, with different values; nothing was changed"
+            raise ToolError(message, "give it once")
+
+
+def check_environment(command: Command, words: Sequence[str], *, names_stack: bool) -> None:
+    """Refuse if the environment asks for less than the command would do, or for another stack."""
+    if not names_stack and "STACK" in os.environ:
+        _refuse_empty(command, "STACK", os.environ["STACK"])
+    if not can_destroy(command):
+        return
+    known = variables_of(command)
+    given = {name for name, one in known.items() if _is_given(one, words)}
+    unread = {*known, "DRY_RUN"} - NOT_NARROWING - {"STACK"} - given
+    if "TABLE" in known:
+        unread = unread - _SCOPES if given & _SCOPES else unread | _SCOPES
+    for name in sorted(unread & os.environ.keys()):
+        is_switch = name == "DRY_RUN" or (name in known and not known[name].takes_value)
+        if is_switch and os.environ[name].lower() in _FALSE:
+            continue
+        effect = f"this would {command.name} everything"
+        if name not in _SCOPES:
+            effect = f"{command.name} does not read it from the environment"
+        message = f"{name} is set, but {effect}; nothing was changed"
+        instead = known.get(name.removesuffix("S"))
+        raise ToolError(message, f"use {instead.names[-1]}, or unset {name}" if instead else f"unset {name}")
+
+
+def _is_given(one: Option, words: Sequence[str]) -> bool:
+    return any(word.partition("=")[0] in one.names for word in words)
