@@ -137,8 +137,13 @@ class TestConfiguration:
         assert set(cleared.split()) == {"ibdata1", "mysql.ibd", "undo_001", "#innodb_redo", "auto.cnf"}
 
     def test_the_library_is_where_the_image_has_it(self, percona: Shell) -> None:
-        body = percona.run("declare -f galera_library")
-        assert "/usr/lib64/galera4/libgalera_smm.so" in body
+        root = percona.run_dir / "image"
+        search = percona.run("declare -f galera_library").replace(" /usr/", f" {root}/usr/")
+        assert percona.run(f"{search}; galera_library 2>/dev/null || echo missing") == "missing"
+        library = root / "usr/lib64/galera4/libgalera_smm.so"
+        library.parent.mkdir(parents=True)
+        library.touch()
+        assert percona.run(f"{search}; galera_library") == str(library)
 
 
 class TestPosition:
@@ -196,7 +201,8 @@ class TestInitialBootstrap:
         assert "ALTER USER root@localhost IDENTIFIED BY 'p''q\\\\\\\\' ACCOUNT UNLOCK;" in sql
         assert "INSERT INTO time_zone_name VALUES ('/usr/share/zoneinfo', 1);" in sql
         assert "CREATE USER galera_swarm_monitor@'127.0.0.1' IDENTIFIED BY 'm';" in sql
-        assert not {"unix_socket", "global_priv", "BINLOG MONITOR"} & set(sql.split()), "these are MariaDB's"
+        only_in_mariadb = ("unix_socket", "global_priv", "BINLOG MONITOR")
+        assert [words for words in only_in_mariadb if words in sql] == []
 
     def test_a_failed_statement_fails_the_initial_bootstrap(self, percona: Shell) -> None:
         client(percona, '[[ " $* " == *" -e "* ]] || { cat >/dev/null; exit 1; }')
