@@ -147,13 +147,8 @@ backup-copy: python ## copy new backups into a second repository (TO=/srv/backup
 # Up to `else` for a clone of the repository; a project made by `galera-swarm new` has no tests.
 ifneq ($(wildcard galera_swarm),)
 
-# The story waits a third of its time. The other tests use that, at a lower priority, since the story has deadlines.
-test: setup ## unit, script and contract tests, and one end-to-end story
-	@$(MAKE) --no-print-directory -j2 --keep-going test-story beside-story
-
-.PHONY: beside-story
-beside-story:
-	@MAKEFLAGS= nice -n 5 $(MAKE) --no-print-directory --keep-going test-quick test-contract WORKERS=$$(($(WORKERS) - 1))
+test: venv ## the unit, script and contract tests, without root, Docker or Pulumi
+	@$(MAKE) --no-print-directory -j1 --keep-going test-quick test-contract
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
 	@tools/setup --only browser --quiet
@@ -193,9 +188,12 @@ $(UNIT_PARTS:%=unit-%) $(SCRIPT_PARTS:%=unit-%): unit-%:
 test-contract: venv ## the SoftLayer provider and stock client against the sandbox's API, without Docker
 	@$(VENV)/python -m pytest -q -n $(WORKERS) $(IN_MEMORY) tests/contract
 
+# A selection need not match in every part, so the parts note in the file MATCHED that they ran a test.
 test-e2e: ## the end-to-end tests, with real Pulumi, swarm and SQL (E2E="-k name" selects)
-	@$(MAKE) --no-print-directory -j2 --keep-going test-galera test-services test-recovery members-alone members-in-use commands-after-stacks; \
-	status=$$?; $(MAKE) --no-print-directory -j1 --keep-going test-front test-story && exit $$status
+	@export MATCHED=$$(mktemp); trap 'rm -f "$$MATCHED"' EXIT; \
+	$(MAKE) --no-print-directory -j2 --keep-going test-galera test-services test-recovery members-alone members-in-use commands-after-stacks; \
+	status=$$?; $(MAKE) --no-print-directory -j1 --keep-going test-front test-story || exit; \
+	test -s "$$MATCHED" || { echo 'the selection matches no test' >&2; exit 1; }; exit $$status
 
 # The commands take the sandbox down at the end, so no other test may be using it.
 commands-after-stacks: test-galera test-services
@@ -234,9 +232,10 @@ test-commands: setup ## the installed package, and the commands of the README an
 	@$(call pytest-lines,commands,tests/e2e/test_install.py tests/e2e/test_make.py)
 
 # Prefixes each line with a name, since the runs share the terminal. Only pytest handles Ctrl-C, so that it can clean up.
-# A selection may match no test in one part (pytest's status 5). Arguments: name, tests, selection unless E2E is set.
+# Status 5 means that no test was selected. Arguments: name, tests, selection unless E2E is set.
 define pytest-lines
-{ GALERA_SWARM_BACKEND=file $(RUN) python -m pytest -v $(2) $(or $(E2E),$(3),-m "not long") || test $$? -eq 5; } | (trap "" INT; exec sed -u 's/^/$(1): /')
+GALERA_SWARM_BACKEND=file $(RUN) python -m pytest -v $(2) $(or $(E2E),$(3),-m "not long") | (trap "" INT; exec sed -u 's/^/$(1): /'); \
+status=$$?; test -n "$$MATCHED" || exit $$status; test $$status -eq 5 || { echo $(1) >>"$$MATCHED"; exit $$status; }
 endef
 
 test-stock: setup ## Aerospike's and Percona XtraDB Cluster's tests on the published images; needs a container registry

@@ -36,11 +36,12 @@ jobs:
           test -x .tools/bin/pulumi-language-nodejs
           test ! -e .tools/plugins/command
 
-      - name: The README's two commands
+      - name: The README's commands
         if: matrix.part == 'readme'
         run: |
           make up
           make test
+          make test-story
 
       - name: The production example in the sandbox, sized for a runner, and its drill
         if: matrix.part == 'production'

@@ -1,4 +1,4 @@
-"""Lint, `make test`, the soak, then the modules that the git history selects. `.ci/run` starts this."""
+"""Lint, `make test`, the story, the soak, then the modules that the git history selects."""
 
 import argparse
 import os
@@ -14,8 +14,8 @@ from tests.ci.plan import PYTEST, Job, Plan, choose, minutes
 from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interrupt_all, say, total
 
 ROOT = Path(__file__).resolve().parents[2]
-#: The usual duration of `make test`. Its duration here tells how slow this machine is.
-MAKE_TEST_MINUTES = 8
+#: The usual duration of these two targets together. Their duration here tells how slow this machine is.
+TEST_TARGETS, TEST_MINUTES = ("make test", "make test-story"), 9
 _CAUSE_LINES = 8
 
 
@@ -49,7 +49,7 @@ def run(plan: Plan, elapsed: Callable[[], float], *, selected_only: bool) -> Res
     def pytest(job: Job) -> Result:
         return command(*job.command, prefix=f"{job.name}: ")
 
-    steps = [] if selected_only else ["make lint", "make test", " ".join([*PYTEST, SOAK])]
+    steps = [] if selected_only else ["make lint", *TEST_TARGETS, " ".join([*PYTEST, SOAK])]
     if any(module.browser for module in plan.modules):
         steps.append("tools/setup --only browser --quiet")
     done: dict[str, Result] = {}
@@ -60,7 +60,7 @@ def run(plan: Plan, elapsed: Callable[[], float], *, selected_only: bool) -> Res
             schedule.outcomes = dict.fromkeys(plan.jobs, f"{step} failed")
             break
     else:
-        schedule.slowdown = done.get("make test", Result()).minutes / MAKE_TEST_MINUTES
+        schedule.slowdown = sum(done.get(one, Result()).minutes for one in TEST_TARGETS) / TEST_MINUTES
         schedule.work_off(plan.jobs)
     report(plan, done, schedule.outcomes)
     say(f"{elapsed():.0f} min in all")

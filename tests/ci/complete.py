@@ -14,12 +14,16 @@ from tests.ci.plan import Job, jobs_of
 from tests.ci.runner import Result, Schedule, execute, interrupt_all, say
 
 ROOT = Path(__file__).resolve().parents[2]
+#: Make targets that run first, with nothing beside them. If one fails, the run ends.
+FIRST = ("make test", "make test-story")
 #: Make targets that run after the end-to-end modules, with nothing beside them.
 LAST = ("make faults", "make test-vm")
-PARTS = ("make test", *(module.path for module in MODULES), *LAST)
+PARTS = (*FIRST, *(module.path for module in MODULES), *LAST)
 #: Ends a part that hangs.
 _PART_SECONDS = 3 * 3600
 _WITH_SKIPS = "passed WITH SKIPS"
+_CAUSE = "cause: "
+_ERROR_LINES = 8
 
 
 def source_digest() -> str:
@@ -32,7 +36,7 @@ def source_digest() -> str:
 
 
 class Results:
-    """The latest result of each part on the current source, one file each."""
+    """Every attempt of each part on the current source. A part has a file, and an attempt a line in it."""
 
     def __init__(self) -> None:
         self._digest = source_digest()
@@ -40,11 +44,28 @@ class Results:
     def _file(self, part: str) -> Path:
         return Path(".test-results", self._digest, part.replace("/", "_"))
 
+    def history(self, part: str) -> list[str]:
+        """The attempts, each followed by its indented errors, and the causes that were recorded."""
+        return self._file(part).read_text().splitlines() if self._file(part).exists() else []
+
+    def attempts(self, part: str) -> list[str]:
+        return [line for line in self.history(part) if not line.startswith((" ", _CAUSE))]
+
     def read(self, part: str) -> str:
-        return self._file(part).read_text() if self._file(part).exists() else "not run"
+        return (self.attempts(part) or ["not run"])[-1]
 
     def passed(self, part: str) -> bool:
         return self.read(part).startswith("passed")
+
+    def is_flaky(self, part: str) -> bool:
+        """Whether it has passed after a failure whose cause nobody has recorded."""
+        marks = [line for line in self.history(part) if line.startswith(("FAILED", _CAUSE))]
+        return self.passed(part) and bool(marks) and marks[-1].startswith("FAILED")
+
+    def add(self, part: str, *lines: str) -> None:
+        self._file(part).parent.mkdir(parents=True, exist_ok=True)
+        with self._file(part).open("a") as file:
+            file.writelines(f"{line}\n" for line in lines)
 
     def run(self, parts: Sequence[str], command: Sequence[str], prefix: str = "") -> Result:
         result = execute(command, seconds=_PART_SECONDS, prefix=prefix)
@@ -53,9 +74,9 @@ class Results:
             outcome = _WITH_SKIPS
         if source_digest() != self._digest:
             outcome = "void, since the source changed meanwhile"
+        errors = [f"  {line[:200]}" for line in result.causes[-_ERROR_LINES:]]
         for part in parts:
-            self._file(part).parent.mkdir(parents=True, exist_ok=True)
-            self._file(part).write_text(f"{outcome} ({result}; {result.minutes:.0f} min)")
+            self.add(part, f"{outcome} ({result}; {result.minutes:.0f} min)", *errors)
         return result
 
 
@@ -63,8 +84,9 @@ def run_missing(results: Results) -> None:
     def run_job(job: Job) -> Result:
         return results.run([module.path for module in job.modules], job.command, f"{job.name}: ")
 
-    if not results.passed("make test") and results.run(["make test"], ["make", "test"]).failed:
-        return
+    for target in FIRST:
+        if not results.passed(target) and results.run([target], target.split()).failed:
+            return
     missing = [module for module in MODULES if not results.passed(module.path)]
     # CI's deadlines do not apply.
     Schedule(run_job, elapsed=lambda: -math.inf).work_off(jobs_of(missing))
@@ -73,23 +95,43 @@ def run_missing(results: Results) -> None:
             results.run([target], target.split())
 
 
+def report(results: Results) -> bool:
+    """Show every part. Returns whether all have passed and none is flaky."""
+    for part in PARTS:
+        say(f"{part}: {'FLAKY' if results.is_flaky(part) else results.read(part)}")
+        if len(results.history(part)) > 1:
+            say("\n".join(f"  {line}" for line in results.history(part)))
+    flaky = [part for part in PARTS if results.is_flaky(part)]
+    if flaky:
+        say("fix each flaky part, or record why it failed: python3 -m tests.ci.complete --cause PART TEXT")
+    passed = [part for part in PARTS if results.passed(part) and part not in flaky]
+    at_once = sum(len(results.attempts(part)) == 1 for part in passed)
+    partly = sum(results.read(part).startswith(_WITH_SKIPS) for part in passed)
+    say(
+        f"{len(passed)} of {len(PARTS)} parts have passed on this source, {at_once} at the first attempt,"
+        f" {partly} with skipped tests"
+    )
+    return len(passed) == len(PARTS)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--status", action="store_true", help="show the results and run nothing")
+    parser.add_argument("--cause", nargs=2, metavar=("PART", "TEXT"), help="record why a flaky part failed")
     options = parser.parse_args()
     os.chdir(ROOT)
     results = Results()
     try:
-        if not options.status:
+        if options.cause:
+            part, text = options.cause
+            if not (results.is_flaky(part) and text.strip()):
+                parser.error("--cause needs a part that is shown as FLAKY, and a text")
+            results.add(part, _CAUSE + " ".join(text.split()))
+        elif not options.status:
             run_missing(results)
     except KeyboardInterrupt:
         interrupt_all()
-    for part in PARTS:
-        say(f"{part}: {results.read(part)}")
-    passed = sum(map(results.passed, PARTS))
-    partly = sum(results.read(part).startswith(_WITH_SKIPS) for part in PARTS)
-    say(f"{passed} of {len(PARTS)} parts have passed on this source, {partly} of them with skipped tests")
-    return 0 if passed == len(PARTS) else 1
+    return 0 if report(results) else 1
 
 
 if __name__ == "__main__":

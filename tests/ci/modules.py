@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass
 
-#: Part of `make test`, so it always runs.
+#: `make test-story`, which always runs, with the machine to itself.
 STORY = "tests/e2e/test_story.py"
-#: Always runs after `make test`, with the machine to itself.
+#: Always runs after the story, with the machine to itself.
 SOAK = "tests/e2e/test_soak.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.

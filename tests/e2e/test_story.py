@@ -1,4 +1,4 @@
-"""The life of one stack, through the commands that a user types. It is the end-to-end part of `make test`.
+"""The life of one stack, through the commands that a user types: `make test-story`.
 
 The tests share the stack and run in order.
 """

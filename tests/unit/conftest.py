@@ -18,7 +18,7 @@ settings.register_profile("thorough", deadline=None, max_examples=200)
 settings.load_profile("thorough" if os.environ.get("GALERA_SWARM_THOROUGH") else "unhurried")
 
 keep_temporary_files_in_memory()
-os.environ.pop("GALERA_SWARM_STOCK_IMAGES", None)  # `make test` may have it for the story
+os.environ.pop("GALERA_SWARM_STOCK_IMAGES", None)  # a CI job may have it for the story
 
 gc.disable()
 

@@ -79,7 +79,7 @@ def test_it_runs_what_it_planned_and_accounts_for_every_module(checkout: Path) -
 
     status, lines, calls = ci(checkout)
     assert status == 0
-    assert calls.startswith("make setup\n-m sandbox down --others\nmake lint\nmake test\n")
+    assert calls.startswith("make setup\n-m sandbox down --others\nmake lint\nmake test\nmake test-story\n")
     assert calls.endswith("-m sandbox down\n")
     assert (
         paths(lines, "ran") == {SOAK, *paths(planned, " ")} == paths(calls.splitlines(), "python -m pytest")
@@ -140,13 +140,40 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     assert f"{CHANGED}: FAILED" in shown
     assert "make test: passed WITH SKIPS (" in shown
     assert "make faults: passed (" in shown
-    assert shown.endswith(", 1 of them with skipped tests\n")
+    assert shown.endswith(", 1 with skipped tests\n")
 
-    status, _, calls = complete()
-    assert (status, len(calls), paths(calls, "python")) == (0, 1, {CHANGED})
+    status, shown, calls = complete()
+    assert (status, len(calls), paths(calls, "python")) == (1, 1, {CHANGED})
+    assert f"{CHANGED}: FLAKY\n  FAILED (" in shown
+    assert "E   assert 6 < 5\n  passed (" in shown
+    assert complete()[::2] == (1, []), "repeating it does not help"
+
+    assert complete("--cause", "make faults", "it never failed")[0] == 2
+    assert "cause: the disk was full" in complete("--cause", CHANGED, "the disk was full")[1]
     assert complete("--status")[::2] == (0, [])
 
     program(checkout / "services/galera/events.sh", "changed")
     status, shown, calls = complete("--status")
     assert (status, calls) == (1, [])
     assert f"{CHANGED}: not run" in shown
+
+
+@pytest.mark.parametrize(
+    ("target", "status_of_recovery", "succeeds"),
+    [
+        ("test-recovery", 0, True),
+        ("test-recovery", 5, False),
+        ("test-e2e", 0, True),
+        ("test-e2e", 1, False),
+        ("test-e2e", 5, False),
+    ],
+)
+def test_a_selection_that_matches_no_test_fails(tmp_path, target, status_of_recovery, succeeds) -> None:
+    """The real Makefile, with a fake pytest that selects nothing (status 5) in all parts but one."""
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    (tmp_path / "galera_swarm").mkdir()
+    program(tmp_path / "tools/setup", "")
+    program(tmp_path / "tools/run", f"case $5 in *recovery.py) exit {status_of_recovery} ;; esac; exit 5")
+    command = ["make", target, "E2E=-k name", "PYTHON=true"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode == 0) is succeeds, done.stderr
