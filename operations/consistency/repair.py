@@ -1,19 +1,28 @@
 """`galera-swarm resync` and `galera-swarm acknowledge`."""
 
+import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 
-from client.consistency import PROGRAM, Incident
+from client.consistency import PROGRAM, Incident, parse_findings
 from client.members import SSH_SECONDS, Answer, Member, failure_of, in_member, members_of, query_all
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.patience import Patience
 from providers.ssh import connect
 from services.agent_common.masking import printable
+from tools.errors import PartlyDoneError
 
 #: For a member to hand over its clients, stop, and come back as a joiner.
 RESTART_SECONDS = 600
 _COMMAND_SECONDS = 600
+#: The reason codes of a member that is parked because its SST cannot succeed.
+_STUCK = ("sst-backoff", "donor-missing")
+#: Without a volume, the request and its donor would be lost with the container.
+_NEEDS_VOLUME = """[ "${GALERA_STORAGE-}" != ephemeral ] || {
+    echo 'with database.storage: ephemeral it cannot remember a donor; leave out --donor' >&2; exit 1; }
+"""
+_TRANSFERS = """. /opt/galera-swarm/member.sh; grep -aF 'State transfer from' "$log_file" || true"""
 
 #: Asks the operator about a member, by its name.
 Confirm = Callable[[str], bool]
@@ -34,16 +43,36 @@ def resync(outputs: Outputs, name: str, donor: str, confirm: Confirm) -> None:
         raise OperationError(message)
     answers = _answers(members)
     require_donor(name, donor, answers)
-    _run(member, f"resync {shlex.quote(donor)}")
+    _run(member, f"{_NEEDS_VOLUME if donor else ''}{PROGRAM} resync {shlex.quote(donor)}")
     now = _await_return(member, answers[name].notes.get("epoch"))
     new = set(now.findings.incidents) - set(answers[name].findings.incidents)
-    where = next((one.whereabouts for one in new), "not kept: the member has no volume")
-    print(f"{name} is Synced again. Old data: {where}\nVerify with `galera-swarm check-consistency`.")
+    if _why_stuck(answers[name]):  # the earlier attempt has moved the data aside
+        new = {one for one in now.findings.incidents if one.data == "kept"} or new
+    where = max(new, key=lambda one: one.time).whereabouts if new else "not kept"
+    source = _donor_of(member)
+    if not source or donor not in ("", source):
+        fault = f"it copied from {source}, not from {donor}" if source else "its log shows no state transfer"
+        message = f"{name} is Synced again, but {fault}; run the command again. Old data: {where}"
+        raise OperationError(message)
+    print(f"{name} is Synced again, with the data of {source}. Old data: {where}")
+    print("Verify with `galera-swarm check-consistency`.")
+
+
+def _donor_of(member: Member) -> str:
+    """The donor of the running server's first state transfer, as Galera has logged it; empty without one."""
+    pattern = rf"\({re.escape(member.name)}\): State transfer from \S+ \((.+)\) complete"
+    found = re.search(pattern, _run(member, _TRANSFERS))
+    return found[1] if found else ""
+
+
+def _why_stuck(answer: Answer) -> str:
+    reason = answer.report("reason")
+    return reason.text if reason and reason.code in _STUCK else ""
 
 
 def require_donor(name: str, donor: str, answers: Mapping[str, Answer]) -> None:
     """Raises OperationError unless the cluster can do without this member and can refill it."""
-    if not answers[name].serves:
+    if not answers[name].serves and not _why_stuck(answers[name]):
         message = (
             f"{name} is {answers[name].failure or answers[name].state}, and only a member that accepts"
             " queries can be resynced; for a parked one use `galera-swarm discard`"
@@ -66,8 +95,11 @@ def _await_return(member: Member, former_start: str | None) -> Answer:
         has_restarted = answer.notes.get("epoch", former_start) != former_start
         if has_restarted and answer.serves:
             return answer
-        if (reason := answer.report("reason")) and reason.code == "sst-backoff":
-            message = f"{member.name} is {reason.text}. It retries; see `galera-swarm logs {member.name}`"
+        if has_restarted and (reason := _why_stuck(answer)):
+            message = (
+                f"{member.name} is {reason}. It keeps trying; see `galera-swarm logs {member.name}`, or run"
+                " this command again with another --donor"
+            )
             raise OperationError(message)
         state = answer.state if has_restarted else "restarting"
         if state != shown:
@@ -87,6 +119,7 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
     chosen = [_named(members, name)] if name else members
     answers = _answers(chosen)
     due = {one.name: due_incidents(answers[one.name], delete_data=delete_data) for one in chosen}
+    missing = []
     for member in (one for one in chosen if due[one.name]):
         for incident in due[member.name]:
             print(f"{member.name}: {printable(str(incident))}\n  old data: {incident.whereabouts}")
@@ -94,11 +127,20 @@ def acknowledge(outputs: Outputs, name: str, *, delete_data: bool, confirm: Conf
             message = f"nothing was changed on {member.name}"
             raise OperationError(message)
         times = " ".join(str(incident.time) for incident in due[member.name])
-        _run(member, f"{'delete-data' if delete_data else 'acknowledge'} {times}")
-        print(f"{member.name}: acknowledged{', and its old data is deleted' if delete_data else ''}.")
+        action = "delete-data" if delete_data else "acknowledge"
+        after = parse_findings(_run(member, f"{PROGRAM} {action} {times} && {PROGRAM} show").splitlines())
+        left = [one for one in after.incidents if delete_data and str(one.time) in times.split()]
+        missing += [f"the old data of {member.name} is not deleted: it is {one.whereabouts}" for one in left]
+        is_deleted = delete_data and not left
+        print(f"{member.name}: acknowledged{', and its old data is deleted' if is_deleted else ''}.")
     if silent := [f"{one} ({answer.failure})" for one, answer in answers.items() if answer.failure]:
         message = f"could not query {', '.join(silent)}; see `galera-swarm status`"
-        raise OperationError(message)
+        if len(silent) == len(chosen):
+            raise OperationError(message)
+        missing.append(message)
+    if missing:
+        done = "the members that answered have no unacknowledged report"
+        raise PartlyDoneError(done, missing)
     if not any(due.values()):
         print("There is nothing to acknowledge" + (", and no old data." if delete_data else "."))
 
@@ -125,14 +167,13 @@ def _named(members: Sequence[Member], name: str) -> Member:
     raise OperationError(f"{name} is not in this stack; {message}" if name else message)
 
 
-def _run(member: Member, arguments: str) -> None:
+def _run(member: Member, commands: str) -> str:
     script = (
         f"[ -x {PROGRAM} ] || {{ echo 'it runs an older release; run `galera-swarm up`' >&2; exit 1; }}\n"
     )
     with connect(member.target, deadline_seconds=SSH_SECONDS) as session:
-        done = in_member(
-            session, member.service, f"{script}{PROGRAM} {arguments}\n", seconds=_COMMAND_SECONDS
-        )
+        done = in_member(session, member.service, f"{script}{commands}\n", seconds=_COMMAND_SECONDS)
     if not done.ok:
-        message = f"{member.name} did not accept the command: {failure_of(done)}"
+        message = f"{member.name} did not carry out the command: {failure_of(done)}"
         raise OperationError(message)
+    return done.stdout

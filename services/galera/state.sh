@@ -185,7 +185,8 @@ prepare_bootstrap() {
     fi
     rm -f "$voted_out_dir"/*/pending "$data_dir/sst_in_progress"
     position=$uuid:$first
-    forget_overrides resync discard && extend_lineage "$uuid" "$seqno" && write_grastate "$uuid" "$first" 1
+    forget_overrides resync donor discard &&
+        extend_lineage "$uuid" "$seqno" && write_grastate "$uuid" "$first" 1
 }
 
 # A bootstrap continues from the binary log's last GTID. InnoDB's tells the backup agent if unlogged writes followed.

@@ -11,6 +11,9 @@
 #   acknowledged  by the operator
 
 readonly voted_out_dir=$keep_dir/voted-out resync_file=$keep_dir/operator/resync
+# The donor that a resync named. It stays until this member is Primary: after a failed SST, another donor
+# would deliver the very data that the operator has rejected.
+readonly donor_file=$keep_dir/operator/donor
 
 # The server's log is lost with the container, so its verdict is saved at once (the messages of replicator_smm.cpp).
 mark_inconsistent() {
@@ -77,11 +80,23 @@ votes_on() { # POSITION (a server's log on stdin) -> galera-1: success, galera-2
         print $1 ": " ($2 == "Success" ? "success" : "error" codes) }' | LC_ALL=C sort -u | paste -sd, | sed 's/,/, /g'
 }
 
-# Called only when joining a Primary component, so that a resync never discards the only copy.
-take_resync_request() { # 1 if there is none; sets wanted_donor
+# Galera would abort a joiner whose only donor is not in the component, after the data has been moved aside.
+has_wanted_donor() { # sets wanted_donor, which is empty if any member may donate; otherwise sets verdict
     wanted_donor=$(noted "$resync_file")
-    [[ -e $resync_file ]] && mkdir -p "$voted_out_dir/$EPOCHSECONDS" &&
-        mv -f "$resync_file" "$voted_out_dir/$EPOCHSECONDS/pending"
+    [[ -e $resync_file ]] || wanted_donor=$(noted "$donor_file")
+    [[ -n $wanted_donor ]] || return 0
+    [[ $(grep -F " member=$wanted_donor " "$run_dir/answers") != *' phase=primary '* ]] || return 0
+    action=park
+    verdict=$'verdict=park\ncode=donor-missing\nreason='"its resync must copy from $wanted_donor,"
+    verdict+=$' which is not Primary\nuntil=that member is back, or `galera-swarm resync` names another donor'
+    return 1
+}
+
+# Called only when joining a Primary component, so that a resync never discards the only copy.
+take_resync_request() { # 1 if there is none
+    local place=$voted_out_dir/$EPOCHSECONDS
+    [[ -e $resync_file ]] && note_durably "$donor_file" "$(noted "$resync_file")" &&
+        mkdir -p "$place" && mv -f "$resync_file" "$place/pending"
 }
 
 # Runs before an SST, once the data is marked as discarded, so that an interrupted move resumes at the next start.
@@ -106,9 +121,11 @@ old_data() { # ACTION of find...
 }
 
 # After the SST, a tenth of the volume (the disk alert's threshold) or the size of the data must be free, whichever is
-# less.
+# less. Binary and relay logs (NAME.000001) and query logs do not count: moving them takes no space, and an
+# SST brings at most one freshly rotated binary log.
 has_room() {
     local kilobytes
-    kilobytes=$(old_data -exec du -sk {} + | awk '{ sum += $1 } END { print sum + 0 }')
+    local -a is_log=(-type f -regex '.*\.\([0-9]+\|log\)' ! -name 'aria_log.*')
+    kilobytes=$(old_data ! \( "${is_log[@]}" \) -exec du -sk {} + | awk '{ sum += $1 } END { print sum + 0 }')
     df -Pk "$data_dir" | awk -v data="$kilobytes" 'NR == 2 { spare = $2 / 10; exit !($4 >= data + (spare < data ? spare : data)) }'
 }

@@ -47,6 +47,7 @@ watch_change() { # PHASE
         permit=$(noted "$run_dir/permit")
         [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
         rm -f "$keep_dir/vote" "$failed_transfers"
+        forget_overrides donor
         [[ $(noted "$mark_file") != bootstrap* ]] || rm -f "$mark_file"
         { renew_tables; load_time_zones; } &
         [[ $action != join ]] ||

@@ -141,6 +141,7 @@ MODULES = (
     Module("galera_service/backup_proof", 4, 11, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
+    Module("galera_service/resync", 4, 23, "services/galera/voted_out.sh operations/consistency/repair.py"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
     Module("galera_service/connections", 3, 21, _members("writer", "server", "wsrep_sst")),

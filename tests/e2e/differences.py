@@ -22,7 +22,8 @@ def is_found_and_repaired(stack: Stack, cluster: Cluster) -> None:
         )
 
         repaired = stack.make("resync", f"MEMBER={last.name}", f"DONOR={first.name}", "YES=1")
-        assert "is Synced again. Old data: kept in" in repaired.stdout, repaired.stdout + repaired.stderr
+        expected = f"is Synced again, with the data of {first.name}. Old data: kept in"
+        assert expected in repaired.stdout, repaired.stdout + repaired.stderr
         cluster.await_synced()
         equal = stack.make("check-consistency")
         assert equal.returncode == 0, equal.stdout + equal.stderr

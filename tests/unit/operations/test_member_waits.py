@@ -34,7 +34,7 @@ def test_resync_outlasts_a_long_shutdown(clock: FakeClock, monkeypatch: pytest.M
 def test_resync_reports_a_transfer_that_keeps_failing(
     clock: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    answer = Answer(facts={"reason": "parked: failed 3 times [v1 sst-backoff]"})
+    answer = Answer(notes={"epoch": "next"}, facts={"reason": "parked: failed 3 times [v1 sst-backoff]"})
     monkeypatch.setattr(repair, "query_all", lambda _members: [answer])
     with pytest.raises(OperationError, match="failed 3 times"):
         repair._await_return(Mock(), "start")

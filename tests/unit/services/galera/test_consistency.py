@@ -1,5 +1,6 @@
 """A member's side of consistency: the comparison of catalogs, and what it keeps after a lost vote."""
 
+import hashlib
 import struct
 import time
 import zlib
@@ -158,3 +159,42 @@ def test_only_what_was_shown_is_acknowledged(shell: Shell) -> None:
     assert incidents(shell) == (incident,)
     shell.run(f'"$program_dir/consistency" acknowledge {incident.time}')
     assert [one.is_new for one in incidents(shell)] == [False]
+
+
+@pytest.mark.parametrize(
+    ("name", "counts"),
+    [
+        ("galera-swarm-log.000007", False),
+        ("users-own-name.1000000", False),
+        ("galera-1-slow.log", False),
+        ("aria_log.00000001", True),
+        ("ib_logfile0", True),
+        ("undo001", True),
+        ("shop/large.ibd", True),
+    ],
+)
+def test_only_what_an_sst_brings_needs_room(shell: Shell, name: str, counts: bool) -> None:
+    vote_out(shell)
+    (shell.data / name).write_bytes(hashlib.shake_128().digest(2 << 20))
+    shell.run(with_free_kilobytes(1000))
+    assert (shell.data / name).exists() == counts, "moved aside only if there is room"
+
+
+@pytest.mark.parametrize(
+    ("donor", "expected"), [("galera-2", "galera-2"), ("", ""), ("galera-3", "park"), ("galera-4", "park")]
+)
+def test_every_attempt_of_a_resync_needs_its_donor(shell: Shell, donor: str, expected: str) -> None:
+    (shell.keep / "operator").mkdir()
+    (shell.keep / "operator" / "donor").write_text("of-an-earlier-request\n")
+    (shell.keep / "operator" / "resync").write_text(f"{donor}\n")
+    phases = {2: "primary", 3: "joining", 40: "primary"}
+    answers = (f"answer member=galera-{n} phase={phase} data=-\n" for n, phase in phases.items())
+    (shell.run_dir / "answers").write_text("".join(answers))
+    attempt = 'if has_wanted_donor; then take_resync_request; echo "$wanted_donor"; else echo "$action"; fi'
+    assert [shell.run(attempt), shell.run(attempt)] == [expected, expected]
+
+
+def test_a_failed_deletion_fails(shell: Shell) -> None:
+    (shell.keep / "voted-out" / "5" / "data").mkdir(parents=True)
+    shell.peers.program("rm", "exit 1")
+    assert shell.run('"$program_dir/consistency" delete-data 5; echo $?') == "1"
