@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from commands.command import JSON, YES, Command, option, stack_of, switch
 from commands.confirmation import agrees
-from tools.errors import ToolError
+from tools.errors import PartlyDoneError, ToolError
 
 if TYPE_CHECKING:
     from client.outputs import Outputs
@@ -36,7 +36,9 @@ def _backup(options: Namespace) -> None:
     with agents_of(stack_of(options).outputs()) as agents:
         if options.take_over:
             whose_turn(agents).ask("take-over")
-        whose_turn(agents).run("take")
+        if missing := whose_turn(agents).run("take"):
+            done = "the backup is stored and can be restored"
+            raise PartlyDoneError(done, missing, f"galera-swarm backup --stack {options.stack}")
 
 
 def _backups(options: Namespace) -> None:
@@ -50,6 +52,7 @@ def _backups(options: Namespace) -> None:
 
 
 def _find(options: Namespace) -> None:
+    from operations.backup.archiving import archive_now
     from operations.backup.search import HEADING, Found, document, line, search
 
     heading = [HEADING]
@@ -60,11 +63,15 @@ def _find(options: Namespace) -> None:
             heading.clear()
 
     with _readers(options) as (_, agents):
+        unarchived = archive_now(agents)
         found = search(agents, options.find, options.since, show)
     if options.json:
         print(json.dumps(document(found), indent=2))
     elif not found:
         print("no DDL statement in the archived binary log has these words", file=sys.stderr)
+    if unarchived:
+        done = "the archive was searched"
+        raise PartlyDoneError(done, [unarchived])
 
 
 def _list(options: Namespace) -> None:
@@ -87,6 +94,7 @@ def _list(options: Namespace) -> None:
         try:
             notes = "" if agents[0].reads_source else ask_any(agents, "notebook")
         except OperationError:  # the cluster is down, which is when the list is needed
+            print("warning: the cluster does not answer, so its problems are not listed", file=sys.stderr)
             notes = ""
         backups, tables = stored(text, notes), unreplicated(agents) if notes else []
     if options.json:
@@ -102,7 +110,9 @@ def _verify(options: Namespace) -> None:
     from operations.backup.agents import agents_of, whose_turn
 
     with agents_of(stack_of(options).outputs()) as agents:
-        whose_turn(agents).run("prove", options.backup or "-")
+        if missing := whose_turn(agents).run("prove", options.backup or "-"):
+            done = "the restore test found no fault"
+            raise PartlyDoneError(done, missing)
 
 
 def _copy(options: Namespace) -> None:
@@ -136,7 +146,9 @@ def _restore_part(options: Namespace) -> None:
         message = "--absent, --keep-events and --resume are for a restore of the whole cluster"
         raise ToolError(message, "leave them out")
     with _readers(options) as (_, agents):
-        extract(agents, request, to=options.to, backup=options.backup)
+        if missing := extract(agents, request, to=options.to, backup=options.backup):
+            done = f"the copy is in {request.into}"
+            raise PartlyDoneError(done, missing)
 
 
 def _restore_cluster(options: Namespace) -> None:
@@ -226,7 +238,8 @@ COMMANDS = (
         details="With --into, tables or a database go into a new database of the running cluster, and\n"
         "nothing is overwritten. Without it, the whole cluster goes back: all members stop, later writes\n"
         "are lost, and it asks for confirmation first.\n\n"
-        "Without --to and --backup it restores the newest archived transaction.",
+        "Without --to and --backup it restores the newest transaction. If that cannot be archived\n"
+        "first, it refuses to stop a running cluster.",
         options=(
             option(
                 "--to",

@@ -17,6 +17,7 @@ from providers.backup_agent import ask_agent
 from providers.patience import Patience
 from providers.ssh import Completed, Session, SshError, Target, connect
 from services.agent_common.masking import printable
+from services.backup.backup_agent.errors import OMITTED
 
 _SSH_SECONDS = 20.0
 #: The notes and warnings that a database server logs when it starts on restored data.
@@ -72,10 +73,13 @@ class Agent:
             raise OperationError(printable(message))
         return done.stdout.strip()
 
-    def run(self, job: str, *args: str, tell: Callable[[str], object] = say) -> None:
-        """Run a job, and pass its output lines to `tell` until it ends. Raises OperationError if it fails."""
+    def run(self, job: str, *args: str, tell: Callable[[str], object] = say) -> list[str]:
+        """Run a job, and pass its output lines to `tell` until it ends. Raises OperationError if it fails.
+
+        Returns the parts of its work that the job has left out.
+        """
         self.ask_started(job, *args)
-        offset, last = 1, ""
+        offset, last, missing = 1, "", []
         patience = Patience(_LOST_SECONDS)
         for number, _ in enumerate(patience.pauses()):
             try:
@@ -92,8 +96,10 @@ class Agent:
                     continue
                 last = line.removeprefix("galera-swarm: ").strip()
                 tell(f"{self.member}: {last}")
+                if last.startswith(OMITTED):
+                    missing.append(printable(last.removeprefix(OMITTED)))
             if state == "0":
-                return
+                return missing
             if state != "running":
                 last = OUTDATED if last.startswith(f"KeyError: '{job}") else last
                 message = f"the agent of {self.member} failed: {last or done.reason()}"
@@ -168,10 +174,3 @@ def whose_turn(agents: list[Agent]) -> Agent:
         return found[0]
     message = "no member is Synced; `galera-swarm status` shows why"
     raise OperationError(message)
-
-
-def archive_now(agents: list[Agent]) -> None:
-    """The last seconds may not be archived yet. A cluster that is down archives nothing: no error."""
-    if not agents[0].reads_source:
-        with suppress(OperationError, SshError):
-            whose_turn(agents).ask("archive")

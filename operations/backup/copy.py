@@ -17,7 +17,8 @@ from pathlib import Path
 from client.hosts import targets
 from client.outputs import Outputs
 from operations.backup import copy_source
-from operations.backup.agents import Agent, archive_now, ask_any, say
+from operations.backup.agents import Agent, ask_any, say
+from operations.backup.archiving import archive_now
 from operations.backup.copy_plan import (
     ORIGIN,
     RECEIPT,
@@ -38,6 +39,7 @@ from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.restic import MISSING, WRONG_PASSWORD
 from services.backup.backup_agent.windows import reaches
 from settings.model.backup import Backup
+from tools.errors import PartlyDoneError
 
 _PASSWORDS = ("RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND")
 _IDS_AT_ONCE, _ROUNDS = 500, 3
@@ -58,6 +60,8 @@ class Copier:
         for name, text in {"source": source.repository, "password": password, "target": target}.items():
             (private / name).write_text(text)
         self._restic, self._source, self._private = restic, source, private
+        self.refused: list[str] = []
+        """The snapshots that `copy` has left out for their dates."""
         self._environment = {
             name: value
             for name, value in os.environ.items()
@@ -163,12 +167,7 @@ class Copier:
     ) -> list[Snapshot]:
         """The target's snapshots afterwards. The newest log may be replaced before restic gets to it."""
         for _ in range(_ROUNDS):
-            wanted, refused = to_copy(source, copy, cluster, keep, int(time.time()))
-            if refused:
-                say(
-                    "WARNING: these snapshots are not copied, because they claim to predate the last copy"
-                    f" or to be from the future, as forged ones do: {' '.join(one[:8] for one in refused)}"
-                )
+            wanted, self.refused = to_copy(source, copy, cluster, keep, int(time.time()))
             say(f"copying {len(wanted)} new snapshots")
             for ids in _portions(wanted):
                 self._run("target", "copy", *ids, joint=True, is_shown=True)
@@ -236,7 +235,10 @@ def copy_backups(
     with tempfile.TemporaryDirectory() as directory:
         private = Path(directory)
         restic = find_restic(section.image, private)
-        archive_now(agents)
+        try:
+            unarchived = archive_now(agents)
+        except OperationError as exc:  # a bucket can be copied without any server
+            unarchived = f"it is not known whether the newest writes are archived: {exc}"
         try:
             with _source(outputs, agents, section, target, private) as source:
                 copier = Copier(restic, source, password, target, private)
@@ -247,8 +249,22 @@ def copy_backups(
                 )
         except (BackupError, SshError) as exc:
             raise OperationError(printable(str(exc))) from exc
-    say(f"the copy can be restored up to {shown(moment(str(until)))} UTC")
+    _conclude(agents, until, unarchived, copier.refused)
+
+
+def _conclude(agents: list[Agent], until: int, unarchived: str, refused: Sequence[str]) -> None:
+    """Record the copy for `status`, and report it. Raises PartlyDoneError."""
+    lacking = [unarchived] if unarchived else []
+    if refused:
+        lacking.append(
+            "these snapshots are not copied, because they claim to predate the last copy or to be from the"
+            f" future, as forged ones do: {' '.join(one[:8] for one in refused)}"
+        )
     try:
         ask_any(agents, "copied", str(until))
     except OperationError as exc:
-        say(f"warning: `galera-swarm status` will not show this copy: {exc}")
+        lacking.append(f"`galera-swarm status` will not show this copy: {exc}")
+    done = f"the copy can be restored up to {shown(moment(str(until)))} UTC"
+    if lacking:
+        raise PartlyDoneError(done, lacking)
+    say(done)

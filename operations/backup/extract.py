@@ -61,14 +61,15 @@ def job_name(request: Request) -> str:
     return f"extract-{hashlib.sha256(request.into.encode()).hexdigest()[:12]}"
 
 
-def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> None:
-    """to, backup: as for a whole restore. Raises OperationError."""
+def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> list[str]:
+    """Returns what the copy lacks. to, backup: as for a whole restore. Raises OperationError."""
     wanted = target(to, backup)
     plan = planned(agents, backup or "-", wanted)
-    say(f"restoring into {request.into}, as of {plan.text}")
+    say(f"restoring into {request.into}, as of {plan.text}{plan.unarchived and f'; {plan.unarchived}'}")
     for one in agents:
         with suppress(OperationError, SshError):  # a member that is down receives no copy
             one.ask("space")
     job = job_name(request)
     agent = next((one for one in agents if one.is_running(job)), None) or whose_turn(agents)
-    agent.run(job, backup or "-", wanted, json.dumps(asdict(request)))
+    left_out = agent.run(job, backup or "-", wanted, json.dumps(asdict(request)))
+    return [*filter(None, [plan.unarchived]), *(f"left out: {one}" for one in left_out)]

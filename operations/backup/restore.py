@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from client.members import members_of
 from client.outputs import Outputs
-from operations.backup.agents import Agent, say, whose_turn
+from operations.backup.agents import Agent, ask_any, say, whose_turn
 from operations.backup.declared import recreate_declared
 from operations.backup.listing import Unreplicated, not_backed_up, unreplicated
 from operations.backup.target import Plan, planned, target
@@ -23,6 +23,7 @@ from operations.planned_work import planned_work
 from providers.galera.evidence import last_words
 from providers.patience import DATA_SECONDS, NotYet, Patience
 from providers.ssh import SshError
+from tools.errors import PartlyDoneError
 
 _STOP_SECONDS = 120.0
 
@@ -56,7 +57,7 @@ def restore(
     cluster, uuid = str(outputs["database"]["clusterName"]), str(outputs["database"]["clusterUuid"])
     wanted, all_members = target(to, backup), [agent.member for agent in agents]
     agents = _present(agents, absent)
-    states = _states(agents)
+    states, unarchived = _states(agents), ""
     interrupted = next((agent for agent in agents if states[agent.member]["swapped"] in _FIRST), None)
     if interrupted and (resumes or _is_repeated(states, interrupted.member, wanted, backup)):
         say("resuming a restore that was interrupted after the first member's data was in place")
@@ -68,8 +69,10 @@ def restore(
         if interrupted:
             say("an earlier restore was interrupted; this one replaces it, and --resume would finish it")
         plan = planned(list(agents), backup or "-", wanted)
+        if unarchived := plan.unarchived:
+            _refuse_to_drop_writes(agents, states, plan)
         first, behind = _unpacker(agents, states, plan), True
-        _ask(confirm, cluster, plan.text, unreplicated(list(agents)))
+        _ask(confirm, cluster, plan, unreplicated(list(agents)))
         _settle([agent for agent in agents if states[agent.member]["swapped"]])  # this one takes its place
         first.run("fetch", uuid, plan.backup, wanted, *(["no-events"] if disables_events else []))
         states = _states(agents)
@@ -91,6 +94,28 @@ def restore(
     say(f"{cluster} is restored; the last transaction in it is {reached}")
     if "no-events" in states[first.member]["from"].split():
         say("its events are disabled; ALTER EVENT … ENABLE starts one")
+    if unarchived:
+        done = f"{cluster} is restored to the end of its archive"
+        raise PartlyDoneError(done, [unarchived])
+
+
+def _refuse_to_drop_writes(agents: Sequence[Agent], states: States, plan: Plan) -> None:
+    """A running cluster has writes that its archive lacks, and `--yes` would skip a mere warning.
+
+    Disaster recovery goes ahead: no member serves, or the whole archive is older than this cluster's backups.
+    """
+    if not any(state.get("serves") for state in states.values()):
+        return
+    with suppress(OperationError):
+        notes = (line.split("\t") for line in ask_any(list(agents), "notebook").splitlines())
+        if any(note[0] == "born" and int(note[2]) > plan.until for note in notes):
+            return
+    message = (
+        f"the cluster is running, and {plan.unarchived}; nothing was changed. Run the command again once"
+        " `galera-swarm status` shows that the binary log is archived, or give up those writes with"
+        f" --backup {plan.backup} --to {plan.gtid}"
+    )
+    raise OperationError(message)
 
 
 def _is_repeated(states: States, first: str, wanted: str, backup: str) -> bool:
@@ -151,11 +176,13 @@ def _require(member: str, free: int, needed: int) -> None:
         raise OperationError(message)
 
 
-def _ask(confirm: Confirm, cluster: str, where: str, tables: Sequence[Unreplicated]) -> None:
+def _ask(confirm: Confirm, cluster: str, plan: Plan, tables: Sequence[Unreplicated]) -> None:
     question = (
-        f"All members stop, and {cluster} goes back to {where}: every later write is lost. The present data"
-        " stays in the volumes for a day, and then until a backup has succeeded."
+        f"All members stop, and {cluster} goes back to {plan.text}: every later write is lost. The present"
+        " data stays in the volumes for a day, and then until a backup has succeeded."
     )
+    if plan.unarchived:
+        question += f"\n\nThis may not be the newest data: {plan.unarchived}."
     if tables:
         question += f"\n\n{not_backed_up(tables)} The restore empties or replaces them on every member."
     if not confirm(question, cluster):

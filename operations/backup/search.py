@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from operations.backup.agents import Agent, archive_now, ask_any, say, whose_turn
+from operations.backup.agents import Agent, ask_any, say, whose_turn
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
@@ -45,7 +45,6 @@ def search(
             say(line)
 
     say("searching the archived binary log")
-    archive_now(agents)
     searcher = _searcher(agents)
     try:
         searcher.run("find", words, str(start), tell=hear)

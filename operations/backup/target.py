@@ -1,9 +1,10 @@
 """Turns the operator's restore target into a plan, with the help of the agents."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from operations.backup.agents import Agent, archive_now, ask_any
+from operations.backup.agents import Agent, ask_any
+from operations.backup.archiving import archive_now, request_archiving
 from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
@@ -17,12 +18,17 @@ class Plan:
     """backup: the ID of the backup to start from. text: the restore point, for messages.
 
     size: of the backup. space: what the member that unpacks it needs. Both 0 if the agent reports none.
+    until, gtid: the time and the transaction at which the plan's logs end.
+    unarchived: the writes that a plan for the newest transaction cannot reach; empty if there are none.
     """
 
     backup: str
     text: str
     size: int = 0
     space: int = 0
+    until: int = 0
+    gtid: str = ""
+    unarchived: str = ""
 
 
 def target(to: str, backup: str) -> str:
@@ -36,12 +42,25 @@ def target(to: str, backup: str) -> str:
 
 def planned(agents: list[Agent], backup: str, wanted: str) -> Plan:
     """The plan for a target, after archiving the last seconds if it needs them. Raises OperationError."""
-    answer = "" if wanted == "-" else ask_any(agents, "plan", backup, wanted)
+    if wanted == "-" and not agents[0].reads_source:
+        return _to_the_present(agents, backup)
+    answer = ask_any(agents, "plan", backup, wanted)
     # The present timeline may just have reached a GTID that an ended one has.
     if answer.startswith("full") and not ("\nended " in answer and _GTID.fullmatch(wanted)):
         return read_plan(answer, wanted)
-    archive_now(agents)
+    request_archiving(agents)  # the plan says so if the target is still out of reach
     return read_plan(ask_any(agents, "plan", backup, wanted), wanted)
+
+
+def _to_the_present(agents: list[Agent], backup: str) -> Plan:
+    plans = []
+
+    def read_end(readers: list[Agent]) -> int:
+        plans.append(read_plan(ask_any(readers, "plan", backup, "-"), "-"))
+        return plans[-1].until
+
+    unarchived = archive_now(agents, read_end)
+    return replace(plans[-1], unarchived=unarchived)
 
 
 def read_plan(answer: str, wanted: str) -> Plan:
@@ -72,4 +91,4 @@ def read_plan(answer: str, wanted: str) -> Plan:
         elif line[0] == "lacks":
             text += f" (WARNING: {' '.join(line[1:])})"
     size, space = next((map(int, line[1:]) for line in lines if line[0] == "space"), (0, 0))
-    return Plan(backup=lines[0][1], text=printable(text), size=size, space=space)
+    return Plan(backup=lines[0][1], text=printable(text), size=size, space=space, until=int(at), gtid=last)

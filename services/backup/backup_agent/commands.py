@@ -117,12 +117,13 @@ def _plan(agent: Agent, wanted: str, target: str) -> list[str]:
         return [f"fault {exc}"]
 
 
-def _archive(agent: Agent) -> None:
-    """Archives what has been committed by now, if this agent is the one that archives."""
+def _archive(agent: Agent) -> list[str]:
+    """Archives what has been committed by now, if it is this agent's turn. Answers with any error."""
     spool, asked = agent.config.spool, now()
     wait_for(lambda: now() > asked + 1, 3)  # the log's times are whole seconds
     (spool / WAKE).touch()
     wait_for(lambda: (at := text_of(spool / ARCHIVED)).isdecimal() and int(at) > asked + 1, 20)
+    return text_of(spool / ARCHIVED).split("\t", 1)[1:]
 
 
 def _take_over(agent: Agent) -> None:

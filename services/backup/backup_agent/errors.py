@@ -4,6 +4,10 @@ import re
 
 from services.agent_common.masking import without_secrets
 
+#: Begins a line of a job's output that names a part of its work that is missing. The job's status stays 0,
+#: because commands of earlier releases take any other status for a failure.
+OMITTED = "LEFT OUT: "
+
 
 class BackupError(Exception):
     """A failure whose message is one sentence for the operator."""

@@ -19,7 +19,7 @@ from . import prover, space, tables
 from .agent import Agent
 from .catalogue import Part
 from .definitions import Copy, Definition, Reader, Request, Table, names_in, read_request
-from .errors import BackupError
+from .errors import OMITTED, BackupError
 from .loader import DifferenceError, Loader, script
 from .plan import NEWEST, parse_target, plan
 from .rebuild import rebuild, roll_forward
@@ -57,6 +57,8 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
             " not checked again; if they may have changed, drop that database or choose another --into"
         )
         say(printable(message))
+        if any((database, name) == (request.into, LEFT_OUT) for database, name in present):
+            say(printable(f"{OMITTED}the objects listed in {Name(request.into, LEFT_OUT)}"))
         return
     _refuse_existing(request.into, comment, present)
     with agent.reading():
@@ -221,7 +223,7 @@ def _record(loader: Loader, database: str, left_out: Sequence[tuple[Definition, 
         "definition LONGTEXT, script LONGTEXT) ENGINE = InnoDB CHARACTER SET utf8mb4;\n"
     ]
     for number, (one, reason) in enumerate(left_out, start=1):
-        say(printable(f"LEFT OUT: {one.kind} {one.name}: {reason}"))
+        say(printable(f"{OMITTED}{one.kind} {one.name}: {reason}"))
         # The foreign keys held at that moment. With checks, adding one copies the table and blocks writes.
         unchecked = "SET NAMES utf8mb4, foreign_key_checks = 0, check_constraint_checks = 0"
         back = f"USE {identifier(one.name.database)};\n{unchecked};\n{script(one.original, one.settings)}"

@@ -16,7 +16,7 @@ from services.agent_common.waiting import wait_for
 from . import space, tables, windows
 from .agent import Agent
 from .catalogue import Backup, Catalogue, series
-from .errors import BackupError, BrokenError, NoSpaceError, UnreadableError
+from .errors import OMITTED, BackupError, BrokenError, NoSpaceError, UnreadableError
 from .gaps import gaps
 from .notebook import is_claimed
 from .plan import Target, plan, shortfall, walk, when
@@ -51,6 +51,9 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
                 _note(agent, "due", str(exc))
             raise
         omission = "; ".join(dict.fromkeys(test.omissions))
+        for part in dict.fromkeys(test.omissions):
+            if part not in test.by_design:
+                say(f"{OMITTED}{part}")
         say(f"the restore test has passed: {passed}{omission and f'; but {omission}'}")
         with suppress(SqlError):
             agent.notebook.delete("untested", *(["partial"] if counts else []))
@@ -74,6 +77,8 @@ class _Test:
         with suppress(SqlError):
             self._notes = agent.notebook.read()
         self.omissions: list[str] = []
+        self.by_design: set[str] = set()
+        """The omissions that no test would avoid: the rows of very large tables are only counted."""
         self.needs_backup = False
 
     def run(self, backup: Backup, *, with_windows: bool) -> str:
@@ -148,6 +153,8 @@ class _Test:
         with rebuilt.server.running() as client:
             found = self._agent.repository.with_checksums(rows.id, lambda path: tables.compare(client, path))
         self.omissions += [found.omission] if found.omission else []
+        if not found.skipped:
+            self.by_design.add(found.omission)
         return f"rows of {found.compared} compared"
 
     def _store(self, backup: Backup, gtid: Gtid, until: int, *marks: str) -> None:
@@ -156,7 +163,7 @@ class _Test:
             self._agent.repository.owned()
             self._agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)
         except BackupError as exc:
-            say(f"the result could not be stored in the repository, so it will be tested again: {exc}")
+            say(f"{OMITTED}the result is not stored in the repository, so the test will be repeated: {exc}")
 
 
 def _note(agent: Agent, what: str, text: str, instead_of: str = "") -> None:

@@ -14,7 +14,7 @@ from . import binlog, peers, skips, stream, tables, timeline
 from .agent import Agent
 from .archive import WAKE
 from .catalogue import foreign_tags, series
-from .errors import BackupError
+from .errors import OMITTED, BackupError
 from .health import room_left
 from .member_log import MemberLog, log_directory
 from .notebook import TakenError
@@ -94,7 +94,7 @@ def _back_up(agent: Agent) -> None:
                 "rows", path, ["rows", f"of={name}", f"gtid={position[line.domain]}", *foreign]
             )
         except (BackupError, OSError) as exc:
-            say(f"the backup can be restored, but its restore test will have no checksums to compare: {exc}")
+            say(f"{OMITTED}the backup has no checksums, so its restore test cannot compare rows: {exc}")
     (config.spool / WAKE).touch()
 
 

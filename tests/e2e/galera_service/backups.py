@@ -14,8 +14,9 @@ import pymysql
 import pytest
 
 from client.outputs import Outputs
+from operations.backup import archiving
 from operations.backup import restore as restore_module
-from operations.backup.agents import Agent
+from operations.backup.agents import Agent, whose_turn
 from operations.backup.listing import Stored, stored
 from providers.backup.tools import copy_commands
 from providers.ssh import Completed, Session, Target
@@ -364,6 +365,7 @@ def restored(
         "swarm": {"managers": ["here"], "workers": []},
     }
     operated = agents.operated(*numbers)
+    monkeypatch.setattr(archiving, "whose_turn", lambda _: whose_turn(agents.named(*numbers)))
     restore_module.restore(
         outputs,
         operated,

@@ -9,6 +9,7 @@ from typing import Any
 
 import pymysql
 
+from commands.main import PARTLY_DONE
 from tests.e2e.ledger import ask
 from tests.e2e.stack import await_condition
 from tests.faults.soak.activities import INTERRUPTED_COPY
@@ -113,9 +114,13 @@ def status_afterwards(site: Site, *, is_damaged: bool, was_full: bool) -> Iterat
 
 
 def succeeds(site: Site, *words: str) -> Iterator[str]:
-    """The command may have to wait for a job that the fault interrupted."""
+    """The command may have to wait for a job that the fault interrupted.
+
+    A fault or the clients' DDL may leave a backup without some checksums, which `verify-backup` then names.
+    """
+    accepted = (0, PARTLY_DONE) if words[0] == "verify-backup" else (0,)
     deadline = time.monotonic() + _PATIENCE_SECONDS
-    while (done := site.command(*words, seconds=PATIENCE_SECONDS)).returncode:
+    while (done := site.command(*words, seconds=PATIENCE_SECONDS)).returncode not in accepted:
         if time.monotonic() > deadline:
             yield f"`{words[0]}` keeps failing: {done.stderr.strip()[-400:]}"
             return

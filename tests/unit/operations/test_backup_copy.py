@@ -1,8 +1,10 @@
 """What `backup-copy` takes from the first repository and removes from the copy, also if a server lies."""
 
 import json
+from contextlib import nullcontext
 from datetime import UTC, datetime
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,6 +14,7 @@ from operations.backup.copy_source import Source
 from operations.errors import OperationError
 from services.backup.backup_agent.catalogue import Keep
 from settings.model.backup import Backup
+from tools.errors import PartlyDoneError
 
 DAY, KEEP = 86400, Keep(1, 2, 0, 0)
 NOW = 10 * DAY + 50000
@@ -156,3 +159,25 @@ def test_another_stacks_backup_displaces_none_of_ours() -> None:
         to_forget([owner, theirs, *backup("a", 5 * DAY), *backup("b", NOW)], "galera", KEEP, NOW + DAY)
         == set()
     )
+
+
+@pytest.mark.parametrize(
+    ("forged", "unarchived", "error", "missing"),
+    [
+        (backup("forged", 2**32), "", None, "as forged ones do: forged"),
+        ([], "later writes are not archived", None, "later writes are not archived"),
+        ([], "", OperationError("no agent answers"), "will not show this copy"),
+    ],
+)
+def test_a_copy_that_lacks_something_is_partly_done(
+    tmp_path, monkeypatch, forged, unarchived, error, missing
+):
+    copier = FakeCopier(tmp_path, day(9))
+    monkeypatch.setattr(copier, "_snapshots", lambda name: day(9) + (forged if name == "source" else []))
+    monkeypatch.setenv("RESTIC_PASSWORD", "its own")
+    fakes = {"Copier": copier, "find_restic": "", "_source": nullcontext(), "archive_now": unarchived}
+    for name, result in fakes.items():
+        monkeypatch.setattr(f"operations.backup.copy.{name}", Mock(return_value=result))
+    monkeypatch.setattr("operations.backup.copy.ask_any", Mock(side_effect=error))
+    with pytest.raises(PartlyDoneError, match=f"(?s)can be restored up to.*{missing}"):
+        copy_backups({"database": {"clusterName": "galera"}}, [], Backup(), "the stack's", "/copy")

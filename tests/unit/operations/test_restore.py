@@ -6,12 +6,14 @@ from typing import Any
 
 import pytest
 
+from operations.backup import archiving
 from operations.backup import restore as module
 from operations.backup.agents import Agent
 from operations.backup.restore import restore
 from operations.errors import OperationError
 from providers.ssh import Completed, Target, UnreachableError
 from tests.unit.operations.fake_agents import PLANNED, FakeSession
+from tools.errors import PartlyDoneError
 
 UUID = "5f0c3ad2-c6f2-11f0-9d6e-0242ac110002"
 OUTPUTS: dict[str, Any] = {
@@ -28,6 +30,8 @@ class World:
         self.states = dict.fromkeys(("galera-1", "galera-2", "galera-3"), "from=\nswapped=\nreached=1-1-90\n")
         self.answers = {"plan": PLANNED, "turn": "galera-3", "archive": "", "unreplicated": "[]"}
         self.broken = ""
+        self.now = 1798000600
+        """The servers' clock; by default, the end of the archive."""
         self.events: list[str] = []
         """The planned-work events, and when members are stopped or started."""
         self.agents = [
@@ -51,7 +55,7 @@ class World:
                 if "scale" in command:
                     world.events.append("scaled")
                     world.done.append(command.removeprefix("docker service scale --detach "))
-                return ""
+                return str(world.now) if command.startswith("date") else ""
 
         def ask(agent: Agent, question: str, *words: str) -> str:
             if world.broken == f"{question} {agent.member}":
@@ -71,6 +75,7 @@ class World:
             world.events.append("succeeded")
 
         monkeypatch.setattr(module, "planned_work", fake_planned_work)
+        monkeypatch.setattr(archiving, "_PAUSE_SECONDS", 0)
         monkeypatch.setattr(Agent, "session", Swarm(()))
         monkeypatch.setattr(Agent, "ask", ask)
         monkeypatch.setattr(
@@ -264,3 +269,38 @@ def test_the_confirmation_names_tables_that_are_in_no_backup(monkeypatch: pytest
             OUTPUTS, world.agents, "dev", to="", backup="", confirm=lambda text, _: bool(asked.append(text))
         )
     assert "shop.visits (MyISAM)" in asked[0]
+
+
+def behind(monkeypatch: pytest.MonkeyPatch, *, serves: str, began: int) -> World:
+    """The archive ends ten minutes ago. began: when this cluster's backups began."""
+    world = World(monkeypatch)
+    world.now += 600
+    world.states["galera-2"] += f"serves={serves}\n"
+    world.answers["notebook"] = f"born\tgalera-1\t{began}"
+    return world
+
+
+@pytest.mark.parametrize(
+    ("answers", "reason"),
+    [({}, "did not finish in time"), ({"archive": "disk full"}, "disk full"), ({"turn": ""}, "no member is")],
+)
+def test_a_running_cluster_keeps_its_unarchived_writes_unless_a_target_gives_them_up(
+    monkeypatch: pytest.MonkeyPatch, answers: dict[str, str], reason: str
+) -> None:
+    world = behind(monkeypatch, serves="yes", began=1)
+    world.answers |= answers
+    with pytest.raises(OperationError, match=f"{reason}.*--backup bbbb2222 --to 1-1-90"):
+        world.restore()
+    assert world.done == []
+    world.restore(to="1-1-90")
+    assert world.done[-len(END) :] == END
+
+
+@pytest.mark.parametrize(("serves", "began"), [("", 1), ("yes", 1798000900)], ids=["down", "a new stack"])
+def test_disaster_recovery_names_the_end_of_the_archive_before_and_after(
+    monkeypatch: pytest.MonkeyPatch, serves: str, began: int
+) -> None:
+    world, loss = behind(monkeypatch, serves=serves, began=began), "any writes after 2026-12-23 04:36:40 UTC"
+    with pytest.raises(PartlyDoneError, match=loss):
+        restore(OUTPUTS, world.agents, "dev", to="", backup="", confirm=lambda text, _: loss in text)
+    assert world.done[-len(END) :] == END

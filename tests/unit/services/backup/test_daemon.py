@@ -181,6 +181,12 @@ def test_retention_runs_after_the_agent_died_during_the_checksums(
     assert [one[0] for one in world.repository.commands].count("prune") == 1
 
 
+def test_a_backup_without_checksums_says_what_it_has_left_out(world, monkeypatch, capsys):
+    monkeypatch.setattr(tables, "record", Mock(side_effect=BackupError("timed out")))
+    take.take_when_free(world.agent(3))
+    assert "LEFT OUT: the backup has no checksums" in "".join(capsys.readouterr())
+
+
 def states(world: World) -> dict[str, str]:
     return {one.what: one.state for one in daemon.health_now(world.agent(3))}
 

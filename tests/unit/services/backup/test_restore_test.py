@@ -109,6 +109,27 @@ def test_a_window_without_checksums_stays_marked_as_partly_compared(restores: Fa
         assert [restores.reach(name).is_partial for name in "abc"] == [True, False, False]
 
 
+@pytest.mark.parametrize(
+    ("store", "comparison", "left_out"),
+    [
+        (STORE, {}, ""),
+        (STORE, {"counted": ["huge"]}, ""),
+        (STORE, {"skipped": ["altered"]}, "only 2 of 3 tables"),
+        (STORE.replace("rc rows of=c gtid=1-1-30\n", ""), {}, "no checksums were taken"),
+    ],
+    ids=["complete", "counted", "skipped", "no checksums"],
+)
+@pytest.mark.usefixtures("restores")
+def test_a_test_says_what_it_has_left_out(monkeypatch, tmp_path, capsys, store, comparison, left_out):
+    agent = MagicMock()
+    agent.notebook.read, agent.repository.catalogue = Notes, lambda: catalogue(store)
+    found = tables.Comparison(compared=2, **{"skipped": [], **comparison})
+    agent.repository.with_checksums.return_value = found
+    monkeypatch.setattr(restore_test, "space", MagicMock())
+    restore_test.run_test(agent, tmp_path / "data", "-")
+    assert (f"LEFT OUT: {left_out}" in "".join(capsys.readouterr())) == bool(left_out)
+
+
 def test_a_slow_test_finishes_its_window_and_the_newest_and_leaves_the_rest(
     restores: FakeRestores, clock: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,0 +1,60 @@
+"""Has the newest writes archived, and reads back from the repository whether they have arrived.
+
+An agent's answer would not prove it: another agent may be the one that archives, or none at all.
+"""
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from client.alertmanager import server_time
+from operations.backup.agents import Agent, say, whose_turn
+from operations.backup.listing import listed, moment, shown, stored
+from operations.errors import OperationError
+from providers.ssh import SshError
+from services.agent_common.masking import printable
+
+#: An agent waits up to 20 s in each attempt. The pause outlasts the short desync at the end of a backup.
+_ATTEMPTS, _PAUSE_SECONDS = 3, 3.0
+
+
+def request_archiving(agents: list[Agent]) -> str:
+    """Returns the error, if one is known. A cluster that is down archives nothing, and must be restorable."""
+    try:
+        return "" if agents[0].reads_source else whose_turn(agents).ask("archive")
+    except (OperationError, SshError) as exc:
+        return str(exc)
+
+
+def _end_of_archive(agents: list[Agent]) -> int:
+    return max((int(one.archived.timestamp()) for one in stored(listed(agents), "")), default=0)
+
+
+def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _end_of_archive) -> str:
+    """Says which writes the archive may lack; empty if it has all up to this call. Raises OperationError.
+
+    read_end: the time up to which the archive is complete.
+    """
+    if agents[0].reads_source:  # another stack writes that archive
+        return ""
+    asked = _now(agents)
+    for attempt in range(_ATTEMPTS):
+        if attempt:
+            say("waiting for the newest writes to be archived")
+            time.sleep(_PAUSE_SECONDS)
+        error = request_archiving(agents)
+        if (end := read_end(agents)) >= asked:
+            return ""
+    if not end:
+        return "there is no backup yet, so the archive may lack any write"
+    reason = printable(error) or "archiving did not finish in time"
+    return f"any writes after {shown(moment(str(end)))} UTC are not in the archive ({reason})"
+
+
+def _now(agents: list[Agent]) -> int:
+    """By a server's clock, which dates the archive. The workstation's clock may differ."""
+    for agent in agents:
+        with suppress(SshError):
+            return server_time(agent.session)
+    message = "no server answers; see `galera-swarm status`"
+    raise OperationError(message)
