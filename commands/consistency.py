@@ -55,7 +55,8 @@ COMMANDS = (
     Command(
         name="resync",
         summary="Replace the data of a running member with a copy from the others",
-        details="The member restarts and rejoins by SST. It keeps its old data aside if there is room.",
+        details="The member restarts and rejoins by SST. It keeps its old data aside if there is room.\n"
+        "With --donor it copies from that member or fails, even if the SST has to be repeated.",
         options=(
             option("--member", default="", metavar="NAME", variable="MEMBER", help="the member that differs"),
             option("--donor", default="", metavar="NAME", variable="DONOR", help="copy from this member"),

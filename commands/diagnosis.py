@@ -5,6 +5,7 @@ from argparse import ArgumentTypeError, Namespace
 from pathlib import Path
 
 from commands.command import JSON, Command, option, stack_of, switch
+from tools.errors import PartlyDoneError
 
 
 def _positive(text: str) -> int:
@@ -25,10 +26,13 @@ def _top_queries(options: Namespace) -> None:
 
     outputs = stack_of(options).outputs(show_secrets=True)
     password = outputs["databaseRootPassword"]
-    found = top_queries(outputs, password, seconds=options.seconds, everything=options.all)
+    found, missing = top_queries(outputs, password, seconds=options.seconds, everything=options.all)
     print(
         json.dumps(document(found, options.limit), indent=2) if options.json else table(found, options.limit)
     )
+    if missing:
+        done = "the queries of some members are listed"
+        raise PartlyDoneError(done, missing)
 
 
 def _report(options: Namespace) -> None:

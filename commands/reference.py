@@ -28,6 +28,26 @@ and `--json` a [stable format](json.md).
 `sql` and `ssh` exit with the code of the program on the server, and with 255 if SSH fails. `make` turns every
 failure into 2, so scripts should call `galera-swarm`.
 
+### Partly done
+
+With status 5, what the command has done stays in effect, and its output on stdout is valid.
+
+| Command | What is missing |
+| --- | --- |
+| `down` | An existing server was not cleaned up, or `--delete-data` found no volumes in the state. |
+| `recover-state` | The copy lacks a later run, or a server that may have a newer copy did not answer. |
+| `rotate-authority` | It deployed pending changes, and took no new step. |
+| `check` | The state could not be read, so the file was only checked as a new stack's. |
+| `logs`, `top-queries`, `report` | A server or member could not be read. |
+| `backup` | The backup can be restored, but has no checksums for its restore test. |
+| `verify-backup` | Tables or older backups were not compared, or the result could not be stored. |
+| `backup-copy` | Snapshots were refused for their dates, or the copy could not be recorded for `status`. |
+| `backup-copy`, `backups --find`, `restore` | The newest writes may not be in the archive. |
+| `restore --into` | Objects such as triggers were [left out](../how-to/restore-table.md) of the copy. |
+| `acknowledge` | A member did not answer, or old data that should be deleted is still there. |
+
+A loss that you accept with an option, such as `--force`, `--stale` or `--absent`, does not change the status.
+
 ## Refused arguments
 
 Every command refuses a word that it does not take, and suggests the nearest one. `NAME=value` is accepted for

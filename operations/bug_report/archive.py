@@ -18,11 +18,12 @@ from client.outputs import Outputs
 from client.pulumi import pulumi
 from client.stack import DeployedStack
 from operations.bug_report.redaction import Redactor, masked_config, secrets_of_state
-from operations.bug_report.server_facts import server_files
+from operations.bug_report.server_facts import CUT_OFF, server_files
 from operations.deploy.processes import python
 from operations.errors import OperationError
 from settings.stack_file import encrypted_keys
 from tools.checkout import LOGS, ROOT, SOURCE, stack_config
+from tools.errors import PartlyDoneError
 from tools.progress import say, step
 
 _STATUS_SECONDS = 180
@@ -62,10 +63,20 @@ def write_report(stack: DeployedStack, file: Path | None, *, lines: int) -> None
             files |= of_server
         files["status.txt"] = status.result()
     write_archive(file, name, files, Redactor(secrets))
-    for missing in (path.split("/")[1] for path in files if path.endswith("/unreachable.txt")):
-        say(f"warning: {missing} is unreachable; the report lacks some or all of its logs")
     say(f"{file.resolve()}: {len(files)} files, {file.stat().st_size / 1024:.0f} KiB")
     say("Secrets are removed, but addresses, names and logged statements are not: read it before sharing.")
+    if missing := _missing(files):
+        done = f"{file} is written"
+        raise PartlyDoneError(done, missing)
+
+
+def _missing(files: Mapping[str, Any]) -> list[str]:
+    unreachable = [path.split("/")[1] for path in files if path.endswith("/unreachable.txt")]
+    cut_off = [path for path, text in files.items() if isinstance(text, str) and CUT_OFF in text]
+    return [
+        *(f"{server} is unreachable; the report lacks some or all of its logs" for server in unreachable),
+        *(f"{path} is incomplete, because a command did not end in time" for path in cut_off),
+    ]
 
 
 def write_archive(file: Path, directory: str, files: Mapping[str, Any], redactor: Redactor) -> None:
@@ -134,4 +145,4 @@ def _status(stack: DeployedStack) -> str:
             check=False,
         ).stdout
     except subprocess.TimeoutExpired:
-        return f"status did not end within {_STATUS_SECONDS} s\n"
+        return CUT_OFF

@@ -10,7 +10,9 @@ from tools.errors import ToolError
 
 #: Of each service, the newest containers; earlier ones show why it restarted.
 CONTAINERS = 3
-_SECONDS = 30
+#: Stands in a file of the report where a command's output is missing.
+CUT_OFF = "\n[galera-swarm report: this command did not end in time]\n"
+_SECONDS, _TIMED_OUT = 30, 124
 #: No `docker inspect`: on an existing server, other programs may have secrets in their environment.
 _COMMANDS = {
     "system.txt": (
@@ -59,6 +61,5 @@ def _containers(session: Session) -> dict[str, list[str]]:
 
 def _output(session: Session, command: str) -> str:
     """A command's output, even if it fails or hangs, which may be what the report is about."""
-    return session.run(
-        f"timeout {_SECONDS} sh -c {shlex.quote(command)} 2>&1", timeout_seconds=_SECONDS + 15
-    ).stdout
+    done = session.run(f"timeout {_SECONDS} sh -c {shlex.quote(command)} 2>&1", timeout_seconds=_SECONDS + 15)
+    return done.stdout + (CUT_OFF if done.exit_status == _TIMED_OUT else "")

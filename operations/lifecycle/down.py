@@ -1,6 +1,7 @@
 """`down`: destroys a stack, and with the last stack the sandbox."""
 
 import shutil
+import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -16,7 +17,7 @@ from operations.lifecycle import kept_data
 from operations.lifecycle.exclusive import changing
 from tools.checkout import ROOT
 from tools.environment import checkout_backend, is_local
-from tools.errors import ToolError
+from tools.errors import PartlyDoneError, ToolError
 from tools.progress import say
 
 #: The Docker provider's error when a container needs its whole grace period. The service is gone by then.
@@ -41,7 +42,7 @@ def take_down(
     `confirm` is called when nothing else stands in the way, and raises ToolError to cancel. Existing servers
     keep the stack's volumes unless `delete_data`.
     """
-    stack = EngineStack.open(name)
+    stack, volumes, missing = EngineStack.open(name), list[str](), list[str]()
     if not _is_known(stack):
         say(f"stack {name} was not up")
     elif stack.local and force:
@@ -51,7 +52,7 @@ def take_down(
         _remove(stack, "--force")
         say(f"stack {name} is abandoned")
     else:
-        with changing(stack, "down") as announce:
+        with changing(stack, "down") as announce, tempfile.NamedTemporaryFile("r") as left_behind:
             resources = stack.resources()
             if not kept:
                 _refuse_to_forget(name, resources)
@@ -59,22 +60,31 @@ def take_down(
             stack.environment[kept_data.DELETE_VOLUMES] = " ".join(volumes if delete_data else ())
             repository = kept_data.repository_of(resources) if delete_data else ""
             stack.environment[kept_data.DELETE_REPOSITORY] = repository
+            stack.environment[kept_data.LEFT_BEHIND] = left_behind.name
             keeps_data = bool(volumes) and not delete_data
             _destroy(stack, resources, confirm, announce, keeps_data=keeps_data, verbose=verbose)
+            missing += sorted(set(left_behind.read().splitlines()))
             say(f"stack {name} is destroyed")
             if volumes and not delete_data:
                 say(f"its data stays on the servers, in the Docker volumes {', '.join(volumes)}")
-            elif delete_data and not volumes and stack.has_existing_servers:
-                say("no data was deleted: the state names no volumes any more; use `docker volume rm` there")
+    if delete_data and not volumes and stack.has_existing_servers:
+        missing.append("no volume was deleted: the state names none; use `docker volume rm` on the servers")
     if stack.local and (ROOT / ".sandbox").exists():
-        if others := _others_in_the_sandbox(name):
-            left = ", and still holds the abandoned servers" if force else ""
-            say(f"the sandbox stays up for {', '.join(others)}{left}")
-            say(f"it is removed with the last stack: galera-swarm down --stack {others[0]}")
-        elif has_plain_servers():
-            say("the sandbox stays up for its plain servers; to delete them too: galera-swarm sandbox down")
-        else:
-            sandbox("down")
+        _release_sandbox(name, force=force)
+    if missing:
+        done = f"stack {name} is down"
+        raise PartlyDoneError(done, missing)
+
+
+def _release_sandbox(name: str, *, force: bool) -> None:
+    if others := _others_in_the_sandbox(name):
+        left = ", and still holds the abandoned servers" if force else ""
+        say(f"the sandbox stays up for {', '.join(others)}{left}")
+        say(f"it is removed with the last stack: galera-swarm down --stack {others[0]}")
+    elif has_plain_servers():
+        say("the sandbox stays up for its plain servers; to delete them too: galera-swarm sandbox down")
+    else:
+        sandbox("down")
 
 
 def _is_known(stack: EngineStack) -> bool:

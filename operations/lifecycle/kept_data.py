@@ -12,6 +12,7 @@ from tools.progress import say
 #: Read by the provider that cleans up an existing server (providers/existing).
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
 DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
+LEFT_BEHIND = "GALERA_SWARM_LEFT_BEHIND"
 _EXISTING = "pulumi-python:dynamic/existing:ExistingServer"
 _MEMBERS_PASSWORD = re.compile(
     r"::galera-swarm:galera:(?!SqlObjects)\w+\$[^$]+:RandomPassword::.+-(root|monitor)-password$"

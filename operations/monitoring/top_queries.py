@@ -40,17 +40,23 @@ class Query:
     rows_examined: int
 
 
-def top_queries(outputs: Outputs, password: str, *, seconds: int, everything: bool) -> list[Query]:
-    """The slowest first: since each member started, or of the next `seconds`. Raises OperationError."""
-    before = _read_all(outputs, password) if seconds else {}
+def top_queries(
+    outputs: Outputs, password: str, *, seconds: int, everything: bool
+) -> tuple[list[Query], list[str]]:
+    """The queries, slowest first, and the members that are left out. Raises OperationError.
+
+    It counts since each member started, or during the next `seconds`.
+    """
+    before, unread_before = _read_all(outputs, password) if seconds else ({}, {})
     if seconds:
         print(f"Measuring for {seconds} s …", file=sys.stderr)
         time.sleep(seconds)
-    after = _read_all(outputs, password)
+    after, unread = _read_all(outputs, password)
     measured = [
         (before.get(name, {}), counts) for name, counts in after.items() if name in before or not seconds
     ]
-    return ranked(measured, everything=everything)
+    missing = [f"{name} is left out: {reason}" for name, reason in (unread_before | unread).items()]
+    return ranked(measured, everything=everything), missing
 
 
 def ranked(members: Sequence[tuple[Counts, Counts]], *, everything: bool) -> list[Query]:
@@ -105,8 +111,8 @@ def _time(seconds: float) -> str:
     return f"{seconds * 1000:.2f} ms" if seconds < 1 else duration(seconds)
 
 
-def _read_all(outputs: Outputs, password: str) -> dict[str, Counts]:
-    """By member. One that cannot be read is named on stderr."""
+def _read_all(outputs: Outputs, password: str) -> tuple[dict[str, Counts], dict[str, str]]:
+    """The counts of each member that can be read, and the reason for each other member."""
     members = members_of(outputs)
     ports = {one["member"]: int(one["port"]) for one in outputs["database"]["endpoints"]}
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
@@ -117,18 +123,16 @@ def _read_all(outputs: Outputs, password: str) -> dict[str, Counts]:
             " restarts the members one at a time"
         )
         raise OperationError(message)
-    found = {}
+    found, unread = {}, {}
     for member, answer in zip(members, answers, strict=True):
         if answer is None or isinstance(answer, str):
-            print(
-                f"warning: {member.name} is left out: {answer or 'its statistics are off'}", file=sys.stderr
-            )
+            unread[member.name] = answer or "its statistics are off"
         else:
             found[member.name] = answer
     if not found:
-        message = "no member could be read; see `galera-swarm status`"
+        message = f"no member could be read ({'; '.join(unread.values())}); see `galera-swarm status`"
         raise OperationError(message)
-    return found
+    return found, unread
 
 
 def _read(member: Member, port: int, password: str) -> Counts | str | None:

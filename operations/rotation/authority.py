@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 from client.stack import DeployedStack
 from operations.lifecycle.up import NotSyncedError, bring_up
-from tools.errors import ToolError
+from tools.errors import PartlyDoneError, ToolError
 from tools.progress import say
 
 #: The Pulumi program reads the same variable (providers/pki/succession.py).
@@ -27,11 +27,15 @@ STEPS = {
 def advance(stack: DeployedStack, *, to_the_end: bool) -> None:
     """Deploy the stack as it is, and then with the next step. Raises ToolError."""
     before = _taken(stack)
-    # A run that still changes something completes a step that was interrupted.
+    # A run that still changes something may have completed an interrupted step, or only applied the stack
+    # file. The state does not tell which, and one step too many would lock out clients that are not prepared.
     interrupted = next(iter(before)) if len(before) == 1 else ""
     last = _bring_up(stack.name, lambda changes: interrupted if changes else "")
     if last == "forget" or (last and not to_the_end):
-        return
+        done = "pending changes are deployed, which completes the last step if it was interrupted"
+        missing = "no new rotation was begun" if last == "forget" else "the next step was not taken"
+        again = f"galera-swarm rotate-authority{' --all' * to_the_end} --stack {stack.name}"
+        raise PartlyDoneError(done, [missing], f"unless you only meant to complete that step: {again}")
     left = steps_left(before)
     for step in left if to_the_end else left[:1]:
         _take(stack.name, step)

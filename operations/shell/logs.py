@@ -13,21 +13,23 @@ from client.hosts import Host, hosts
 from client.outputs import Outputs
 from operations.errors import OperationError
 from providers.containers import SERVICE_LABEL, find_container, list_containers
+from tools.errors import PartlyDoneError
 
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 #: Ends a script with its stdin, that is with the SSH session.
 _WITH_SESSION = "exec 3<&0; { cat <&3 >/dev/null; kill 0; } >/dev/null 2>&1 &"
 #: Prints each container's log once, oldest first.
 _LOGS = """
-seen=
+seen= status=0
 while :; do
-    for c in $({containers} | tac); do
+    listed=$({containers}) || status=1
+    for c in $(echo "$listed" | tac); do
         case $seen in *"$c"*) continue ;; esac
         seen="$seen $c"
         echo "--- container $c"
-        docker logs --timestamps --since {since} {follow} "$c" 2>&1
+        docker logs --timestamps --since {since} {follow} "$c" 2>&1 || status=1
     done
-    [ -n "{follow}" ] || exit 0
+    [ -n "{follow}" ] || exit $status
     sleep 1
 done
 """
@@ -70,10 +72,15 @@ def parse_since(text: str) -> int:
 def show_logs(outputs: Outputs, name: str, *, since: int, follow: bool) -> int:
     """Print the logs; returns 1 if a server could not be read. Raises OperationError for an unknown name."""
     scripts = []
-    for host, service in _sources(list(hosts(outputs).values()), name):
+    sources, unread = _sources(list(hosts(outputs).values()), name)
+    for host, service in sources:
         containers = list_containers(service, stopped=True)
         scripts.append((host, _LOGS.format(containers=containers, since=since, follow="--follow" * follow)))
-    return _show(scripts, follow=follow)
+    status = _show(scripts, follow=follow)
+    if unread and not status:
+        done = f"the logs of {name} on the servers that answer are printed"
+        raise PartlyDoneError(done, [f"the containers on {server} could not be listed" for server in unread])
+    return status
 
 
 def show_server_log(outputs: Outputs, name: str, kind: str, *, follow: bool) -> int:
@@ -108,32 +115,35 @@ def _show(sources: list[tuple[Host, str]], *, follow: bool) -> int:
             list(pool.map(_copy, (one.stdout for one in readers), prefixes))
             return int(any(one.wait() for one in readers))
         except KeyboardInterrupt:
+            if not follow:
+                raise
             return 0
         finally:
             for reader in readers:
                 reader.terminate()
 
 
-def _sources(servers: list[Host], name: str) -> list[tuple[Host, str]]:
-    """The servers to read on, each with the swarm service."""
+def _sources(servers: list[Host], name: str) -> tuple[list[tuple[Host, str]], list[str]]:
+    """The servers to read on, each with the swarm service, and the servers that could not be asked."""
     if found := [(host, host.members[name]) for host in servers if name in host.members]:
-        return found
+        return found, []
     with ThreadPoolExecutor(max_workers=len(servers)) as pool:
-        services = list(pool.map(_services_on, servers))
+        answers = list(pool.map(_services_on, servers))
+    services = [there or set() for there in answers]
     if found := [(host, name) for host, there in zip(servers, services, strict=True) if name in there]:
-        return found
+        return found, [host.name for host, there in zip(servers, answers, strict=True) if there is None]
     known = sorted({one for host in servers for one in host.members}.union(*services))
     message = f"no reachable server has a container of {name}; there are logs of {', '.join(known)}"
     raise OperationError(message)
 
 
-def _services_on(host: Host) -> set[str]:
-    """Empty if the server is unreachable, which `ssh` reports on stderr."""
+def _services_on(host: Host) -> set[str] | None:
+    """None if the server or its Docker is unreachable, which `ssh` reports on stderr."""
     with host.openssh(f"docker ps --all --format '{{{{.Label \"{SERVICE_LABEL}\"}}}}'") as command:
         done = subprocess.run(
             command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=False
         )
-    return set(done.stdout.split())
+    return None if done.returncode else set(done.stdout.split())
 
 
 def _copy(lines: IO[bytes] | None, prefix: str) -> None:

@@ -2,17 +2,27 @@
 
 import io
 
+from client.state_file import state_directory
 from operations.deploy.engine_run import EngineStack
 from settings.validation import validate
 from tools.checkout import ROOT
-from tools.errors import ToolError
+from tools.errors import PartlyDoneError, ToolError
 
 
 def check(stack: str) -> int:
-    """Print all problems; returns 1 if one of them is an error."""
+    """Print all problems; returns 1 if one of them is an error. Raises PartlyDoneError."""
+    engine, missing = None, []
     try:
-        state = io.StringIO(EngineStack.open(stack).state())
+        engine = EngineStack.open(stack)
+        state = io.StringIO(engine.state())
     except ToolError as exc:
         print(f"The stack's state cannot be read, so it is checked as a new stack: {exc.problem}")
         state = None
-    return validate(stack, ROOT, state)
+        # A state in a directory is read without Pulumi, so such a stack really is new.
+        if not (engine and state_directory(engine.environment.get("PULUMI_BACKEND_URL"))):
+            missing.append("it was not checked against the running stack, whose state cannot be read")
+    status = validate(stack, ROOT, state)
+    if missing and not status:
+        done = "the configuration is valid for a new stack"
+        raise PartlyDoneError(done, missing)
+    return status

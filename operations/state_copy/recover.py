@@ -20,20 +20,27 @@ from providers.lock.server_lock import ServerLock
 from providers.lock.servers import servers_of
 from providers.ssh import SshError, presented_host_key
 from tools.checkout import PROJECT, ROOT
-from tools.errors import ToolError
+from tools.errors import PartlyDoneError, ToolError
 
 
 @dataclass(frozen=True)
 class Found:
-    """A copy, and where it is from. latest: the newest version, which may announce a run after it."""
+    """A copy, and where it is from. latest: the newest version, which may announce a run after it.
+
+    doubts: a sentence for each server that could not be asked for a newer copy.
+    """
 
     bundle: Bundle
     latest: Version
     source: str
+    doubts: tuple[str, ...] = ()
 
 
 def recover_state(name: str, *, server: str, file: Path | None, confirm: Callable[[str], bool]) -> None:
-    """Raises OperationError or ToolError; an existing state is unchanged then."""
+    """Raises OperationError or ToolError; an existing state is unchanged then.
+
+    Raises PartlyDoneError after it has used a copy that may be outdated.
+    """
     stack = EngineStack.open(name)
     if file:
         _apply(stack, _from_file(name, file), confirm)
@@ -87,12 +94,11 @@ def _newest(first: Found, sessions: ExitStack) -> Found:
                     best = Found(bundle, version, f"{server}, through {first.source}")
         except (SshError, OperationError) as exc:
             failures[server] = str(exc)
-    for server, reason in failures.items():
-        print(f"warning: {server} may have a newer copy: {reason}", file=sys.stderr)
+    doubts = tuple(f"{server} may have a newer copy: {reason}" for server, reason in failures.items())
     if (best.bundle.version.born, best.bundle.version.at) < (latest.born, latest.copied):
         message = f"the newest copy, by {latest}, cannot be read, and the others are outdated"
-        raise ToolError(message, "run `galera-swarm up` there, which stores it again")
-    return Found(best.bundle, latest, best.source)
+        raise ToolError("\n  ".join([message, *doubts]), "run `galera-swarm up` there, which stores it again")
+    return Found(best.bundle, latest, best.source, doubts)
 
 
 def _ours(bundle: Bundle, name: str) -> Bundle:
@@ -120,13 +126,16 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
         _restore_lost_secrets(stack, local, bundle)
         message = "your state is newer than this copy, and is not overwritten"
         raise ToolError(message, f"galera-swarm up --stack {stack.name}, which renews the copy")
+    doubts = list(found.doubts)
     if found.latest.at > bundle.version.at and not is_current:
         run = (
             "is outdated: it lacks the changes of a"
             if found.latest.is_plain
             else "lacks the changes of an unfinished"
         )
-        print(f"warning: the copy {run} run by {found.latest}", file=sys.stderr)
+        doubts.append(f"the copy {run} run by {found.latest}")
+    for doubt in doubts:
+        print(f"warning: {doubt}", file=sys.stderr)
     if not confirm("use this copy"):
         message = "nothing was changed"
         raise OperationError(message)
@@ -149,6 +158,9 @@ def _apply(stack: EngineStack, found: Found, confirm: Callable[[str], bool]) -> 
         print(f"the state is recovered; to check it: galera-swarm preview --stack {stack.name}")
     local.remember(found.latest.fingerprint)
     local.remember(str(found.latest.at))  # a plain run leaves the fingerprint as it is
+    if doubts:
+        done, remedy = "the copy is in place", f"before `up`, read: galera-swarm preview --stack {stack.name}"
+        raise PartlyDoneError(done, doubts, remedy)
 
 
 def _restore_lost_secrets(stack: EngineStack, local: LocalState, bundle: Bundle) -> None:

@@ -33,6 +33,8 @@ UNINSTALL = "/usr/local/sbin/galera-swarm-uninstall"
 DELETE_VOLUMES = "GALERA_SWARM_DELETE_VOLUMES"
 #: SERVER:PATH of the backup repository to delete as well. Its volume is only a mount of that directory.
 DELETE_REPOSITORY = "GALERA_SWARM_DELETE_REPOSITORY"
+#: A file in which `down` collects a line for each server that could not be cleaned up.
+LEFT_BEHIND = "GALERA_SWARM_LEFT_BEHIND"
 #: Only restic's own files: the directory may be one that the user had before.
 _REPOSITORY_FILES = "data index snapshots locks keys config"
 _CONNECT_SECONDS, _DELETE_CONNECT_SECONDS, _UNINSTALL_SECONDS = 30.0, 10.0, 2400.0
@@ -149,6 +151,7 @@ def _uninstall(server_id: str, props: Mapping[str, Any]) -> None:
             report = _run_uninstall(server, server_id, _doomed_repository(name))
     except HostKeyChangedError:
         report = "has another host key now and was left alone"
+        _record_left_behind(f"{name} {report}")
     except (UnreachableError, AccessDeniedError) as exc:
         report = f"was not cleaned up ({exc}); if it still exists, run `sudo {UNINSTALL}` there"
         if path := _doomed_repository(name):
@@ -157,8 +160,17 @@ def _uninstall(server_id: str, props: Mapping[str, Any]) -> None:
                 " password; bring the server back, or run `galera-swarm down` without --delete-data"
             )
             raise UnreachableError(message) from exc
+        _record_left_behind(f"{name} {report}")
     for line in report.splitlines():
         print(f"{name}: {line}", file=sys.stderr)
+
+
+def _record_left_behind(text: str) -> None:
+    if volumes := os.environ.get(DELETE_VOLUMES):
+        text += f"; its Docker volumes were not deleted: {volumes}"
+    if path := os.environ.get(LEFT_BEHIND):
+        with Path(path).open("a", encoding="utf-8") as file:
+            file.write(" ".join(text.split()) + "\n")
 
 
 def _doomed_repository(name: str) -> str:

@@ -220,8 +220,16 @@ def test_the_copy_lacks_a_personal_key_and_a_plain_change_outdates_it(tmp_path: 
     pulumi(LIVE, "up", *NOW)
     (tmp_path / "new").mkdir()
     new, address = empty_backend(tmp_path / "new"), servers_of(state(LIVE))[0]["address"]
-    report = run("tools/cli", "recover-state", "--yes", f"--stack={LIVE}", f"--server=root@{address}", **new)
-    assert "the copy is outdated" in report
+    report = run(
+        "tools/cli",
+        "recover-state",
+        "--yes",
+        f"--stack={LIVE}",
+        f"--server=root@{address}",
+        fails=True,
+        **new,
+    )
+    assert "the copy is in place, but:\n  - the copy is outdated" in report
     assert key.read_text().splitlines()[3] in pulumi(LIVE, "stack", "export", "--show-secrets", **new)
     configure(LIVE, "servers.protect", "false")  # the stack file was recovered too
 

@@ -139,7 +139,7 @@ def test_an_outdated_state_changes_nothing_and_is_recovered_while_a_server_is_lo
         assert "is outdated: the stack was changed by bob@" in alice.run(*command, status=1)
     on("db-1", "iptables -I INPUT -p tcp --dport 22 -j DROP")
     try:
-        alice.run("recover-state", "--yes")
+        assert "db-1 may have a newer copy" in alice.run("recover-state", "--yes", status=5)
         alice.run("acknowledge", "--member", "galera-2")  # under the lock
     finally:
         on("db-1", "iptables -D INPUT -p tcp --dport 22 -j DROP")

@@ -67,7 +67,7 @@ def test_each_call_takes_one_step(
     monkeypatch.setattr("client.stack.DeployedStack", lambda _name: stack)
     monkeypatch.setattr(rotate_authority, "bring_up", stack.bring_up)
     stack.asked.clear()
-    assert main(["rotate-authority", *options], enter=False) == 0
+    assert main(["rotate-authority", *options], enter=False) == (5 if asked == ["-"] else 0)
     assert stack.asked == asked
     assert capsys.readouterr().out.strip().splitlines()[-1].startswith(expected)
     assert STEP_VARIABLE not in os.environ

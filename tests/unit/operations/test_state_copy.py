@@ -4,6 +4,7 @@ import json
 import subprocess
 import textwrap
 from collections.abc import Iterator
+from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -25,7 +26,7 @@ from providers.lock.servers import EXISTING
 from providers.ssh import Login, Session, Target, connect
 from tests.unit.providers.ssh.fake_sshd import FakeSshd, running
 from tools.checkout import ROOT
-from tools.errors import ToolError
+from tools.errors import PartlyDoneError, ToolError
 
 S3 = "s3://bucket/state"
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "ciphertext": "v1:x"}
@@ -317,3 +318,23 @@ def test_outputs_lose_the_keys_that_their_inputs_no_longer_have(
     assert _holds_a_personal_key(local) == ('"privateKey": {' in json.dumps(output))
     assert renew_logins(local.deployment) is is_renewed
     assert resource["outputs"] == {"managers": given if is_renewed else output, "token": SECRET}
+
+
+@pytest.mark.parametrize(
+    ("failures", "later", "missing"),
+    [({"db-2": "no route"}, 0, "db-2 may have a newer copy"), ({}, 1, "the changes of an unfinished run")],
+)
+def test_a_copy_that_may_be_outdated_is_used_but_is_no_success(
+    alice, bob, monkeypatch, failures, later, missing
+):
+    copied, local, rebuilt = state(bob, 5), state(alice, 1, servers=False), []
+    version = stored(copied)
+    monkeypatch.setattr(recover, "enter_all", lambda *_: ({}, failures))
+    monkeypatch.setattr(recover, "local_state", lambda _stack: local)
+    monkeypatch.setattr(recover, "restore_secrets", lambda *_: None)
+    monkeypatch.setattr(recover, "rebuild", lambda name, _bundle: rebuilt.append(name))
+    first = recover.Found(bundle_of(copied, version), replace(version, at=version.at + later), "db-1")
+    stack: Any = SimpleNamespace(name="prod", environment=local.environment)
+    with pytest.raises(PartlyDoneError, match=missing):
+        recover._apply(stack, recover._newest(first, ExitStack()), lambda _: True)
+    assert rebuilt == ["prod"]

@@ -1,14 +1,18 @@
 """`down` and `refresh` without a swarm leader, with a breaking connection, and on existing servers."""
 
 import json
+import os
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 
 from commands.main import main
 from operations.deploy import swarm_runs
 from operations.lifecycle import kept_data
+from providers.existing import server_provider
+from providers.ssh import UnreachableError
 from tests.unit.operations.deploy.fake_stack import FakeStack, playing
 
 PROVIDER = {"urn": "urn::docker", "type": "pulumi:providers:docker", "inputs": {"host": "ssh://root@db-1"}}
@@ -141,3 +145,26 @@ def test_a_refresh_that_forgets_an_object_which_may_exist_is_undone(
         assert main(["refresh"]) == (0 if is_gone else 1)
     assert (CONFIG in imported) != is_gone
     assert ("took galera-scripts for deleted" in capsys.readouterr().err) != is_gone
+
+
+@pytest.mark.parametrize(
+    ("further", "words", "missing"),
+    [
+        ([SERVER], ["--delete-data"], "no volume was deleted"),
+        ([SERVER, SERVICE], [], "db-1 was not cleaned up (no route)"),
+        ([SERVER, SERVICE], ["--delete-data"], "its Docker volumes were not deleted: galera-data"),
+    ],
+)
+def test_down_names_what_it_has_left_on_the_servers(monkeypatch, tmp_path, capsys, further, words, missing):
+    def fake_pulumi(stack: FakeStack, verb: str, *_: str, **__: object) -> dict[str, int]:
+        if verb == "destroy" and SERVICE in further:
+            with patch.dict(os.environ, stack.environment):
+                props = {"name": "db-1", "ssh": {"host": "db-1", "privateKey": ""}}
+                server_provider.ExistingServerProvider().delete("id-1", props)
+        return {}
+
+    monkeypatch.setattr(server_provider, "connect", Mock(side_effect=UnreachableError("no route")))
+    monkeypatch.setattr(FakeStack, "change", fake_pulumi)
+    with playing(monkeypatch, tmp_path, local=False, existing=True, further=further):
+        assert main(["down", "--stack", "prod", *words]) == 5
+    assert missing in capsys.readouterr().err.partition("only partly done")[2]
