@@ -135,7 +135,8 @@ copied_table_flaw() { # prints filled or unfilled for the newest such table; no 
     noted "$out" no
 }
 
-# Do the other members need an SST because of such a table? Not if it is empty here, or a peer reports rows in its own.
+# Do the other members need an SST because of such a table? Not if it is empty here, or a peer reports rows in its own:
+# an SST could then overwrite the only copy of its rows.
 must_share_copied_table() {
     [[ $flaw != unfilled ]] && ! grep -qsw flaw=filled "$run_dir/answers" || return 1
     [[ $flaw == filled ]] || grep -qsw flaw=unfilled "$run_dir/answers"

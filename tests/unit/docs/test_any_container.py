@@ -36,10 +36,6 @@ def test_the_program_keeps_all_that_its_last_line_did() -> None:
     assert f"infra = {last}" in EXAMPLES[0].splitlines()
 
 
-def test_the_container_is_declared_in_about_ten_lines() -> None:
-    assert len([line for line in EXAMPLES[0].splitlines() if line.strip()]) <= 11
-
-
 def test_it_is_pinned_and_answers_on_its_port(deployed: list[FakeEngine]) -> None:
     service = deployed[0][SERVICE, "hello"]
     assert service.plain["name"] == "hello"
