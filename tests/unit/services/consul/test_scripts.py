@@ -158,3 +158,9 @@ def test_an_agent_that_has_left_waits_in_the_same_role(data: Path) -> None:
     )
     assert done.returncode == -signal.SIGKILL, "nothing else ends it"
     assert (data / "galera-swarm-left").exists()
+
+
+def test_a_server_forgets_how_long_it_was_off(data: Path) -> None:
+    (data / "server_metadata.json").write_text('{"last_seen_unix":1}')
+    started(data.parent, "server")
+    assert sorted(one.name for one in data.iterdir()) == ["galera-swarm-peers", "raft"]
