@@ -1,5 +1,6 @@
 """What makes plain Pulumi as safe as our commands: the lock, and refusals of replacements and destroys."""
 
+import json
 import os
 import secrets
 import tempfile
@@ -9,6 +10,7 @@ from pathlib import Path
 import pulumi
 from pydantic import SecretStr
 
+from components.data_guard import guard_data
 from components.server import Server
 from providers.destroy_guard import DestroyGuard, DestroyGuardArgs
 from providers.forced_replacement import DEPLOYED_AS
@@ -17,6 +19,7 @@ from providers.lock.server_lock import LockedError
 from providers.lock.servers import servers_of, stack_outputs
 from settings import Settings
 from settings.changes import RECORD, differences, recorded
+from settings.data_changes import switched_off
 
 _USER_PASSWORD = ":SqlObjects$pulumi-python:dynamic/secrets:RandomPassword::"  # noqa: S105 - a part of a URN
 
@@ -25,6 +28,7 @@ class Safeguards:
     """Create it before the stack's resources, and call `finish` after them. Raises RunError."""
 
     def __init__(self, settings: Settings) -> None:
+        guard_data(settings)
         self._settings = settings
         self._deployed = {one["urn"].split("::", 2)[2] for one in settings.deployed}
         #: Our deployed resources that have not been declared yet.
@@ -86,7 +90,10 @@ class Safeguards:
         )
         self._is_finished = True
         given = guard.urn.apply(lambda _: self._reached(receipt))
-        record.register_outputs({"given": pulumi.Output.secret(given)})
+        outputs: dict[str, pulumi.Output[str]] = {"given": pulumi.Output.secret(given)}
+        if left := switched_off(settings):
+            outputs["switchedOff"] = pulumi.Output.secret(json.dumps(left, sort_keys=True))
+        record.register_outputs(outputs)
 
     def _reached(self, receipt: Path) -> str:
         """The settings to record. Pulumi keeps all that a skipped guard depends on, even a target."""

@@ -1,4 +1,4 @@
-"""Checks that a service keeps its quorum while one of its voters restarts.
+"""Checks that a service keeps its quorum, or a copy of its data, while one of its members restarts.
 
 Readiness checks hold a change back from the next member until all are healthy; this check guards the first.
 """
@@ -13,14 +13,19 @@ from typing import Any, ClassVar
 from pulumi.dynamic import CreateResult, UpdateResult
 
 from providers.patience import NotYet, Patience
-from providers.stateless import StatelessProvider, without_provider
+from providers.stateless import RepeatedProvider, StatelessProvider, without_provider
 
 #: Seconds for the member's server to answer.
 SERVER_SECONDS = 20.0
 #: Seconds to wait for members that are down to recover.
 BLIP_SECONDS = 30.0
-#: An environment variable that allows a restart even if it costs the quorum.
+#: An environment variable that allows a restart even if it costs the quorum or data.
 RESTART_VARIABLE, RESTART_ANYWAY = "GALERA_SWARM_RESTART", "anyway"
+
+
+def is_forced() -> bool:
+    """Whether the operator has overridden these checks."""
+    return os.environ.get(RESTART_VARIABLE) == RESTART_ANYWAY
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,7 +75,7 @@ class RestartCheckProvider(StatelessProvider):
         """Raises ERROR if the restart would cost the quorum, or the other members would reject the member."""
         self._refuse_unfit(_news)
         away = self._away(_news)
-        if away and os.environ.get(RESTART_VARIABLE) == RESTART_ANYWAY:
+        if away and is_forced():
             print(f"warning: {_news['member']} restarts while {away} is down", file=sys.stderr)
         elif away:
             message = (
@@ -99,3 +104,31 @@ class RestartCheckProvider(StatelessProvider):
         return Patience(BLIP_SECONDS).until(
             poll, who=member, gives_up=str, told=lambda away: f"waiting for {away} before it restarts"
         )
+
+
+class CopiesCheckProvider(RepeatedProvider):
+    """Runs only if the input `restarts` is true, so that adding it to a running stack blocks nothing."""
+
+    ID: ClassVar = "{service}"
+    DUE: ClassVar = ("restarts",)
+    ERROR: ClassVar[type[Exception]] = Exception
+
+    @abstractmethod
+    def danger(self, props: Mapping[str, Any]) -> str:
+        """Why the service may hold the last copy of some data; empty if it does not."""
+
+    def apply(self, props: dict[str, Any]) -> None:
+        """Raises ERROR if the danger lasts for BLIP_SECONDS without progress."""
+        if not props.get("restarts") or is_forced():
+            return
+
+        def poll() -> str | NotYet:
+            return NotYet(reason) if (reason := self.danger(props)) else ""
+
+        if danger := Patience(BLIP_SECONDS).until(poll, who=props["service"], gives_up=str, by_reason=True):
+            message = (
+                f"{props['service']} is not restarted for this change: {danger}, so it may hold the last copy"
+                " of its data; bring the others back (see `docker service ps` on a manager) and run this"
+                f" again, or accept the risk with {RESTART_VARIABLE}={RESTART_ANYWAY} in the environment"
+            )
+            raise self.ERROR(message)

@@ -9,7 +9,7 @@ from pulumi.runtime.proto import resource_pb2
 from pulumi.runtime.rpc import deserialize_properties_unwrap_secrets
 from pulumi.runtime.settings import get_monitor
 
-from settings import changes, default_tls, existing, running
+from settings import changes, default_tls, existing, running, stored
 
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
@@ -40,7 +40,8 @@ def deployed_resources() -> list[dict[str, Any]]:
         kind = resource.struct_value.fields["type"].string_value
         outputs: Any = {}
         # Each TELLING is the set of resource types that its module reads.
-        if kind in running.TELLING | default_tls.TELLING | existing.TELLING | _TELLING:
+        is_read = kind in running.TELLING | default_tls.TELLING | existing.TELLING | _TELLING
+        if is_read or stored.TELLING.search(urn):
             outputs, _ = deserialize_properties_unwrap_secrets(
                 resource.struct_value.fields["outputs"].struct_value
             )

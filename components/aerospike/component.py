@@ -20,18 +20,21 @@ from components.aerospike.conf import (
     NodeConf,
     aerospike_conf,
 )
+from components.data_guard import RestartWatch, aerospike_nodes
 from components.host import KeptDirectory, KeptDirectoryArgs
 from components.infrastructure import Infrastructure, ServiceHost
 from components.swarm_file import SwarmFile, SwarmFileArgs
 from components.swarm_service import Health, Port, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
 from providers.aerospike import JoinedNode, JoinedNodeArgs, NodeInputs, StableCluster, StableClusterArgs
 from providers.aerospike.joined_node import CLUSTER_LABEL
+from providers.aerospike.restart_check import NodeCopies, NodeCopiesArgs
 from providers.patience import DATA_SECONDS
 from providers.secrets import RandomPassword, RandomPasswordArgs
 from providers.ssh import SshInputs
 from providers.topology import KeptCopies
 from settings import Settings
 from settings.renamed import renamed_keyword
+from settings.stored import State, wanted
 
 _ROOT = Path(__file__).resolve().parents[2]
 _AGENT = _ROOT / "services" / "aerospike" / "discovery"
@@ -49,6 +52,7 @@ class AerospikeArgs:
     image: Aerospike 7.0 or newer. agent_image: needs `python3`. hosts: one per node, in order.
     managers: SSH to the swarm's managers. port: the client port on each server.
     discovery_seconds: the agent's polling interval. timeout_seconds: the longest wait without progress.
+    watch: the nodes as they are deployed.
     """
 
     cluster_name: str
@@ -59,6 +63,8 @@ class AerospikeArgs:
     network_id: pulumi.Input[str]
     search_domains: Sequence[str] = ()
     namespaces: Sequence[NamespaceConf]
+    watch: RestartWatch
+    expires_all: bool = True
     port: int = 3000
     memory_mb: int | None = None
     discovery_seconds: int = 5
@@ -159,6 +165,7 @@ class Aerospike(pulumi.ComponentResource):
                     private_ip=address,
                     port=args.port,
                     namespaces=args.namespaces,
+                    expires_all=args.expires_all,
                 )
             )
         )
@@ -167,39 +174,56 @@ class Aerospike(pulumi.ComponentResource):
         args, host, node = self._args, self._args.hosts[index], self._node(index)
         ready = [*host.ready, *before]
         volumes = [Volume(name=f"{args.cluster_name}-data", target=DATA)]
-        if self._may_restart():
+        if self._has_metadata_volume():
             metadata = Volume(name=f"{args.cluster_name}-metadata", target=METADATA)
             volumes.append(metadata)
             ready = [*ready, self._metadata_directory(index, metadata, ready)]
-        return SwarmService(
-            node,
-            SwarmServiceArgs(
-                service_name=node,
-                image=args.image,
-                arguments=["--config-file", f"{_SECRETS}/aerospike.conf"],
-                hostname=node,
-                server=host.hostname,
-                network_id=args.network_id,
-                search_domains=args.search_domains,
-                aliases=[args.cluster_name],
-                files=[self._secret(f"{node}-conf", "aerospike.conf", self._conf(index), 0o440)],
-                ports=[Port(target=SERVICE_PORT, published=args.port)],
-                volumes=volumes,
-                labels={CLUSTER_LABEL: args.cluster_name},
-                # A node answers only after loading its records, which can take long. Failed checks count only
-                # after the first success or the start period.
-                health=Health(
-                    command=["asinfo", "-v", "status"], interval="5s", timeout="10s", start_period="30m"
-                ),
-                memory_mb=args.memory_mb,
+        spec = SwarmServiceArgs(
+            service_name=node,
+            image=args.image,
+            arguments=["--config-file", f"{_SECRETS}/aerospike.conf"],
+            hostname=node,
+            server=host.hostname,
+            network_id=args.network_id,
+            search_domains=args.search_domains,
+            aliases=[args.cluster_name],
+            files=[self._secret(f"{node}-conf", "aerospike.conf", self._conf(index), 0o440)],
+            ports=[Port(target=SERVICE_PORT, published=args.port)],
+            volumes=volumes,
+            labels={CLUSTER_LABEL: args.cluster_name},
+            # A node answers only after loading its records, which can take long. Failed checks count only
+            # after the first success or the start period.
+            health=Health(
+                command=["asinfo", "-v", "status"], interval="5s", timeout="10s", start_period="30m"
             ),
-            pulumi.ResourceOptions(parent=self, depends_on=ready),
+            memory_mb=args.memory_mb,
+        )
+        check = self._copies_check(host, spec, ready)
+        return SwarmService(node, spec, pulumi.ResourceOptions(parent=self, depends_on=[*ready, check]))
+
+    def _copies_check(
+        self, host: ServiceHost, spec: SwarmServiceArgs, before: Sequence[pulumi.Resource]
+    ) -> NodeCopies:
+        """Nodes that this run adds or removes may be missing, as long as a second node is there."""
+        args, node = self._args, spec.service_name
+        deployed = args.watch.state.all(":JoinedNode")
+        own = deployed.get(f"{node}-joined")
+        return NodeCopies(
+            f"{node}-copies",
+            NodeCopiesArgs(
+                service=node,
+                ssh=host.ssh,
+                port=int(own["port"]) if own else args.port,
+                size=min(len(deployed), max(2, len(args.hosts))),
+                restarts=args.watch.restarts(spec) if own else False,
+            ),
+            pulumi.ResourceOptions(parent=self, depends_on=list(before)),
         )
 
-    def _may_restart(self) -> bool:
-        """Whether running nodes may restart to gain a volume. Not with in-memory namespaces: the nodes that
-        hold the other replicas may be down at that moment."""
-        return all(one.storage != "memory" for one in self._args.namespaces)
+    def _has_metadata_volume(self) -> bool:
+        """Nodes with in-memory namespaces are not restarted to gain it, but keep it once they have it."""
+        had_it = bool(self._args.watch.state.last("aerospike").get("hasMetadataVolume"))
+        return had_it or all(one.storage != "memory" for one in self._args.namespaces)
 
     def _metadata_directory(
         self, index: int, volume: Volume, before: Sequence[pulumi.Resource]
@@ -277,6 +301,8 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
                 )
                 for one in section.effective_namespaces
             ],
+            watch=aerospike_nodes(settings),
+            expires_all=_expires_all(settings),
             port=section.port,
             memory_mb=section.memory_mb,
             discovery_seconds=section.discovery_seconds,
@@ -295,6 +321,16 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
         },
     )
     return cluster
+
+
+def _expires_all(settings: Settings) -> bool:
+    """Running nodes are not restarted to gain this, since a restart can lose or revive records."""
+    running = State(settings.deployed).running.get("aerospike")
+    return (
+        not running
+        or running["expiresAll"]
+        or running["namespaces"] != wanted(settings)["aerospike"]["namespaces"]
+    )
 
 
 def kept_copies(settings: Settings) -> dict[str, KeptCopies]:

@@ -9,7 +9,7 @@ DATA = "/opt/aerospike/data"
 #: Secondary indexes, UDFs and truncations. A node that starts without them gets them from the others; if all
 #: nodes start without them, truncated records reappear.
 METADATA = "/opt/aerospike/smd"
-#: Seconds between scans for expired records, in namespaces with a TTL.
+#: Seconds between scans for expired records. Without scans, the server refuses writes with a TTL.
 EXPIRY_SECONDS = 120
 
 
@@ -32,7 +32,7 @@ class NodeConf:
     adds beside the overlay network, whose addresses are the same on every server.
     number: from 1; determines the node ID, so that a recreated container is the same node.
     seeds: other nodes, retried indefinitely. private_ip, port: the alternate address, which it advertises to
-    clients outside the overlay network.
+    clients outside the overlay network. expires_all: also scan namespaces without a default TTL.
     """
 
     cluster_name: str
@@ -42,6 +42,7 @@ class NodeConf:
     private_ip: str
     port: int
     namespaces: Sequence[NamespaceConf]
+    expires_all: bool = True
 
 
 def aerospike_conf(conf: NodeConf) -> str:
@@ -79,21 +80,19 @@ def aerospike_conf(conf: NodeConf) -> str:
         "}",
     ]
     for namespace in conf.namespaces:
-        lines += _namespace(namespace)
+        lines += _namespace(namespace, expires=conf.expires_all)
     return "\n".join(lines) + "\n"
 
 
-def _namespace(namespace: NamespaceConf) -> list[str]:
+def _namespace(namespace: NamespaceConf, *, expires: bool) -> list[str]:
     storage = (
         [f"    data-size {namespace.size_mb}M"]
         if namespace.storage == "memory"
         else [f"    file {DATA}/{namespace.name}.dat", f"    filesize {namespace.size_mb}M"]
     )
-    expiry = (
-        [f"  default-ttl {namespace.default_ttl_seconds}", f"  nsup-period {EXPIRY_SECONDS}"]
-        if namespace.default_ttl_seconds
-        else []
-    )
+    expiry = [f"  default-ttl {namespace.default_ttl_seconds}"] if namespace.default_ttl_seconds else []
+    if expiry or expires:
+        expiry.append(f"  nsup-period {EXPIRY_SECONDS}")
     return [
         f"namespace {namespace.name} {{",
         f"  replication-factor {namespace.replication_factor}",

@@ -6,6 +6,7 @@ from operator import itemgetter
 
 import pulumi
 
+from components.data_guard import ephemeral_members
 from components.etcd import Etcd
 from components.galera.cluster_args import ClusterArgs
 from components.galera.datacenters import segment_template, segments_of_servers
@@ -53,7 +54,11 @@ def declare_database(
         return Galera(cluster.name, args, opts)
     etcd_access = _etcd_access(infra, etcd) if etcd is not None else None
     homogeneous = HomogeneousGaleraArgs(
-        cluster=cluster, services=_services(infra), etcd=etcd_access, environment=segment_template(settings)
+        cluster=cluster,
+        services=_services(infra),
+        etcd=etcd_access,
+        environment=segment_template(settings),
+        ephemeral=ephemeral_members(settings),
     )
     return HomogeneousGalera(cluster.name, homogeneous, opts)
 

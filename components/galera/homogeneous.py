@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 
 import pulumi
 
+from components.data_guard import RestartWatch
 from components.galera.cluster_args import ClusterArgs
 from components.galera.member_files import (
     INSIDE,
@@ -42,6 +43,7 @@ from providers.galera import (
     SyncedMemberArgs,
     seat_label,
 )
+from providers.galera.restart_check import MemberCopies, MemberCopiesArgs
 
 #: How long the health check may fail before a member is first Synced: enough for a very large SST.
 _START_PERIOD = "168h"
@@ -71,12 +73,14 @@ class HomogeneousGaleraArgs:
     """services: the first one bootstraps the cluster. etcd: None for a standalone member.
 
     environment: extra variables, which may be Swarm templates.
+    ephemeral: set if the deployed members have no volumes.
     """
 
     cluster: ClusterArgs
     services: Sequence[SeatedService]
     etcd: EtcdDoor | None = None
     environment: Mapping[str, str] = field(default_factory=dict)
+    ephemeral: RestartWatch | None = None
 
 
 class HomogeneousGalera(pulumi.ComponentResource):
@@ -118,7 +122,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
                 port=args.services[0].port,
                 root_password=self.root_password,
             ),
-            pulumi.ResourceOptions(parent=self),
+            pulumi.ResourceOptions(parent=self, depends_on=[self._copies_check()]),
         )
         hosts, tls = [place.host for place in self._places], args.cluster.tls
         certificates = self._with_etcd_certificate(tls).laid_on(hosts, self) if tls else []
@@ -194,42 +198,47 @@ class HomogeneousGalera(pulumi.ComponentResource):
             pulumi.ResourceOptions(parent=self, depends_on=[engine]),
         )
 
+    def _copies_check(self) -> MemberCopies:
+        """Declared with persistent storage too, since a change to it restarts ephemeral members."""
+        args = self._args
+        restarts = args.ephemeral.restarts(*map(self._spec, args.services)) if args.ephemeral else False
+        check = MemberCopiesArgs(service=args.services[0].service, members=self._volumes(), restarts=restarts)
+        return MemberCopies(f"{self._name}-copies", check, pulumi.ResourceOptions(parent=self))
+
     def _service(self, of: SeatedService, before: Sequence[pulumi.Resource]) -> SwarmService:
+        after = [*before, *(self._args.etcd.ready if self._args.etcd else ())]
+        return SwarmService(of.service, self._spec(of), pulumi.ResourceOptions(parent=self, depends_on=after))
+
+    def _spec(self, of: SeatedService) -> SwarmServiceArgs:
         args, tls = self._args, self._args.cluster.tls
         data = [Volume(name=of.volume, target="/var/lib/mysql")] if of.volume else []
-        return SwarmService(
-            of.service,
-            SwarmServiceArgs(
-                service_name=of.service,
-                image=args.cluster.image,
-                command=[PROGRAM],
-                stop_grace=STOP_GRACE,
-                user=container_user(args.cluster.flavor),
-                env={
-                    "GALERA_CLUSTER_NAME": args.cluster.name,
-                    "GALERA_MEMBER": "{{.Service.Name}}-{{.Node.Hostname}}",
-                    "GALERA_PEERS": f"{args.cluster.name}-members",
-                    **args.cluster.options,
-                    **args.environment,
-                    **(tls.environment if tls else {}),
-                    "GALERA_WELL_WHEN": "synced",
-                    **({} if of.volume else {"GALERA_STORAGE": "ephemeral"}),
-                    **({"GALERA_ETCD": args.etcd.endpoints} if args.etcd else {}),
-                },
-                seats=Seats(label=seat_label(of.service), managers=args.cluster.managers),
-                network_id=args.cluster.network_id,
-                search_domains=args.cluster.search_domains,
-                aliases=[f"{args.cluster.name}-members"],
-                files=self._files,
-                ports=member_ports(of.port, publish_health=args.cluster.publish_health),
-                volumes=[*data, *(tls.volumes if tls else [])],
-                labels={"galera-swarm.cluster": args.cluster.name},
-                health=_ONCE_SYNCED,
-                memory_mb=args.cluster.memory_mb,
-            ),
-            pulumi.ResourceOptions(
-                parent=self, depends_on=[*before, *(args.etcd.ready if args.etcd else ())]
-            ),
+        return SwarmServiceArgs(
+            service_name=of.service,
+            image=args.cluster.image,
+            command=[PROGRAM],
+            stop_grace=STOP_GRACE,
+            user=container_user(args.cluster.flavor),
+            env={
+                "GALERA_CLUSTER_NAME": args.cluster.name,
+                "GALERA_MEMBER": "{{.Service.Name}}-{{.Node.Hostname}}",
+                "GALERA_PEERS": f"{args.cluster.name}-members",
+                **args.cluster.options,
+                **args.environment,
+                **(tls.environment if tls else {}),
+                "GALERA_WELL_WHEN": "synced",
+                **({} if of.volume else {"GALERA_STORAGE": "ephemeral"}),
+                **({"GALERA_ETCD": args.etcd.endpoints} if args.etcd else {}),
+            },
+            seats=Seats(label=seat_label(of.service), managers=args.cluster.managers),
+            network_id=args.cluster.network_id,
+            search_domains=args.cluster.search_domains,
+            aliases=[f"{args.cluster.name}-members"],
+            files=self._files,
+            ports=member_ports(of.port, publish_health=args.cluster.publish_health),
+            volumes=[*data, *(tls.volumes if tls else [])],
+            labels={"galera-swarm.cluster": args.cluster.name},
+            health=_ONCE_SYNCED,
+            memory_mb=args.cluster.memory_mb,
         )
 
     def _seat(self, place: Place, before: Sequence[pulumi.Resource]) -> MemberSeat:

@@ -4,8 +4,10 @@ Replicas are stateless: keys, database and address come from the same files. Onl
 database, so the configuration says where they are stored.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+import hashlib
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 
 import pulumi
 
@@ -23,6 +25,7 @@ from settings import Settings
 from settings.model.database import DatabaseSchema, DatabaseUser, Grant
 from settings.model.wordpress import WordPress
 from settings.renamed import renamed_keyword
+from settings.stored import State
 
 _UPLOADS = f"{WEB_ROOT}/wp-content/uploads"
 #: The service of the stateless replicas, that of the replica with the uploads, and the DNS alias of both.
@@ -35,7 +38,7 @@ class WordPressArgs:
 
     addresses: the `host:port` values that the site answers to if it has no `url`.
     database_password: of the site's own user. servers, managers: SSH to them. trust: set if the site uses TLS
-    to the database.
+    to the database. volumes: the options of the uploads volume that was last deployed, by its name.
     """
 
     site: WordPress
@@ -48,6 +51,7 @@ class WordPressArgs:
     servers: Sequence[SshInputs]
     managers: Sequence[SshInputs]
     trust: DatabaseTrust | None = None
+    volumes: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
 
 class WordPressSite(pulumi.ComponentResource):
@@ -106,8 +110,7 @@ class WordPressSite(pulumi.ComponentResource):
                 "o": f"addr={uploads.nfs_server},rw,{uploads.nfs_options}",
                 "device": f":{uploads.nfs_path}",
             }
-            volume = Volume(name=f"{self._name}-uploads", target=_UPLOADS, options=options)
-            return [self._service(SERVICE, counts[SERVICE], files, volumes=[volume])]
+            return [self._service(SERVICE, counts[SERVICE], files, volumes=[self._volume(options)])]
         if uploads.kind == "s3":
             plugin = self._files.must_use("uploads-on-s3.php")
             return [self._service(SERVICE, counts[SERVICE], [*files, plugin])]
@@ -116,7 +119,7 @@ class WordPressSite(pulumi.ComponentResource):
             counts[FILES_SERVICE],
             files,
             server=self._args.files_server,
-            volumes=[Volume(name=f"{self._name}-uploads", target=_UPLOADS)],
+            volumes=[self._volume({})],
             readiness=ReadinessCheck(managers=self._args.managers),
         )
         no_uploads = self._files.must_use("uploads-elsewhere.php")
@@ -128,6 +131,17 @@ class WordPressSite(pulumi.ComponentResource):
             after=[files_replica],
         )
         return [files_replica, others]
+
+    def _volume(self, options: Mapping[str, str]) -> Volume:
+        """Docker keeps a volume's first options, so other options need another name.
+
+        A deployed volume keeps its name. Releases up to 0.5.0 gave an NFS volume the plain name too.
+        """
+        name, deployed = f"{self._name}-uploads", self._args.volumes
+        if options or name in deployed:
+            name += f"-{hashlib.sha256(json.dumps(options, sort_keys=True).encode()).hexdigest()[:8]}"
+        name = next((former for former, its in deployed.items() if its == options), name)
+        return Volume(name=name, target=_UPLOADS, options=options)
 
     def _service(
         self,
@@ -157,6 +171,7 @@ class WordPressSite(pulumi.ComponentResource):
                 aliases=[ALIAS],
                 files=files,
                 volumes=volumes,
+                remounts=service == SERVICE,
                 health=Health(command=[f"{INSIDE}/health"], start_period="30s"),
                 memory_mb=args.site.memory_mb,
                 proof=readiness,
@@ -225,6 +240,7 @@ def declare_wordpress(infra: Infrastructure, galera: Cluster, balancer: LoadBala
             servers=[server.ssh for server in infra.servers],
             managers=infra.managers,
             trust=_trust(infra),
+            volumes=State(settings.deployed).last("wordpress").get("volumes", {}),
         ),
         pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[balancer, sql])),
     )

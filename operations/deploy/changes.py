@@ -24,6 +24,8 @@ _OF_EXISTING = {
 }
 #: A server's inputs that the cloud changes with a reboot.
 _REBOOTING = frozenset({"cpus", "memory_mb", "flavor", "disks"})
+#: A warning of the program about data that the run deletes or strands (`components/data_guard.py`).
+_LOSS = re.compile(r"affects stored data: (.+)")
 _PRICE = re.compile(r"(?P<name>\S+) would be (?:ordered|ordered again|resized|cancelled): (?P<price>.+)")
 
 
@@ -90,7 +92,8 @@ def screen(preview: Mapping[str, Any]) -> list[str]:
 
 def losses(preview: Mapping[str, Any]) -> list[str]:
     """The servers, data and accounts that the previewed run would destroy, a sentence for each."""
-    found = []
+    messages = "\n".join(str(one.get("message") or "") for one in preview.get("diagnostics") or ())
+    found = list(dict.fromkeys(_LOSS.findall(messages)))
     for step in _by_resource(preview.get("steps") or ()):
         title, old = _kind(step).title, {**step, "newState": None}
         if step["op"] not in ("delete", "replace"):

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, NoReturn
 
 import pulumi
-from pulumi.dynamic import ReadResult
+from pulumi.dynamic import ReadResult, UpdateResult
 
 from providers.aerospike.errors import AerospikeError
 from providers.aerospike.nodes import NodeInputs, Nodes, NodeView, disagreement
@@ -55,6 +55,13 @@ class JoinedNodeProvider(RepeatedProvider):
     def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
         """Wait until the node has joined. Raises AerospikeError if progress stops."""
         return _await(props)
+
+    def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
+        """The nodes after this one have not changed yet, so they still answer on the former port."""
+        nodes = _news["nodes"]
+        end = [one["node"] for one in nodes].index(_news["node"]) + 1
+        nodes = [*nodes[:end], *({**one, "port": _olds["port"]} for one in nodes[end:])]
+        return UpdateResult(outs={**self.taken_over(_olds, _news), **_await({**_news, "nodes": nodes})})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Record the current state. A node that is down is neither an error nor a change to apply."""

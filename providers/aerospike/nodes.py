@@ -54,7 +54,8 @@ class Nodes:
     """Queries the nodes in parallel, over SSH sessions that are kept open and reopened when they break."""
 
     def __init__(self, nodes: Sequence[Mapping[str, Any]], port: int) -> None:
-        self._port = port
+        """port: of the nodes that have no `port` of their own."""
+        self._ports = {str(node["node"]): int(node.get("port", port)) for node in nodes}
         self._ssh = {str(node["node"]): node["ssh"] for node in nodes}
         self._links: dict[str, tuple[AbstractContextManager[Session], Session]] = {}
         self._not_before: dict[str, float] = {}
@@ -79,7 +80,7 @@ class Nodes:
 
     def ask(self, name: str, *commands: str) -> dict[str, str]:
         """A node's answers, including error replies. Raises SshError or InfoError."""
-        return over(self.session(name), self._port, name, *commands)
+        return over(self.session(name), self._ports[name], name, *commands)
 
     def tell(self, name: str, command: str) -> str:
         """Run one command. Raises RefusedError if the node refuses it, or SshError or InfoError."""
@@ -104,7 +105,7 @@ class Nodes:
             return None
         self.unreachable.discard(name)
         try:
-            view = look(self.session(name), self._port, name)
+            view = look(self.session(name), self._ports[name], name)
         except (SshError, InfoError) as exc:
             self.silent[name] = str(exc)
             if not self._still_open(name):

@@ -66,7 +66,7 @@ class StableClusterProvider(StatelessProvider):
             return {**ssh, "privateKey": exchanged.get(ssh["privateKey"]) or ssh["privateKey"]}
 
         before = {str(node["node"]): {**node, "ssh": with_current_key(node["ssh"])} for node in olds["nodes"]}
-        after = {str(node["node"]): node for node in news["nodes"]}
+        after = {str(node["node"]): {**node, "port": news["port"]} for node in news["nodes"]}
         leaving = [name for name in before if name not in after]
         staying = [name for name in before if name in after]
         with Nodes(list((before | after).values()), whole(olds, "port")) as nodes:

@@ -152,7 +152,10 @@ class FakeEngine(mocks.MockMonitor):
         assert request.tok == "pulumi:pulumi:readStackResourceOutputs", request.tok
         assert request.args["stackName"] == f"{ORGANIZATION}/{PROJECT}/{self.stack}"
         known = self.previous.registered if self.previous else {}
-        state = {urn: {"type": one.type, "outputs": one.outputs} for urn, one in known.items()}
+        shown = self.previous.shown if self.previous else {}
+        state = {
+            urn: {"type": one.type, "outputs": shown.get(urn, one.outputs)} for urn, one in known.items()
+        }
         if self.previous:
             root = "pulumi:pulumi:Stack"
             state[self._urn("", root, self.stack)] = {"type": root, "outputs": self.previous.outputs}

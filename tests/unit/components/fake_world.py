@@ -82,8 +82,9 @@ def _secret(name: str) -> str:
 
 
 def _answer(name: str, inputs: Mapping[str, Any]) -> str:
-    """A host that gets other settings for its engine says that it restarted it."""
-    return f"{name} {_digest(inputs['stdin']) if name.endswith('-settings') else 'done'}\n"
+    """The script that applies Docker's settings prints their restart key."""
+    key = name.endswith("-settings") and re.search(r"restart_key='?(\w+)", inputs["stdin"])
+    return f"{key[1]}\n" if key else f"{name} done\n"
 
 
 _FOUND: Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]] = {

@@ -19,6 +19,7 @@ BASES = {
     "providers.softlayer.cloud_provider.CloudProvider",
     "providers.stateless.StatelessProvider",
     "providers.restart_check.RestartCheckProvider",
+    "providers.restart_check.CopiesCheckProvider",
 }
 
 

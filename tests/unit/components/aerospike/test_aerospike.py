@@ -184,7 +184,7 @@ def test_the_file_is_read_back_as_it_was_meant(tmp_path: Path) -> None:
         ("    filesize 2048M", 1),
         ("    file /opt/aerospike/data/orders.dat", 1),
         ("  default-ttl 60", 1),
-        ("  nsup-period 120", 1),
+        ("  nsup-period 120", 2),
         ("    alternate-access-port 3100", 1),
     ],
 )

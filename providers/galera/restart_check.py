@@ -1,0 +1,43 @@
+"""Lets members with ephemeral storage restart only while a second member has the data."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar
+
+import pulumi
+
+from providers.arguments import ResourceOf, inputs_of
+from providers.galera.birth_provider import MemberVolume
+from providers.galera.errors import GaleraError
+from providers.galera.running_members import member_runs
+from providers.restart_check import CopiesCheckProvider
+
+
+@dataclass(frozen=True, kw_only=True)
+class MemberCopiesArgs:
+    """service: the cluster's first service. restarts: false for members with volumes."""
+
+    service: str
+    members: Sequence[MemberVolume]
+    restarts: pulumi.Input[bool]
+
+
+class MemberCopiesProvider(CopiesCheckProvider):
+    """Guards the first restart. Swarm then waits until each restarted member is Synced."""
+
+    INPUTS: ClassVar = inputs_of(MemberCopiesArgs)
+    ERROR: ClassVar = GaleraError
+
+    def danger(self, props: Mapping[str, Any]) -> str:
+        """Members on one server count once, because a restart of Docker stops them together."""
+        runs = zip(props["members"], member_runs(props["members"]), strict=True)
+        synced = {
+            (one["ssh"]["host"], one["ssh"].get("port")) for one, run in runs if run.image and not run.lacks
+        }
+        return "" if len(synced) > 1 else "fewer than two of the declared servers have a Synced member"
+
+
+class MemberCopies(ResourceOf[MemberCopiesArgs], module="galera", name="MemberCopies"):
+    """The check that the members' services and Docker daemons wait for before they change."""
+
+    PROVIDER = MemberCopiesProvider

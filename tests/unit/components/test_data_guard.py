@@ -1,0 +1,159 @@
+"""Changes and restarts that would lose data, beyond the one case for each key in `test_effects.py`."""
+
+from copy import copy
+from dataclasses import replace
+from typing import Any
+
+import pulumi
+import pytest
+
+from components.aerospike import component as aerospike
+from components.aerospike.conf import aerospike_conf
+from components.stack import deploy
+from components.wordpress.component import WordPressSite
+from tests.unit.components.aerospike.test_aerospike import text_of
+from tests.unit.components.changed_stack import HOMOGENEOUS, NFS, ONE, RECORDS, S3, VOLUME, changed, restarted
+from tests.unit.components.fake_engine import FakeEngine, run
+from tests.unit.components.stacks import COMMAND, REVISIONS, ROOT_ACCOUNT, SERVICE, Stacks
+from tests.unit.components.test_newer_defaults import EVERYTHING
+
+NODE_COPIES = "pulumi-python:dynamic/aerospike:NodeCopies"
+MEMBER_COPIES = "pulumi-python:dynamic/galera:MemberCopies"
+PERSISTENT = {**ONE, "database.mode": "homogeneous"}
+ALONE = {**PERSISTENT, "database.storage": "ephemeral"}
+EPHEMERAL = {**HOMOGENEOUS, "database.storage": "ephemeral"}
+MEMORY = {**RECORDS, "aerospike.namespaces": [{"name": "test", "storage": "memory"}]}
+ONE_COPY = {
+    **RECORDS,
+    "aerospike.namespaces": [{"name": "test", "storage": "memory", "replicationFactor": 1}],
+}
+SIZE, FACTOR = "aerospike.namespaces[0].sizeMb", "aerospike.namespaces[0].replicationFactor"
+Keys = dict[str, Any]
+
+
+def as_released(engine: FakeEngine) -> FakeEngine:
+    """The state without the resources and records that release 0.1.0 did not have."""
+    old, later = copy(engine), (REVISIONS, NODE_COPIES, MEMBER_COPIES)
+    old.registered = {urn: one for urn, one in engine.registered.items() if one.type not in later}
+    old.shown = {"": engine.outputs}
+    return old
+
+
+@pytest.mark.parametrize("keys", [EVERYTHING, NFS, S3, ALONE, ONE_COPY])
+def test_an_unchanged_stack_of_an_earlier_release_passes(stacks: Stacks, keys: Keys) -> None:
+    engine, asked = changed(stacks, as_released(stacks.deployed(keys)), keys)
+    assert (restarted(engine), asked) == ([], "")
+    assert not any(one.plain["restarts"] for one in engine.of_type(NODE_COPIES, MEMBER_COPIES))
+
+
+@pytest.mark.parametrize("state", [copy, as_released])
+@pytest.mark.parametrize(
+    ("keys", "change", "words"),
+    [
+        (ALONE, {"database.storage": "persistent"}, "the only member"),
+        (PERSISTENT, {"database.storage": "ephemeral"}, "the only member"),
+        (ALONE, {"database.slowLog": True}, "the only member"),
+        (ALONE, {"host.logMaxFiles": 3}, "the only member"),
+        (ALONE, {"servers.count": 3, "etcd.enabled": True}, "the only member"),
+        (ONE_COPY, {"aerospike.memoryMb": 2048}, "only copy of namespace test"),
+        (ONE_COPY, {FACTOR: 2}, "only copy of namespace test"),
+        (ONE_COPY, {"aerospike.namespaces[0].storage": "device"}, "only copy of namespace test"),
+        (MEMORY, {FACTOR: 1}, "only copy of namespace test"),
+        (MEMORY, {"host.logMaxFiles": 3}, "Docker daemons"),
+    ],
+)
+def test_the_only_copy_is_not_restarted(
+    stacks: Stacks, state: Any, keys: Keys, change: Keys, words: str
+) -> None:
+    with pytest.raises(pulumi.RunError, match=words):
+        changed(stacks, state(stacks.deployed(keys)), keys | change)
+
+
+@pytest.mark.parametrize("how", [{"preview": True}, {"targets": frozenset({SERVICE})}])
+def test_previews_and_targeted_runs_refuse_too(stacks: Stacks, how: Keys) -> None:
+    with pytest.raises(pulumi.RunError, match="the only member"):
+        changed(stacks, stacks.deployed(ALONE), ALONE | {"database.queryStatistics": True}, **how)
+
+
+def test_a_forced_restart_is_asked_about(stacks: Stacks, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("GALERA_SWARM_RESTART", "anyway")
+    _, asked = changed(stacks, stacks.deployed(ONE_COPY), ONE_COPY | {FACTOR: 2})
+    assert asked == "this run restarts Aerospike, which deletes the only copy of namespace test"
+
+
+def test_a_single_ephemeral_member_with_etcd_can_grow(stacks: Stacks) -> None:
+    engine, asked = changed(stacks, stacks.deployed(EPHEMERAL | {"database.members": 1}), EPHEMERAL)
+    assert (engine[SERVICE, "galera"].operation, asked) == ("same", "")
+
+
+@pytest.mark.parametrize("change", [{"database.storage": "persistent"}, {"host.logMaxFiles": 3}])
+def test_ephemeral_members_restart_after_a_check_of_their_copies(stacks: Stacks, change: Keys) -> None:
+    engine, _ = changed(stacks, stacks.deployed(EPHEMERAL), EPHEMERAL | change)
+    check = engine[MEMBER_COPIES, "galera-copies"]
+    assert check.operation == "update"
+    for later in ((SERVICE, "galera"), (COMMAND, "db-1-settings"), (ROOT_ACCOUNT, "galera-root-account")):
+        assert check.urn in engine.before(engine[later])
+
+
+def test_each_deployed_node_restarts_after_a_check_on_its_former_port(stacks: Stacks) -> None:
+    change = {SIZE: 2048, "aerospike.port": 3010, "aerospike.replicas": 3}
+    engine, asked = changed(stacks, stacks.deployed(RECORDS), RECORDS | change)
+    checks = engine.of_type(NODE_COPIES)
+    assert [(one.plain["port"], one.plain["size"]) for one in checks if one.plain["restarts"]] == [
+        (3000, 2)
+    ] * 2
+    assert all(one.urn in engine.before(engine[SERVICE, one.plain["service"]]) for one in checks)
+    assert asked == ""
+
+
+def test_what_a_disabled_service_left_is_remembered(stacks: Stacks) -> None:
+    off, _ = changed(stacks, stacks.deployed(RECORDS), {})
+    off, asked = changed(stacks, off, {})
+    assert asked == changed(stacks, off, RECORDS)[1] == ""
+    assert "truncates" in changed(stacks, off, RECORDS | {SIZE: 512})[1]
+
+
+def mounted(engine: FakeEngine, service: str) -> list[str]:
+    return [one["source"] for one in engine[SERVICE, service].plain["taskSpec"]["containerSpec"]["mounts"]]
+
+
+def test_a_memory_namespace_does_not_take_the_metadata_volume_away(stacks: Stacks) -> None:
+    added = {"aerospike.namespaces[1]": {"name": "cache", "storage": "memory"}}
+    assert "aerospike-metadata" in mounted(
+        changed(stacks, stacks.deployed(RECORDS), RECORDS | added)[0], "aerospike-1"
+    )
+
+
+def test_running_nodes_gain_expiry_only_with_a_change_of_their_namespaces(stacks: Stacks) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(
+            aerospike, "aerospike_conf", lambda one: aerospike_conf(replace(one, expires_all=False))
+        )
+        old = run(lambda: deploy(stacks.settings(RECORDS)))
+    assert restarted(changed(stacks, old, RECORDS)[0]) == []
+    assert "nsup-period" in text_of(changed(stacks, old, RECORDS | {SIZE: 2048})[0], "aerospike-1-conf")
+
+
+def test_each_place_of_the_uploads_has_its_own_volume(stacks: Stacks) -> None:
+    start_empty, local = {"wordpress.uploads.startEmpty": True}, stacks.deployed(VOLUME)
+    moved, asked = changed(stacks, local, NFS | start_empty)
+    assert "leaves the uploaded files behind" in asked
+    tuned, _ = changed(stacks, moved, NFS | {"wordpress.uploads.nfsOptions": "nfsvers=3"})
+    assert (
+        len({*mounted(local, "wordpress-files"), *mounted(moved, "wordpress"), *mounted(tuned, "wordpress")})
+        == 3
+    )
+    assert mounted(changed(stacks, tuned, VOLUME | start_empty)[0], "wordpress-files") == [
+        "wordpress-uploads"
+    ]
+
+
+def test_a_released_nfs_volume_keeps_its_name_and_is_never_taken_for_a_local_one(stacks: Stacks) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        named = WordPressSite._volume
+        patch.setattr(WordPressSite, "_volume", lambda *args: replace(named(*args), name="wordpress-uploads"))
+        old = run(lambda: deploy(stacks.settings(NFS)))
+    assert restarted(changed(stacks, old, NFS)[0]) == []
+    local, _ = changed(stacks, old, VOLUME | {"wordpress.uploads.startEmpty": True})
+    assert mounted(local, "wordpress-files") != ["wordpress-uploads"]
+    assert restarted(changed(stacks, local, VOLUME)[0]) == []
