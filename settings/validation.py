@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import IO
 
 from settings import datacenters, default_tls, existing, running, sizing, stack_file
+from settings.backup_scope import outside_backups
 from settings.model import Settings
 from settings.parse import parse
 from settings.problems import report
@@ -19,6 +20,8 @@ def validate(stack: str, root: Path, state: IO[str] | None) -> int:
         return 1
     if settings.note:
         print(settings.note)
+    if outside := outside_backups(settings.config):
+        print(outside, file=sys.stderr)
     print(f"The configuration of stack {stack} is valid.")
     return 0
 

@@ -1,0 +1,17 @@
+"""Names the data of a stack that its backups do not contain."""
+
+from settings.model import StackConfig
+
+
+def outside_backups(config: StackConfig) -> str:
+    """A sentence for `check`; empty if the backups contain the data of every enabled service."""
+    data = {
+        "the database (set backup.enabled)": not config.backup.enabled,
+        "WordPress's uploads": config.wordpress.enabled,
+        "etcd's keys": config.etcd.enabled,
+        "Consul's key-value store": config.consul.enabled,
+        "Aerospike's records": config.aerospike.enabled,
+        "monitoring's history": config.monitoring.enabled,
+    }
+    names = ", ".join(name for name, is_outside in data.items() if is_outside)
+    return names and f"This data is in no backup: {names}. See docs/how-to/backup.md#what-is-in-no-backup"
