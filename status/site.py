@@ -26,7 +26,7 @@ def site_ports(outputs: Outputs) -> dict[str, int]:
 
 
 def ask_site(session: Session, hostname: str, port: int) -> SiteNow:
-    """Request the login page on the server itself, which needs both a replica and the database."""
+    """Request the health page and the front page on the server itself."""
     return SiteNow(server=hostname, fault=page_fault(session, port))
 
 

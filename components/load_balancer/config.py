@@ -11,6 +11,7 @@ WRITER_PORT, READER_PORT, STATS_PORT, SITE_PORT = 6446, 6447, 8404, 8080
 #: The port on which each member reports whether it can serve clients.
 HEALTH_PORT = 9200
 #: Health check paths of a site replica: a page that needs the database, and a cheap static file.
+#: A replica answers the first with its health page (services/wordpress/htaccess).
 SITE_CHECK, FILE_CHECK = "/wp-login.php", "/wp-includes/images/blank.gif"
 #: Server slots are provided for members or replicas in blocks of this size.
 STEP = 8
@@ -45,8 +46,9 @@ _AWAIT_READER = """\
 class SitePlan:
     """A web site behind the load balancer.
 
-    replicas_name: DNS name on the overlay network with the addresses of all replicas. replicas: their number.
     files_name: DNS name of the one replica that keeps uploaded files; None if every replica reaches them.
+    replicas_name: DNS name on the overlay network with the addresses of all other replicas.
+    replicas: the number of all replicas.
     """
 
     replicas_name: str
@@ -269,9 +271,10 @@ def _site_frontend(image: str) -> str:
 
 
 def _site(site: SitePlan, max_connections: int, name: str) -> list[str]:
-    """The site's frontend and backends. Requests that may read or write uploads go to the replica that has
-    them while it is up; others go to any replica. Visitors get at most half of the connections, which leaves
-    the rest for SQL, on which the replicas themselves depend."""
+    """The site's frontend and backends. If one replica has the uploads, it gets every request while it is
+    up, because plugins also write files there during a page view. Only page views move to another replica
+    when it loses the database. Visitors get at most half of the connections, which leaves the rest for SQL,
+    on which the replicas themselves depend."""
     only_files = "!{ method GET HEAD OPTIONS } || { path_beg /wp-admin/ /wp-content/uploads/ }"
     chosen = f"\n    use_backend site-files if {only_files}" if site.files_name else ""
     replicas = _replicas("replica", site.replicas_name, site.replicas)
@@ -286,22 +289,24 @@ frontend {name}
     option forwardfor{chosen}
     default_backend site
 """
-    backends = [_site_backend("site", SITE_CHECK, [replicas])]
-    if site.files_name:
-        # A replica that cannot serve even a static file is dead, so its sessions are closed. A replica that
-        # is only waiting for the database is not: its requests may still be answered.
-        files_replica = f"{_replicas('files', site.files_name, 1)} on-marked-down shutdown-sessions"
-        backends.append(_site_backend("site-files", FILE_CHECK, [files_replica, f"{replicas} backup"]))
-    return [frontend, *backends]
+    if not site.files_name:
+        return [frontend, _site_backend("site", SITE_CHECK, [replicas])]
+    files = _replicas("files", site.files_name, 1)
+    # Unlike with backup servers, a request that fails to connect goes to the next replica at once.
+    pages = _site_backend("site", SITE_CHECK, [files, replicas], balance="first")
+    # A replica that cannot serve even a static file is dead, so its sessions are closed. A replica that
+    # is only waiting for the database is not: its requests may still be answered.
+    servers = [f"{files} on-marked-down shutdown-sessions", f"{replicas} backup"]
+    return [frontend, pages, _site_backend("site-files", FILE_CHECK, servers)]
 
 
-def _site_backend(name: str, check: str, servers: list[str]) -> str:
+def _site_backend(name: str, check: str, servers: list[str], balance: str = "leastconn") -> str:
     """A site backend. Only requests that failed to connect are retried on another replica."""
     lines = "\n".join(f"    {server}" for server in servers)
     return f"""\
 backend {name}
     mode http
-    balance leastconn
+    balance {balance}
     timeout server 2m
     retry-on conn-failure
     option httpchk

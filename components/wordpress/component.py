@@ -18,7 +18,7 @@ from components.load_balancer import ALIAS as BALANCER
 from components.load_balancer import WRITER_PORT, LoadBalancer, SitePlan
 from components.swarm_file import SwarmFile
 from components.swarm_service import Health, ReadinessCheck, SwarmService, SwarmServiceArgs, Volume
-from components.wordpress.files import INSIDE, PHP_SETTINGS, WEB_ROOT, DatabaseTrust, SiteFiles
+from components.wordpress.files import ENVIRONMENT, INSIDE, WEB_ROOT, DatabaseTrust, SiteFiles
 from providers.ssh import SshInputs
 from providers.wordpress import InstalledSite, InstalledSiteArgs
 from settings import Settings
@@ -120,7 +120,6 @@ class WordPressSite(pulumi.ComponentResource):
             files,
             server=self._args.files_server,
             volumes=[self._volume({})],
-            readiness=ReadinessCheck(managers=self._args.managers),
         )
         no_uploads = self._files.must_use("uploads-elsewhere.php")
         others = self._service(
@@ -153,7 +152,6 @@ class WordPressSite(pulumi.ComponentResource):
         avoids: str | None = None,
         volumes: Sequence[Volume] = (),
         after: Sequence[pulumi.Resource] = (),
-        readiness: ReadinessCheck | None = None,
     ) -> SwarmService:
         args = self._args
         return SwarmService(
@@ -162,7 +160,7 @@ class WordPressSite(pulumi.ComponentResource):
                 service_name=service,
                 image=args.image,
                 command=[f"{INSIDE}/start"],
-                env={"PHP_INI_SCAN_DIR": f":{PHP_SETTINGS}"} if args.trust and args.trust.authority else {},
+                env=ENVIRONMENT,
                 server=server,
                 avoids=avoids,
                 replicas=replicas,
@@ -174,7 +172,7 @@ class WordPressSite(pulumi.ComponentResource):
                 remounts=service == SERVICE,
                 health=Health(command=[f"{INSIDE}/health"], start_period="30s"),
                 memory_mb=args.site.memory_mb,
-                proof=readiness,
+                proof=ReadinessCheck(managers=args.managers),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(after)),
         )
@@ -197,8 +195,9 @@ def site_plan(settings: Settings) -> SitePlan | None:
     site = settings.wordpress
     if not site.enabled:
         return None
-    files = FILES_SERVICE if site.uploads.kind == "volume" else None
-    return SitePlan(replicas_name=ALIAS, replicas=site.replicas, files_name=files)
+    if site.uploads.kind == "volume":
+        return SitePlan(replicas_name=SERVICE, replicas=site.replicas, files_name=FILES_SERVICE)
+    return SitePlan(replicas_name=ALIAS, replicas=site.replicas)
 
 
 def kept_uploads(settings: Settings) -> dict[str, str]:

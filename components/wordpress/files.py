@@ -14,13 +14,27 @@ from settings.model.wordpress import Uploads, WordPress
 
 #: The scripts' directory and the document root inside the container.
 INSIDE, WEB_ROOT = "/opt/galera-swarm", "/var/www/html"
-#: Settings of PHP, read after the image's own.
-PHP_SETTINGS = f"{INSIDE}/php"
+#: Settings of PHP that are read before the image's own, and after them.
+PHP_DEFAULTS, PHP_SETTINGS = f"{INSIDE}/php-defaults", f"{INSIDE}/php"
 #: Must-use plugins, which run without being activated.
 _MUST_USE = f"{WEB_ROOT}/wp-content/mu-plugins"
 #: Uid and gid of the web server in the image.
 _WWW_DATA = 33
 _SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "wordpress"
+#: The files from that directory that every replica gets, each with its path in the container and its mode.
+REPLICA_FILES = (
+    ("start", f"{INSIDE}/start", 0o555),
+    ("health", f"{INSIDE}/health", 0o555),
+    ("install.php", f"{INSIDE}/install.php", 0o444),
+    ("preflight.php", f"{INSIDE}/preflight.php", 0o444),
+    ("database.php", f"{INSIDE}/database.php", 0o444),
+    ("uploads.ini", f"{PHP_DEFAULTS}/uploads.ini", 0o444),
+    ("wp-config.php", f"{WEB_ROOT}/wp-config.php", 0o444),
+    ("health.php", f"{WEB_ROOT}/galera-swarm-health.php", 0o444),
+    ("htaccess", f"{WEB_ROOT}/.htaccess", 0o444),
+)
+#: The empty entry stands for the image's own directory. PHP skips a directory that does not exist.
+ENVIRONMENT = {"PHP_INI_SCAN_DIR": f"{PHP_DEFAULTS}::{PHP_SETTINGS}"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,6 +75,7 @@ class SiteFiles:
             "database": site.database,
             "user": site.database,
             "host": database_host,
+            "tablePrefix": site.table_prefix,
             "url": site.url or "",
             "reachesOut": site.reaches_out,
             "uploads": files_server if site.uploads.kind == "volume" else "",
@@ -70,6 +85,10 @@ class SiteFiles:
             self._secret("database-password", database_password, salt),
             self._secret("salt", self.password("salt"), salt),
         ]
+        if site.extra_config:
+            # The tag shares the first line, so that PHP's line numbers are the user's.
+            code = pulumi.Output.secret(f"<?php {site.extra_config}")
+            secrets.append(self._secret("extra-config", code, salt))
         if site.uploads.kind == "s3":
             facts["s3"] = _bucket(site.uploads)
             secrets.append(self._secret("s3-secret-key", _secret_key(site.uploads), salt))
@@ -81,11 +100,7 @@ class SiteFiles:
             SwarmFile(
                 f"{self._name}-site-json", SwarmFileArgs(path=facts_path, content=content), self._child
             ),
-            self._file("start", f"{INSIDE}/start", mode=0o555),
-            self._file("health", f"{INSIDE}/health", mode=0o555),
-            self._file("install.php", f"{INSIDE}/install.php"),
-            self._file("wp-config.php", f"{WEB_ROOT}/wp-config.php"),
-            self._file("htaccess", f"{WEB_ROOT}/.htaccess"),
+            *(self._file(source, path, mode) for source, path, mode in REPLICA_FILES),
             *(self._trusting(trust.authority) if trust and trust.authority else []),
             *secrets,
         ]

@@ -16,7 +16,7 @@ _MARK = "4dabf18193072939515e22adb298388d"
 #: Pulumi marks whole objects, with ports and user names in them. Generated secrets are longer than this.
 _SHORTEST_GENERATED = 12
 #: Free text that galera-swarm does not read, and that often holds credentials.
-_OPAQUE = ("userData", "postInstallUri")
+_OPAQUE = ("userData", "postInstallUri", "extraConfig")
 _QUOTED = r"""'(?:[^'\\\n]|\\.|'')*'?|"(?:[^"\\\n]|\\.)*"?"""
 #: Secrets that the stack does not know: in an option file, in a logged statement, in a URL.
 _BEFORE_QUOTED = (

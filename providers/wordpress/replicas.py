@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Mapping
+from contextlib import closing
 from http.client import HTTPException, HTTPResponse
 from typing import TYPE_CHECKING, Any, cast
 
@@ -52,19 +53,28 @@ def _container(server: Session, services: Mapping[str, Any]) -> str | None:
 
 def page_fault(server: Session, port: int) -> str:
     """Why the site does not answer on this server; empty if it does."""
+    where = f"{server.name}:{port}"
     try:
-        channel = server.open_channel("127.0.0.1", port)
+        # This is the health page (services/wordpress/htaccess). Replicas of earlier releases show the login
+        # page, which redirects to HTTPS or to single sign-on, and to the installer if there is no site.
+        health = _get(server, port, "load-balancer", "/wp-login.php")
+        if health.status >= 400 or "install.php" in health.getheader("Location", ""):
+            return f"{where} answers {health.status} {health.reason}"
+        # A plugin may lock the front page or announce maintenance, but 500 means that it has crashed.
+        if _get(server, port, "localhost", "/").status == 500:
+            return f"{where} answers 500 for the front page: a plugin or the theme fails"
     except SshError as exc:
         return str(exc)
-    try:
+    except (OSError, EOFError, HTTPException) as exc:
+        return f"{where} does not answer: {exc or type(exc).__name__}"
+    return ""
+
+
+def _get(server: Session, port: int, host: str, path: str) -> HTTPResponse:
+    """The status and headers of a page."""
+    with closing(server.open_channel("127.0.0.1", port)) as channel:
         channel.settimeout(PAGE_SECONDS)
-        channel.sendall(b"GET /wp-login.php HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        channel.sendall(f"GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n".encode())
         answer = HTTPResponse(cast("socket.socket", channel))
         answer.begin()
-        # The login page redirects to HTTPS or to single sign-on, and to the installer if there is no site.
-        serves = answer.status < 400 and "install.php" not in answer.getheader("Location", "")
-        return "" if serves else f"{server.name}:{port} answers {answer.status} {answer.reason}"
-    except (OSError, EOFError, HTTPException) as exc:
-        return f"{server.name}:{port} does not answer: {exc or type(exc).__name__}"
-    finally:
-        channel.close()
+        return answer

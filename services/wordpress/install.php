@@ -82,6 +82,10 @@ function begin(): void
 function install(array $order, string $administrator): void
 {
     global $wpdb;
+    $tables = $wpdb->get_col('SHOW TABLES');
+    if ($obstacle = $wpdb->last_error ?: GaleraSwarm\installation_obstacle($tables, $wpdb->prefix)) {
+        fail($obstacle);
+    }
     make_db_current_silent();
     begin();
     // The tables are there. To change one would end the transaction, and when wp_install() writes its first row is up to the release.
@@ -106,6 +110,7 @@ $wp_filter['query'][10][] = ['function' => 'show_no_table', 'accepted_args' => 1
 require '/var/www/html/wp-load.php';
 remove_filter('query', 'show_no_table');
 require_once ABSPATH . 'wp-admin/includes/upgrade.php';
+require __DIR__ . '/database.php';
 
 // Else WordPress tries its own address out and writes what it finds into this one container.
 add_filter('pre_option_permalink_structure', static fn () => '/?p=%post_id%');

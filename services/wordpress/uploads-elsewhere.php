@@ -3,7 +3,7 @@
  * Plugin Name: Uploads of galera-swarm
  * Description: The files that users upload lie on one server. This replica is on another one, so it takes none.
  *
- * The load balancer sends whatever may upload to the replica with the files. Only while that one is away does a request
+ * The load balancer sends every request to the replica with the files. Only while that one is away does a request
  * come here, and a file kept here would be seen by nobody else and be lost with this container.
  */
 

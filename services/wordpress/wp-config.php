@@ -4,7 +4,8 @@
  * Read from /opt/galera-swarm/site.json and the secrets beside it; nothing here is written by WordPress.
  */
 
-(static function (): void {
+// Defines the stack's own constants, and returns the defaults that wordpress.extraConfig may override.
+[$table_prefix, $galera_swarm_defaults] = (static function (): array {
     $site = json_decode((string) file_get_contents('/opt/galera-swarm/site.json'), true, 8, JSON_THROW_ON_ERROR);
     $secret = static function (string $name): string {
         $text = @file_get_contents("/run/secrets/wordpress_$name");
@@ -20,8 +21,7 @@
     define('DB_USER', $site['user']);
     define('DB_PASSWORD', $secret('database_password'));
     define('DB_HOST', $site['host']);
-    define('DB_CHARSET', 'utf8mb4');
-    define('DB_COLLATE', '');
+    $defaults = ['DB_CHARSET' => 'utf8mb4', 'DB_COLLATE' => '', 'WP_DEBUG' => false];
     // By default PHP verifies nobody who is asked for TLS by such a flag (mysqlnd_vio.c).
     if (isset($site['verifiesDatabase'])) {
         define('MYSQL_CLIENT_FLAGS', MYSQLI_CLIENT_SSL | ($site['verifiesDatabase'] ? MYSQLI_CLIENT_SSL_VERIFY_SERVER_CERT : 0));
@@ -30,8 +30,8 @@
     // Eight keys from one secret, so that a cookie from one replica is good at every other.
     $salt = $secret('salt');
     foreach (['AUTH', 'SECURE_AUTH', 'LOGGED_IN', 'NONCE'] as $use) {
-        define("{$use}_KEY", hash_hmac('sha512', "{$use}_KEY", $salt));
-        define("{$use}_SALT", hash_hmac('sha512', "{$use}_SALT", $salt));
+        $defaults["{$use}_KEY"] = hash_hmac('sha512', "{$use}_KEY", $salt);
+        $defaults["{$use}_SALT"] = hash_hmac('sha512', "{$use}_SALT", $salt);
     }
 
     // The address is the one that was asked for, if it is one of ours: whoever sends another name gets the first.
@@ -57,12 +57,20 @@
     define('DISALLOW_FILE_MODS', true);
     define('AUTOMATIC_UPDATER_DISABLED', true);
     define('WP_HTTP_BLOCK_EXTERNAL', !$site['reachesOut']);
-    define('WP_DEBUG', false);
+    return [$site['tablePrefix'] ?? 'wp_', $defaults];
 })();
 
-$table_prefix = 'wp_';
+define('GALERA_SWARM_EXTRA_CONFIG', '/run/secrets/wordpress_extra_config');
+if (defined('GALERA_SWARM_SETTINGS_ONLY')) {
+    return;
+}
 
 if (!defined('ABSPATH')) {
     define('ABSPATH', __DIR__ . '/');
 }
+if (is_file(GALERA_SWARM_EXTRA_CONFIG)) {
+    require GALERA_SWARM_EXTRA_CONFIG;
+}
+array_walk($galera_swarm_defaults, static fn ($value, $name) => defined($name) || define($name, $value));
+unset($galera_swarm_defaults);
 require_once ABSPATH . 'wp-settings.php';

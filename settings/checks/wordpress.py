@@ -16,6 +16,17 @@ _STOCK_IMAGE = re.compile(r"(docker\.io/)?(library/)?wordpress(:.*|@.*)?")
 #: Variants of the stock image that have no web server in them.
 _NO_APACHE = frozenset({"fpm", "cli"})
 _USER = re.compile(r"[A-Za-z0-9 _.@-]{1,60}")
+#: What the stack's wp-config.php has already, with the fix. PHP would ignore a second definition.
+_DEFINE = r"""define\s*\(\s*['"]({})['"]"""
+_MANAGED = {
+    r"(<\?php)": "give only the lines after it",
+    r"(?:require|include).*(wp-settings\.php)": "the stack loads it after your lines",
+    r"(\$table_prefix)\s*=": "set wordpress.tablePrefix",
+    _DEFINE.format("DB_NAME|DB_USER|DB_PASSWORD|DB_HOST"): "the site uses wordpress.database",
+    _DEFINE.format("WP_HOME|WP_SITEURL"): "set wordpress.url",
+    _DEFINE.format("WP_HTTP_BLOCK_EXTERNAL"): "set wordpress.reachesOut",
+    _DEFINE.format("DISALLOW_FILE_MODS|AUTOMATIC_UPDATER_DISABLED"): "put updates into wordpress.image",
+}
 
 
 def needs(context: Context) -> Iterator[Problem]:
@@ -89,6 +100,29 @@ def database(context: Context) -> Iterator[Problem]:
             "is also declared in the section database; the site's database and user are created automatically"
         )
         yield Problem(key="wordpress.database", value=show(given), text=text)
+
+
+def table_prefix(context: Context) -> Iterator[Problem]:
+    """Require a prefix that WordPress accepts, and that leaves room for `term_relationships`."""
+    given = context.config.wordpress.table_prefix
+    if not re.fullmatch(r"[A-Za-z0-9_]{1,46}", given):
+        text = "must have 1 to 46 letters, digits and underscores, such as wp_"
+        yield Problem(key="wordpress.tablePrefix", value=show(given), text=text)
+
+
+def extra_config(context: Context) -> Iterator[Problem]:
+    """Reject the lines of a pasted wp-config.php that conflict with the stack's own."""
+    for pattern, fix in _MANAGED.items():
+        for name in re.findall(rf"(?m)^[ \t]*{pattern}", context.config.wordpress.extra_config):
+            yield Problem(key="wordpress.extraConfig", text=f"must not contain {name}: {fix}")
+
+
+def idle_replicas(context: Context) -> Iterator[Problem]:
+    """Warn that more replicas add no capacity while a single replica has the uploads."""
+    site = context.config.wordpress
+    if site.enabled and site.uploads.kind == "volume" and site.replicas > 2:
+        text = "adds no capacity: the replica with the uploads volume serves all requests; use nfs or s3"
+        yield Problem(key="wordpress.replicas", value=show(site.replicas), text=text, severity="warning")
 
 
 def image(context: Context) -> Iterator[Problem]:
@@ -166,6 +200,9 @@ CHECKS = (
     Check(reads=(_ON, "wordpress.public"), find=public),
     Check(reads=(_ON, "wordpress.adminEmail", "wordpress.adminUser"), find=administrator),
     Check(reads=(_ON, "wordpress.database", "database.flavor"), find=database),
+    Check(reads=("wordpress.tablePrefix",), find=table_prefix),
+    Check(reads=("wordpress.extraConfig",), find=extra_config),
+    Check(reads=(_ON, "wordpress.uploads", "wordpress.replicas"), find=idle_replicas),
     Check(reads=(_ON, "wordpress.image"), find=image),
     Check(reads=(_ON, "wordpress.uploads", "servers.count", "servers.hostnamePrefix"), find=uploads),
     Check(reads=("wordpress.uploads",), find=start_empty),

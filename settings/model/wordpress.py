@@ -100,6 +100,12 @@ class WordPress(Service):
     database: str = "wordpress"
     """Name of the site's database and user."""
 
+    table_prefix: str = "wp_"
+    """Prefix of the site's tables. Set it for an imported site; it renames no table."""
+
+    extra_config: str = ""
+    """Additional PHP lines for `wp-config.php`. Set it with `--secret` if it holds a password."""
+
     memory_mb: Annotated[int, Field(ge=64, le=524288)] | None = None
     """Memory limit per replica in MB; unlimited by default."""
 

@@ -91,6 +91,8 @@ REACHING: Mapping[str, Mapping[str, Any]] = {
         "public": True,
         "url": "http://blog.sandbox.test",
         "database": "blog",
+        "tablePrefix": "blog_",
+        "extraConfig": "define('WP_POST_REVISIONS', 20);",
         "memoryMb": 512,
         "reachesOut": False,
         "uploads": {"kind": "volume", "server": "full-1"},

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from components.wordpress.files import REPLICA_FILES
 from providers.wordpress.replicas import page_fault
 from settings.model.wordpress import WordPress
 from tests.e2e.cloud import ROOT, build_image
@@ -124,9 +125,8 @@ def _files(scratch: Path, database: str) -> dict[str, Path]:
         (scratch / name).write_text(text)
     return {
         "/cut.php": scratch / "cut.php",
-        "/opt/galera-swarm/install.php": SCRIPTS / "install.php",
+        **{path: SCRIPTS / source for source, path, _ in REPLICA_FILES},
         "/opt/galera-swarm/site.json": scratch / "site.json",
-        "/var/www/html/wp-config.php": SCRIPTS / "wp-config.php",
         "/run/secrets/wordpress_database_password": scratch / "password",
         "/run/secrets/wordpress_salt": scratch / "salt",
     }
@@ -228,6 +228,21 @@ def test_content_without_its_options_is_refused(site: Site, whole: dict[str, str
     assert "wp_options" not in site.sql("SHOW TABLES")
 
 
+@pytest.mark.parametrize(
+    ("tables", "advice"),
+    [
+        ("club_options club_postmeta club_posts", "set wordpress.tablePrefix to club_"),
+        ("wp_x1_postmeta wp_x1_posts", "set wordpress.tablePrefix to wp_x1_"),
+        ("club_commentmeta", "other tables, such as club_commentmeta"),
+    ],
+)
+def test_no_site_is_installed_beside_other_tables(site: Site, tables: str, advice: str) -> None:
+    site.empty()
+    site.sql("; ".join(f"CREATE TABLE {name} (id INT PRIMARY KEY)" for name in tables.split()))
+    assert advice in site.install()["failed"]
+    assert site.sql("SHOW TABLES").split() == tables.split()
+
+
 def test_a_site_behind_a_tls_proxy_counts_as_available_once_it_is_installed(site: Site) -> None:
     address = address_of(site.replica, site.members.prefix)
     fake_session: Any = SimpleNamespace(
@@ -237,6 +252,6 @@ def test_a_site_behind_a_tls_proxy_counts_as_available_once_it_is_installed(site
     site.install()
     assert page_fault(fake_session, 80) == ""
     site.empty()
-    assert "answers 302" in page_fault(fake_session, 80)
+    assert "503 WordPress is not installed" in page_fault(fake_session, 80)
     site.sql("DROP DATABASE wordpress")
-    assert "answers 500" in page_fault(fake_session, 80)
+    assert "503 Database error 1049" in page_fault(fake_session, 80)

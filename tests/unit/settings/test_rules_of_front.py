@@ -234,3 +234,28 @@ def test_a_site_is_accepted_and_its_image_brought_to_the_servers() -> None:
 def test_a_bucket_is_accepted_and_found_by_browsers(more: dict[str, str], url: str) -> None:
     settings = sound(spoil({**SITE, **OWN_IMAGE, "wordpress.uploads": {**S3, **more}}))
     assert settings.wordpress.uploads.public_url == url
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "words"),
+    [
+        ("tablePrefix", "", "1 to 46"),
+        ("tablePrefix", "my-club_", "1 to 46"),
+        ("extraConfig", "<?php\ndefine('A', 1);", "only the lines after it"),
+        ("extraConfig", "$a = 1;\n  define( 'DB_PASSWORD', 'hush' );", "DB_PASSWORD"),
+        ("extraConfig", 'define("WP_HOME", "hush");', "set wordpress.url"),
+        ("extraConfig", "$table_prefix = 'hush';", "set wordpress.tablePrefix"),
+        ("extraConfig", "require_once ABSPATH . 'wp-settings.php';", "after your lines"),
+        ("replicas", 3, "adds no capacity"),
+    ],
+)
+def test_site_settings_that_cannot_work_are_named(key: str, value: Any, words: str) -> None:
+    (problem,) = problems_of(spoil({**SITE, f"wordpress.{key}": value}))
+    assert problem.key == f"wordpress.{key}"
+    assert words in problem.text
+    assert "hush" not in str(problem)
+
+
+def test_additional_lines_may_read_the_constants_of_the_stack() -> None:
+    lines = "// define('DB_NAME', 'old');\ndefine('WP_CONTENT_URL', WP_HOME . '/wp-content');"
+    assert not sound(spoil({**SITE, "wordpress.extraConfig": lines})).warnings

@@ -134,7 +134,7 @@ def test_clients_without_tls_are_refused_without_a_restart_and_after_the_site_ha
     files = {urn for urn, one in after.registered.items() if one.type == FILES}
     assert all(files <= after.before(after.registered[urn]) for urn in site)
     found = container(after, "wordpress")
-    assert found["env"]["PHP_INI_SCAN_DIR"] == ":/opt/galera-swarm/php"
+    assert found["env"]["PHP_INI_SCAN_DIR"].endswith("::/opt/galera-swarm/php")
     back = touched(stacks.deployed(SITE, previous=after))
     assert not [name for name in back if name.startswith(f"{SERVICE} galera-")]
     assert [how for name, how in back.items() if name.startswith(DEMAND)] == ["delete"] * 3

@@ -117,7 +117,7 @@ def test_secrets_are_files_of_the_web_server_alone(on: FakeEngine) -> None:
         ("/run/secrets/wordpress_database_password", "33", 0o400),
         ("/run/secrets/wordpress_salt", "33", 0o400),
     }
-    assert not spec(on, "wordpress")["containerSpec"].get("env")
+    assert set(spec(on, "wordpress")["containerSpec"]["env"]) == {"PHP_INI_SCAN_DIR"}
     for one in on.of_type(SECRET):
         assert type(one.inputs["data"]).__name__ == "Secret"
 
@@ -129,6 +129,7 @@ def test_the_site_gets_every_server_and_no_secret(on: FakeEngine) -> None:
         "database": "wordpress",
         "host": "load-balancer:6446",
         "reachesOut": True,
+        "tablePrefix": "wp_",
         "uploads": "db-1",
         "url": "",
         "user": "wordpress",
@@ -250,3 +251,12 @@ def test_a_site_with_an_address_of_its_own_is_not_changed_by_growth(stacks: Stac
     engine = stacks.deployed({**ON, "wordpress.url": "https://site.example"})
     data = opened(engine[CONFIG, "wordpress-site-json"].plain["data"])
     assert json.loads(base64.b64decode(data))["addresses"] == []
+
+
+def test_additional_lines_reach_every_replica_as_a_secret(stacks: Stacks) -> None:
+    engine = stacks.deployed({**ON, "wordpress.extraConfig": "define('KEY', 'hush');"})
+    data = opened(engine[SECRET, "wordpress-extra-config"].plain["data"])
+    assert base64.b64decode(data) == b"<?php define('KEY', 'hush');"
+    for service in ("wordpress", "wordpress-files"):
+        paths = {one["fileName"] for one in spec(engine, service)["containerSpec"]["secrets"]}
+        assert "/run/secrets/wordpress_extra_config" in paths
