@@ -28,11 +28,19 @@ class Volume:
     """A named volume on the server that runs the container.
 
     options: of Docker's `local` driver, such as those of an NFS mount; without any, a plain directory.
+    disposable: its data may be lost, so that its service may move to another server.
     """
 
     name: str
     target: str
     options: Mapping[str, str] = field(default_factory=dict)
+    disposable: bool = False
+
+    @property
+    def is_local(self) -> bool:
+        """Whether its data is on one server's disk. Network devices look like `:/path` or `//host/share`."""
+        device = self.options.get("device", "/")
+        return device.startswith("/") and not device.startswith("//")
 
 
 def config(file: SwarmFile) -> docker.ServiceTaskSpecContainerSpecConfigArgs:

@@ -7,9 +7,11 @@ from functools import cached_property
 import pulumi
 
 from components.certificate_authority import CertificateAuthority, CertificateAuthorityArgs
-from components.host import EngineSettingsArgs
+from components.host import EngineSettingsArgs, ImagePrefetch, ImagePrefetchArgs
+from components.host.images import client_config
 from components.overlay_network import OverlayNetwork
 from components.server import Server
+from components.server_plan import registry_accounts
 from components.swarm import Swarm
 from providers.ssh import SshInputs
 from providers.swarm import PinnedImage, PinnedImageArgs
@@ -42,7 +44,7 @@ class ServiceHost:
 
 @dataclass(frozen=True, kw_only=True)
 class Infrastructure:
-    """Passed to each service's `declare_…` function, and returned by `deploy` for the user's own services.
+    """Passed to each service's `declare_…` function. `deploy` returns it as a `Deployment`.
 
     servers: in the order of the configuration, like `swarm.nodes`.
     on_swarm: resource options with the Docker provider, for every Docker object.
@@ -111,13 +113,36 @@ class Infrastructure:
         use it to find the running image if the configuration names none (`settings/running.py`).
         """
         if name not in self._pinned:
-            self._pinned[name] = PinnedImage(
-                f"{name}-image",
-                PinnedImageArgs(image=image, servers=[server.ssh for server in self.servers]),
-                pulumi.ResourceOptions(depends_on=[self.servers[0]]),
-            )
-        return self._pinned[name].reference
+            # The servers have pulled the stack's own images already.
+            needs_account = client_config(image, registry_accounts(self.settings))
+            is_private = needs_account and image not in self.settings.images
+            self._pinned[name] = self._pin_private(name, image) if is_private else self._pin(name, image)
+        return self._pinned[name]
+
+    def _pin(self, name: str, image: str, *after: pulumi.Resource) -> pulumi.Output[str]:
+        return PinnedImage(
+            f"{name}-image",
+            PinnedImageArgs(image=image, servers=[server.ssh for server in self.servers]),
+            pulumi.ResourceOptions(depends_on=[self.servers[0], *after]),
+        ).reference
+
+    def _pin_private(self, name: str, image: str) -> pulumi.Output[str]:
+        """The swarm has no account, so each server pulls the image first: by digest, since tags move."""
+        reference = self._pin(name, image, self._pull(f"{name}-tag", image, self.servers[0]))
+        pulls = [self._pull(f"{name}-{server.hostname}", reference, server) for server in self.servers]
+        # A URN waits for its resource. Unlike an ID, it is known in the preview that adds a server.
+        return pulumi.Output.all(reference, *[one.urn for one in pulls]).apply(lambda known: str(known[0]))
+
+    def _pull(self, name: str, image: pulumi.Input[str], server: Server) -> pulumi.Resource:
+        args = ImagePrefetchArgs(
+            connection=server.engine.connection,
+            server_id=server.server_id,
+            hostname=server.hostname,
+            images=pulumi.Output.all(image),
+            accounts=registry_accounts(self.settings),
+        )
+        return ImagePrefetch(name, args, pulumi.ResourceOptions(depends_on=[server.host])).command
 
     @cached_property
-    def _pinned(self) -> dict[str, PinnedImage]:
+    def _pinned(self) -> dict[str, pulumi.Output[str]]:
         return {}

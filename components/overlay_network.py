@@ -37,6 +37,7 @@ class OverlayNetwork(pulumi.ComponentResource):
         self, name: str, args: OverlayNetworkArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("galera-swarm:swarm:OverlayNetwork", name, None, opts)
+        self.args = args
         driver_options: dict[str, pulumi.Input[str]] = {}
         if args.encrypted:
             driver_options["encrypted"] = ""

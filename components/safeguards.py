@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import secrets
 import tempfile
 from collections.abc import Sequence
@@ -11,7 +12,9 @@ import pulumi
 from pydantic import SecretStr
 
 from components.data_guard import guard_data
+from components.own_volumes import guard_volumes
 from components.server import Server
+from components.swarm_service import SwarmService
 from providers.destroy_guard import DestroyGuard, DestroyGuardArgs
 from providers.forced_replacement import DEPLOYED_AS
 from providers.lock.plain_run import SUPERVISED, PlainRun
@@ -22,6 +25,12 @@ from settings.changes import RECORD, differences, recorded
 from settings.data_changes import switched_off
 
 _USER_PASSWORD = ":SqlObjects$pulumi-python:dynamic/secrets:RandomPassword::"  # noqa: S105 - a part of a URN
+#: How the types of the stack's own resources begin. A user's dynamic resources and passwords do not match:
+#: they may be declared before `deploy`, where no transformation sees them.
+OWN_TYPES = re.compile(
+    "galera-swarm:|pulumi-python:dynamic/(aerospike|backup|changes|consul|etcd|existing|galera"
+    "|load-balancer|monitoring|pki|replication|softlayer|ssh|stack|swarm|topology|wordpress):"
+)
 
 
 class Safeguards:
@@ -32,7 +41,7 @@ class Safeguards:
         self._settings = settings
         self._deployed = {one["urn"].split("::", 2)[2] for one in settings.deployed}
         #: Our deployed resources that have not been declared yet.
-        self._removed = {one for one in self._deployed if one.startswith(("galera-swarm:", "pulumi-python:"))}
+        self._removed = {one for one in self._deployed if OWN_TYPES.match(one)}
         #: The declared resources, each with the types in its URN.
         self._types: dict[pulumi.Resource, str] = {}
         self._run = run = _lock(settings)
@@ -50,6 +59,8 @@ class Safeguards:
         types = self._types[args.resource] = f"{above}${args.type_}" if above else args.type_
         props, opts, name = args.props, args.opts, f"{types}::{args.name}"
         self._removed.discard(name)
+        if self._is_finished and isinstance(args.resource, SwarmService):
+            guard_volumes(args.resource.args, self._settings)
         if name in self._deployed and type(args.resource).__module__.startswith("providers."):
             props = {**props, DEPLOYED_AS: name}
         if self._hooks and isinstance(args.resource, pulumi.CustomResource):

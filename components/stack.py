@@ -11,6 +11,7 @@ from components.aerospike import declare_aerospike, kept_copies
 from components.backup import declare_backup
 from components.cluster_checks import declare_cluster_checks
 from components.consul import declare_consul, named_in_certificates
+from components.deployment import DatabaseAccess, Deployment
 from components.etcd import declare_etcd, export_etcd
 from components.existing_servers import existing_fleet
 from components.galera import Cluster, SqlObjects, SqlObjectsArgs, declare_database
@@ -47,7 +48,7 @@ Onlooker = PlanCallback  # The former name.
 
 
 @renamed_keyword("onlooker", "on_plan")
-def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infrastructure:
+def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deployment:
     """Declare every resource of the stack and export its outputs. Use the result to add your own services."""
     gc.set_threshold(50_000)  # outputs live until the program ends, so collections find little
     refuse_hindrances(os.environ)
@@ -105,7 +106,7 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Infra
     if etcd:
         export_etcd(infra, etcd)
     safeguards.finish(servers, fleet.key_file, galera.monitor_password)
-    return infra
+    return Deployment.of(infra, DatabaseAccess(infra, galera, sql, balancer))
 
 
 def _topology(settings: Settings, fleet: Fleet) -> TopologyArgs:

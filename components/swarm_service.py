@@ -68,6 +68,7 @@ class SwarmServiceArgs:
     seats: the servers it may run on, where somebody else gives them out; `replicas` is not looked at then.
     everywhere: one task on every server, also on those that join later; `replicas` is not looked at then.
     network_id: id of the overlay network (never its name: that replaces the service after a refresh).
+    extra_network_ids: further overlay networks, on which it has only its own name.
     command: in place of the image's entrypoint. arguments: in place of the image's command.
     hostname: the containers' own; None for Docker's.
     user: as whom the command starts; None for the image's own choice.
@@ -85,6 +86,7 @@ class SwarmServiceArgs:
     service_name: str
     image: pulumi.Input[str]
     network_id: pulumi.Input[str]
+    extra_network_ids: Sequence[pulumi.Input[str]] = ()
     command: Sequence[str] = ()
     arguments: Sequence[str] = ()
     hostname: str | None = None
@@ -124,6 +126,7 @@ class SwarmService(pulumi.ComponentResource):
     """True in a run that changes the service, also for a difference that only the docker plugin sees."""
 
     def __init__(self, name: str, args: SwarmServiceArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        self.args = args  # for the safeguards, which the next line calls
         super().__init__("galera-swarm:swarm:Service", name, None, opts)
         digest = spec_digest(args)
         replicas = self._replicas(name, args, digest)
@@ -216,7 +219,11 @@ def _task_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecArgs:
     return docker.ServiceTaskSpecArgs(
         container_spec=_container_spec(args),
         networks_advanceds=[
-            docker.ServiceTaskSpecNetworksAdvancedArgs(id=args.network_id, aliases=list(args.aliases))
+            docker.ServiceTaskSpecNetworksAdvancedArgs(id=args.network_id, aliases=list(args.aliases)),
+            *(
+                docker.ServiceTaskSpecNetworksAdvancedArgs(id=one, aliases=[])
+                for one in args.extra_network_ids
+            ),
         ],
         placement=docker.ServiceTaskSpecPlacementArgs(
             constraints=constraints, max_replicas=1 if args.seats else None
@@ -265,7 +272,10 @@ def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
         **({"avoids": args.avoids} if args.avoids else {}),
         "aliases": list(args.aliases),
         "ports": [vars(port) for port in args.ports],
-        "volumes": [{key: value for key, value in vars(volume).items() if value} for volume in args.volumes],
+        "volumes": [
+            {key: value for key, value in vars(volume).items() if value and key != "disposable"}
+            for volume in args.volumes
+        ],
         "health": vars(args.health) | {"command": list(args.health.command)} if args.health else None,
         "memory_mb": args.memory_mb,
         "stop_grace": args.stop_grace,
@@ -281,7 +291,11 @@ def spec_digest(args: SwarmServiceArgs) -> pulumi.Output[str]:
     if args.binds:
         fixed["binds"] = dict(args.binds)
     moving = pulumi.Output.all(
-        args.image, args.network_id, _environment(args), [file.object_name for file in args.files]
+        args.image,
+        args.network_id,
+        _environment(args),
+        [file.object_name for file in args.files],
+        *args.extra_network_ids,
     )
     return moving.apply(
         lambda parts: hashlib.sha256(json.dumps([fixed, *parts], sort_keys=True).encode()).hexdigest()[:16]

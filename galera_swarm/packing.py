@@ -31,7 +31,11 @@ class Wheel(NamedTuple):
 
 def pack(program: Mapping[str, File], version: str) -> Wheel:
     """A wheel of this command and the files of a program. Equal files give an equal name."""
-    own = [file for file in (*_PACKAGE.glob("*.py"), *_PACKAGE.glob("template/*")) if file.is_file()]
+    own = [
+        file
+        for file in (*_PACKAGE.glob("*.py"), _PACKAGE / "py.typed", *_PACKAGE.glob("template/*"))
+        if file.is_file()
+    ]
     files = {
         "galera_swarm.pth": File(f"{pin.PROGRAM}\n".encode()),
         **{f"galera_swarm/{file.relative_to(_PACKAGE)}": File(file.read_bytes()) for file in own},

@@ -13,7 +13,7 @@ from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from galera_swarm import carried
+from galera_swarm import carried, typed_copy
 
 _PACKAGE = "galera_swarm"
 _BUILD_ALONE = "galera_swarm/wheel.py"
@@ -32,6 +32,8 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
             package = [path for path in files if path.startswith(f"{_PACKAGE}/") and path != _BUILD_ALONE]
             project = {path: f"{_PACKAGE}/project/{path}" for path in carried.project_files(root)}
             files = {**dict(zip(package, package)), **project}
+            for path, content in typed_copy.files(root).items():
+                build_data["force_include"][self._write(path, content)] = path
         build_data["force_include"].update({self._source(path): place for path, place in files.items()})
 
     #: Holds the files that are generated for this build.
@@ -40,10 +42,12 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
     def _source(self, path: str) -> str:
         """The file to pack for a path: the file itself, or a temporary copy of what git tracks."""
         content = carried.as_tracked(Path(self.root), path)
-        if content is None:
-            return str(Path(self.root) / path)
+        return str(Path(self.root) / path) if content is None else self._write(path, content)
+
+    def _write(self, path: str, content: bytes) -> str:
         self._written = self._written or tempfile.TemporaryDirectory()
         file = Path(self._written.name) / path
+        file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(content)
         return str(file)
 

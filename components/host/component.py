@@ -199,7 +199,7 @@ class ImagePrefetch(pulumi.ComponentResource):
         script = pulumi.Output.all(args.hostname, args.images).apply(
             lambda known: prefetch_script(known[0], known[1], args.accounts)
         )
-        _run(
+        self.command = _run(
             f"{name}-images",
             connection=args.connection,
             server_id=args.server_id,

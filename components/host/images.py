@@ -29,13 +29,13 @@ def image_prefetch(images: Sequence[str], accounts: Sequence[RegistryAccount] = 
     wanted = tuple(dict.fromkeys(images))
     return Part(
         title="images",
-        values={"images": wanted, "client_configs": [_client_config(image, accounts) for image in wanted]},
+        values={"images": wanted, "client_configs": [client_config(image, accounts) for image in wanted]},
         functions=shell("images"),
         call="fetch_images",
     )
 
 
-def _client_config(image: str, accounts: Sequence[RegistryAccount]) -> str:
+def client_config(image: str, accounts: Sequence[RegistryAccount]) -> str:
     """A config.json for the Docker client that pulls this image; empty without an account for it."""
     registry = split(image)[0]
     for account in accounts:

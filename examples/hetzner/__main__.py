@@ -5,9 +5,7 @@ from pathlib import Path
 import pulumi
 import pulumi_hcloud as hcloud
 
-import galera_swarm.pieces  # noqa: F401 - makes `components` and `settings` importable
-from components.stack import deploy
-from settings import load
+from galera_swarm import deploy, load
 
 key_file = pulumi.Config().get("keyFile") or "~/.ssh/id_ed25519"
 key = hcloud.SshKey("db", public_key=Path(f"{key_file}.pub").expanduser().read_text())

@@ -25,7 +25,9 @@ def deployed(tmp_path_factory: pytest.TempPathFactory) -> list[FakeEngine]:
     def program() -> None:
         names: dict[str, Any] = {"deploy": deploy, "settings": settings, "show_offer": show_offer}
         for example in EXAMPLES:
-            exec(compile(example, str(PAGE), "exec"), names)  # noqa: S102 -- our own documentation
+            # Importing from galera_swarm would change how this process pickles providers.
+            code = example.replace("from galera_swarm ", "from components.public ")
+            exec(compile(code, str(PAGE), "exec"), names)  # noqa: S102 -- our own documentation
 
     first = run(program)
     return [first, run(program, previous=first)]
@@ -54,7 +56,7 @@ def test_it_is_waited_for_until_it_runs(deployed: list[FakeEngine]) -> None:
 
 
 def test_the_secret_is_one(deployed: list[FakeEngine]) -> None:
-    assert type(deployed[0][SECRET, "hello-secret"].inputs["data"]).__name__ == "Secret"
+    assert type(deployed[0][SECRET, "shop-password"].inputs["data"]).__name__ == "Secret"
 
 
 def test_a_second_run_changes_nothing(deployed: list[FakeEngine]) -> None:

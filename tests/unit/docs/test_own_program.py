@@ -1,13 +1,18 @@
 """The program of one's own in any-container.md, run where only the package of galera-swarm is found."""
 
 import base64
+import io
 import os
 import re
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 import pytest
+
+from galera_swarm import carried, packing, typed_copy
+from tests.unit.docs.test_any_container import EXAMPLES
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGE = (ROOT / "docs" / "how-to" / "any-container.md").read_text().partition("## In a program of your own")[2]
@@ -68,8 +73,44 @@ def test_it_deploys_and_the_engine_finds_its_providers_again(program: Path) -> N
     assert "triggers" in found.stdout
 
 
-def test_a_module_that_hides_a_piece_is_named(program: Path) -> None:
-    (program / "components").mkdir()
-    (program / "components" / "__init__.py").touch()
-    refused = python(program, EXAMPLE)
-    assert "this program has a module components of its own" in refused.stderr
+@pytest.mark.parametrize(
+    ("file", "message"),
+    [
+        ("components/__init__.py", "this program has a module components of its own"),
+        ("services/__init__.py", "this program has a module services of its own"),
+        ("settings.py", "this program has a module settings of its own"),
+        ("components/web.py", "hides your directory components; rename yours"),
+        ("tools/web.py", "create tools/__init__.py"),
+        ("tools/__init__.py", ""),
+        ("services/web.py", ""),
+    ],
+)
+def test_a_clash_of_names_works_or_is_named(program: Path, file: str, message: str) -> None:
+    (program / file).parent.mkdir(exist_ok=True)
+    (program / file).write_text("MINE = 1\n")
+    module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+    done = python(program, f"from galera_swarm import deploy; from {module} import MINE")
+    assert message in done.stderr
+    assert (done.returncode == 0) == (not message), done.stderr
+
+
+@pytest.mark.parametrize("wheel", ["released", "pinned"])
+def test_mypy_accepts_the_examples_and_finds_a_mistake(tmp_path: Path, wheel: str) -> None:
+    site, program = tmp_path / "site", tmp_path / "shop"
+    packed = packing.pack(carried.program(ROOT, "galera-swarm"), "1")
+    zipfile.ZipFile(io.BytesIO(packed.content)).extractall(site)
+    paths = [site]
+    if wheel == "pinned":
+        paths.append(site / (site / "galera_swarm.pth").read_text().strip())
+    else:
+        for path, content in typed_copy.files(ROOT).items():
+            (site / path).parent.mkdir(parents=True, exist_ok=True)
+            (site / path).write_bytes(content)
+    program.mkdir()
+    (program / "shop.py").write_text("\n".join([EXAMPLE, *EXAMPLES, "port: str = database.writer.port"]))
+    # The cache is shared, because most of the time goes into Pulumi's packages.
+    command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={tmp_path.parent}/mypy", "shop.py"]
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths))}
+    done = subprocess.run(command, cwd=program, env=environment, capture_output=True, text=True, check=False)
+    assert "Found 1 error" in done.stdout, done.stdout + done.stderr
+    assert 'expression has type "int", variable has type "str"' in done.stdout
