@@ -3,7 +3,7 @@
 import subprocess
 from collections.abc import Mapping
 
-from tools.checkout import ROOT
+from tools.checkout import IS_OWN_PROGRAM, ROOT
 from tools.errors import ToolError
 
 
@@ -21,7 +21,7 @@ def pulumi(environment: Mapping[str, str], *words: str, stdin: str | None = None
         )
     except FileNotFoundError as exc:
         message = "pulumi is not installed in this project yet"
-        raise ToolError(message, "galera-swarm setup") from exc
+        raise ToolError(message, "put pulumi on PATH" if IS_OWN_PROGRAM else "galera-swarm setup") from exc
     if done.returncode != 0:
         message = f"`pulumi {' '.join(words[:2])}` failed: {done.stderr.strip() or done.stdout.strip()}"
         raise ToolError(message)

@@ -40,14 +40,16 @@ def _refresh(options: Namespace) -> None:
 
 def _down(options: Namespace) -> None:
     from operations.lifecycle.down import take_down
-    from tools.checkout import stack_config
+    from tools.checkout import IS_OWN_PROGRAM, stack_config
+    from tools.environment import program_lists_servers
     from tools.stack_endpoint import lists_servers
 
     def confirm() -> None:
         what = "cancels the servers and deletes their data"
-        if lists_servers(stack_config(options.stack)):
+        if lists_servers(stack_config(options.stack)) or program_lists_servers(options.stack):
             fate = "deletes" if options.delete_data else "keeps"
             what = f"removes the cluster from your servers and {fate} its data"
+        what += ". It also deletes every other resource of your program" * IS_OWN_PROGRAM
         confirm_outside_sandbox(options, f"This destroys stack {options.stack}: it {what}.")
 
     take_down(

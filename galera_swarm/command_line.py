@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from difflib import get_close_matches
 from pathlib import Path
 
-from galera_swarm import carried, completion, pin, projects
+from galera_swarm import carried, completion, own_program, pin, projects
 from galera_swarm.errors import CommandError
 from galera_swarm.make_commands import MakeCommand, base_python, commands, tree
 
@@ -66,6 +66,7 @@ def _run(words: list[str]) -> int:
     if words[:1] == [completion.ASK]:
         print("\n".join(completion.candidates(words[1:], OWN)))
         return 0
+    os.environ.pop(own_program.VARIABLE, None)  # left by a `run` in another directory
     started_in = os.getcwd()
     if words[:1] == ["-C"] and len(words) > 1:
         os.chdir(words[1])
@@ -75,6 +76,8 @@ def _run(words: list[str]) -> int:
         return 0 if words else 2
     if words[0] in ("-V", "--version"):
         print(f"galera-swarm {version()}")
+    elif words[0] not in ("new", "completion") and (program := own_program.find(Path.cwd())):
+        own_program.start(program, words, started_in)
     elif words[0] in OWN:
         _own(_parse(words))
     else:

@@ -25,6 +25,24 @@ def records(resources: Sequence[Mapping[str, Any]]) -> Records:
     return {outputs["name"]: outputs["record"] for outputs in found if "record" in outputs}
 
 
+def entry_of(name: str, record: Mapping[str, Any]) -> dict[str, Any]:
+    """A recorded server as an entry of `servers.existing`."""
+    login = record["login"]
+    entry = {
+        "name": name,
+        "host": login["address"],
+        "port": int(login["port"]),
+        "user": login["user"],
+        "keyFile": login.get("keyFile"),
+        "privateIp": record["privateIp"],
+        "dataDisk": record.get("dataDisk"),
+    }
+    if jump := login.get("jumpHost"):
+        host = f"[{jump['address']}]" if ":" in jump["address"] else jump["address"]
+        entry["jumpHost"] = f"{jump['user']}@{host}:{int(jump['port'])}"
+    return {key: value for key, value in entry.items() if value}
+
+
 def recorded_numbers(recorded: Records) -> dict[str, int]:
     """Each server's number by name, in order. Merges all records, since they differ after an interrupted
     run."""

@@ -13,9 +13,9 @@ from settings.parse import parse
 from settings.problems import report
 
 
-def validate(stack: str, root: Path, state: IO[str] | None) -> int:
+def validate(stack: str, root: Path, state: IO[str] | None, *, recorded_servers: bool = False) -> int:
     """Print the verdict; returns 0 when the configuration is valid, otherwise 1."""
-    settings = checked(stack, root, state)
+    settings = checked(stack, root, state, recorded_servers=recorded_servers)
     if settings is None:
         return 1
     if settings.note:
@@ -26,8 +26,13 @@ def validate(stack: str, root: Path, state: IO[str] | None) -> int:
     return 0
 
 
-def checked(stack: str, root: Path, state: IO[str] | None) -> Settings | None:
-    """The stack's settings; None when there are problems, all of which have been shown."""
+def checked(
+    stack: str, root: Path, state: IO[str] | None, *, recorded_servers: bool = False
+) -> Settings | None:
+    """The stack's settings; None when there are problems, all of which have been shown.
+
+    recorded_servers: the program passes the servers to `load`, so they are taken from the state.
+    """
     path = root / f"Pulumi.{stack}.yaml"
     try:
         raw = stack_file.read(path)
@@ -40,6 +45,13 @@ def checked(stack: str, root: Path, state: IO[str] | None) -> Settings | None:
     except json.JSONDecodeError as error:
         print(f"--running is not a Pulumi state export: {error}", file=sys.stderr)
         return None
+    if recorded_servers and isinstance(servers := raw.get("servers") or {}, dict):
+        entries = [existing.entry_of(*one) for one in existing.records(deployed or ()).items()]
+        if not entries:
+            advice = "if your program lists them, `galera-swarm preview` checks everything"
+            print(f"Neither {path.name} nor the state has servers or a cloud; {advice}.", file=sys.stderr)
+            return None
+        raw["servers"] = {**servers, "existing": entries}
     outcome = parse(
         raw,
         stack,

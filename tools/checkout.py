@@ -2,11 +2,13 @@
 
 SOURCE is galera-swarm's code. ROOT is the project: stack files, state, secrets and everything that setup
 installs. They are the same directory in a clone of the repository and in a copied project. A thin project
-has its pinned source somewhere below ROOT (galera_swarm/pin.py).
+has its pinned source somewhere below ROOT (galera_swarm/pin.py). A user's own Pulumi program has it as an
+installed package, and brings its own Python packages, Pulumi and login (galera_swarm/own_program.py).
 """
 
 import os
 import re
+import sys
 from pathlib import Path
 
 
@@ -17,7 +19,9 @@ def project_of(source: Path) -> Path:
 
 
 _HERE = Path(__file__).absolute().parents[1]
-ROOT = project_of(_HERE)
+PROGRAM_VARIABLE = "GALERA_SWARM_PROGRAM"
+IS_OWN_PROGRAM = bool(os.environ.get(PROGRAM_VARIABLE))
+ROOT = Path(os.environ[PROGRAM_VARIABLE]) if IS_OWN_PROGRAM else project_of(_HERE)
 IS_THIN = _HERE.resolve() != ROOT
 SOURCE = _HERE if IS_THIN else ROOT
 TOOLS = ROOT / ".tools"
@@ -26,7 +30,7 @@ BUILT_PLUGINS = TOOLS / "plugins"
 STAMPS = TOOLS / "stamps"
 LOGS = TOOLS / "logs"
 GO_CACHES = TOOLS / "go"
-VENV = ROOT / ".venv"
+VENV = Path(sys.prefix) if IS_OWN_PROGRAM else ROOT / ".venv"
 PULUMI_HOME = ROOT / ".pulumi-home"
 STATE = ROOT / ".pulumi-state"
 SECRETS = ROOT / ".secrets"

@@ -20,6 +20,7 @@ from tools.checkout import (
     BIN,
     DEV_STACK,
     GO_CACHES,
+    IS_OWN_PROGRAM,
     PASSPHRASE_FILE,
     PULUMI_HOME,
     STATE,
@@ -51,18 +52,19 @@ _MISLEADING = (
 
 def engine_environment() -> dict[str, str]:
     """The variables that every Pulumi command needs, without a backend."""
-    _leave_the_engines_log_off()
     path = os.pathsep.join([str(BIN), str(VENV / "bin"), os.environ.get("PATH", os.defpath)])
-    return {
+    common = {
         **import_path(),
         "PATH": path,
         "HOME": str(Path.home()),  # the Docker provider's SSH options refer to it
         "VIRTUAL_ENV": str(VENV),
-        "PULUMI_HOME": str(PULUMI_HOME),
         "PULUMI_SKIP_UPDATE_CHECK": "true",
-        # The login is the user's, not the checkout's.
-        "PULUMI_CREDENTIALS_PATH": str(_user_home()),
     }
+    if IS_OWN_PROGRAM:
+        return common
+    _leave_the_engines_log_off()
+    # The login is the user's, not the checkout's.
+    return {**common, "PULUMI_HOME": str(PULUMI_HOME), "PULUMI_CREDENTIALS_PATH": str(_user_home())}
 
 
 def go_caches() -> dict[str, str]:
@@ -175,7 +177,7 @@ def backend_url(stack: str, config_file: Path | None = None) -> str | None:
         return checkout_backend()
     if override not in {"", "login"}:
         return override
-    if override == "" and (is_local(stack, config_file) or not logged_in()):
+    if override == "" and not IS_OWN_PROGRAM and (is_local(stack, config_file) or not logged_in()):
         return checkout_backend()
     return os.environ.get("PULUMI_BACKEND_URL")
 
@@ -194,7 +196,7 @@ def is_local(stack: str, config_file: Path | None = None) -> bool:
     """Whether the stack's cloud is this machine's sandbox, that is, its endpoint is a loopback address."""
     file = config_file or stack_config(stack)
     if not file.exists() or not find_spec("yaml"):  # `tools/env` and `setup --check` answer before setup
-        return stack == DEV_STACK
+        return stack == DEV_STACK and not IS_OWN_PROGRAM
     if "/" in stack or lists_servers(file):  # only a login knows organizations
         return False
     try:
@@ -205,6 +207,12 @@ def is_local(stack: str, config_file: Path | None = None) -> bool:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
         return host == "localhost" or host.endswith(".localhost")
+
+
+def program_lists_servers(stack: str) -> bool:
+    """Whether the servers come from `load(existing=…)`, because the stack file has no cloud and no list."""
+    file = stack_config(stack)
+    return IS_OWN_PROGRAM and not endpoint_of(file) and not lists_servers(file)
 
 
 def passphrase_file() -> Path:

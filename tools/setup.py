@@ -8,7 +8,7 @@ import argparse
 import sys
 import time
 
-from tools.checkout import DEV_STACK
+from tools.checkout import DEV_STACK, IS_OWN_PROGRAM
 from tools.environment import is_local
 from tools.errors import ToolError
 from tools.install import docker_engine, engine_install, plugin_install, python_packages
@@ -62,8 +62,10 @@ def chosen(only: str | None, stack: str) -> list[Step]:
         "docker": docker_engine.step(),
         "browser": programs_step("browser", "Chromium for the tests", 40, ["chromium", "chromedriver"]),
     }
+    if IS_OWN_PROGRAM:  # its packages, Pulumi and plugins are the user's
+        steps = {name: steps[name] for name in ("ssh", "docker")}
     if only is not None:
-        return [steps[only]]
+        return [steps[only]] if only in steps else []
     left_out = {"browser"} if is_local(stack) else {"browser", "docker"}
     return [step for name, step in steps.items() if name not in left_out]
 

@@ -22,7 +22,7 @@ from operations.bug_report.server_facts import CUT_OFF, server_files
 from operations.deploy.processes import python
 from operations.errors import OperationError
 from settings.stack_file import encrypted_keys
-from tools.checkout import LOGS, ROOT, SOURCE, stack_config
+from tools.checkout import IS_OWN_PROGRAM, LOGS, ROOT, SOURCE, stack_config
 from tools.errors import PartlyDoneError
 from tools.progress import say, step
 
@@ -109,7 +109,9 @@ def _versions(stack: DeployedStack) -> str:
 
 
 def _own_version() -> str:
-    """Of a thin project, a copied one, or a clone."""
+    """Of an installed package, a thin project, a copied one, or a clone."""
+    if IS_OWN_PROGRAM:
+        return metadata.version("galera-swarm")
     if (pin := SOURCE / ".pin").exists():
         return pin.read_text().strip()
     if (record := ROOT / ".galera-swarm" / "record.json").exists():

@@ -29,6 +29,7 @@ from tools.environment import (
     checkout_backend,
     for_the_engine,
     is_local,
+    program_lists_servers,
     stack_environment,
 )
 from tools.errors import ToolError, of_another_user
@@ -73,7 +74,7 @@ class EngineStack:
     @property
     def has_existing_servers(self) -> bool:
         """Whether its servers come from the list `servers.existing`, and no cloud knows of them."""
-        return lists_servers(stack_config(self.name))
+        return lists_servers(stack_config(self.name)) or program_lists_servers(self.name)
 
     def exists(self) -> bool:
         """Whether the backend knows the stack."""

@@ -5,12 +5,13 @@ import subprocess
 from collections.abc import Callable, Mapping
 from types import FrameType
 
-from tools.checkout import ROOT, VENV
+from tools.checkout import IS_OWN_PROGRAM, ROOT, VENV
 
 
 def python(module: str, *words: str) -> list[str]:
     """The command line that runs a module in the project's virtual environment."""
-    return [str(VENV / "bin" / "python"), "-m", module, *words]
+    # With -P, a user's package such as `tools` in the working directory does not hide ours.
+    return [str(VENV / "bin" / "python"), *["-P"] * IS_OWN_PROGRAM, "-m", module, *words]
 
 
 def supervise(

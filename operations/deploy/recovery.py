@@ -31,7 +31,7 @@ from operations.deploy.deployment import (
     wanted_names,
 )
 from operations.deploy.docker_objects import find_id, is_gone
-from tools.checkout import PROJECT, PULUMI_HOME
+from tools.checkout import IS_OWN_PROGRAM, PROGRAM_VARIABLE, PROJECT, PULUMI_HOME, ROOT
 from tools.errors import ToolError
 from tools.progress import say, step
 
@@ -150,7 +150,7 @@ def settle(stack: str, environment: Mapping[str, str]) -> None:
 def _orphans() -> Iterator[int]:
     if not sys.platform.startswith("linux"):
         return
-    home = f"PULUMI_HOME={PULUMI_HOME}".encode()
+    home = (f"{PROGRAM_VARIABLE}={ROOT}" if IS_OWN_PROGRAM else f"PULUMI_HOME={PULUMI_HOME}").encode()
     for entry in Path("/proc").iterdir():
         if not entry.name.isdigit() or int(entry.name) == os.getpid():
             continue

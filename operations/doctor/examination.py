@@ -11,6 +11,7 @@ from operations.deploy.engine_run import EngineStack
 from settings import Settings
 from settings.validation import checked
 from tools.checkout import ROOT
+from tools.environment import program_lists_servers
 
 INVALID, UNHEALTHY = 1, 2
 
@@ -18,7 +19,9 @@ INVALID, UNHEALTHY = 1, 2
 def doctor(stack: str, *, json_format: bool = False) -> int:
     """Returns 0 without problems, 2 with some, 1 when the configuration is invalid. Raises ToolError."""
     engine = EngineStack.open(stack)
-    settings = checked(stack, ROOT, io.StringIO(engine.state()))
+    settings = checked(
+        stack, ROOT, io.StringIO(engine.state()), recorded_servers=program_lists_servers(stack)
+    )
     if settings is None:
         return INVALID
     names, found = _examine(settings)

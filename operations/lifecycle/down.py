@@ -15,7 +15,7 @@ from operations.errors import OperationError
 from operations.guests.left import WHAT_TO_DO, left
 from operations.lifecycle import kept_data
 from operations.lifecycle.exclusive import changing
-from tools.checkout import ROOT
+from tools.checkout import IS_OWN_PROGRAM, ROOT
 from tools.environment import checkout_backend, is_local
 from tools.errors import PartlyDoneError, ToolError
 from tools.progress import say
@@ -62,6 +62,8 @@ def take_down(
             stack.environment[kept_data.DELETE_REPOSITORY] = repository
             stack.environment[kept_data.LEFT_BEHIND] = left_behind.name
             keeps_data = bool(volumes) and not delete_data
+            if keeps_data and IS_OWN_PROGRAM:
+                refuse_other_providers(name, resources)
             _destroy(stack, resources, confirm, announce, keeps_data=keeps_data, verbose=verbose)
             missing += sorted(set(left_behind.read().splitlines()))
             say(f"stack {name} is destroyed")
@@ -117,6 +119,20 @@ def _refuse_to_forget(name: str, resources: Resources) -> None:
     )
     shown = f"galera-swarm output backupPassword --show-secrets --stack {name}"
     raise ToolError(message, f"{shown}, and store it; then galera-swarm down --kept --stack {name}")
+
+
+def refuse_other_providers(name: str, resources: Resources) -> None:
+    """`down` cannot keep the data if the user's program also created the servers or their disks."""
+    packages = {one["type"].partition(":")[0] for one in resources if one.get("custom")}
+    if others := sorted(packages - {"pulumi", "pulumi-python", "docker", "command"}):
+        message = (
+            f"stack {name} also has resources of {', '.join(others)}, which may be the servers with its data;"
+            " nothing was changed"
+        )
+        remedy = (
+            f"review them with `pulumi destroy --stack {name}`, or add --delete-data to delete everything"
+        )
+        raise ToolError(message, remedy)
 
 
 def _others_in_the_sandbox(name: str) -> list[str]:

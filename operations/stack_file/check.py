@@ -6,6 +6,7 @@ from client.state_file import state_directory
 from operations.deploy.engine_run import EngineStack
 from settings.validation import validate
 from tools.checkout import ROOT
+from tools.environment import program_lists_servers
 from tools.errors import PartlyDoneError, ToolError
 
 
@@ -21,7 +22,7 @@ def check(stack: str) -> int:
         # A state in a directory is read without Pulumi, so such a stack really is new.
         if not (engine and state_directory(engine.environment.get("PULUMI_BACKEND_URL"))):
             missing.append("it was not checked against the running stack, whose state cannot be read")
-    status = validate(stack, ROOT, state)
+    status = validate(stack, ROOT, state, recorded_servers=program_lists_servers(stack))
     if missing and not status:
         done = "the configuration is valid for a new stack"
         raise PartlyDoneError(done, missing)

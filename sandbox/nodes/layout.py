@@ -5,6 +5,7 @@ checkout's path, so that a sandbox can be found and removed even after its state
 """
 
 import hashlib
+import os
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -151,6 +152,8 @@ def label_of(sandbox_id: str) -> str:
 
 def checkout_layout() -> Layout:
     """The layout of the project that uses this code; same rule as `project_of` in tools/checkout.py."""
+    if program := os.environ.get("GALERA_SWARM_PROGRAM"):
+        return layout_of(Path(program))
     source = Path(__file__).absolute().parents[2]
     above = source.parents if (source / ".pin").exists() else ()
     return layout_of(next((place for place in above if (place / ".galera-swarm").is_dir()), source).resolve())

@@ -8,7 +8,7 @@ import sys
 from contextlib import redirect_stdout
 from importlib.util import find_spec
 
-from tools.checkout import CONSTRAINTS, IS_THIN, REQUIREMENTS, ROOT, VENV
+from tools.checkout import CONSTRAINTS, IS_OWN_PROGRAM, IS_THIN, REQUIREMENTS, ROOT, VENV
 from tools.errors import ToolError
 from tools.install.packages import can_install
 from tools.install.steps import Step, fingerprint, logged, perform
@@ -38,7 +38,7 @@ def enter() -> None:
 
 def install_and_enter(*, update: bool) -> None:
     """Install the packages if they are missing or, with `update`, outdated. Raises ToolError."""
-    if update or not _is_installed():
+    if not IS_OWN_PROGRAM and (update or not _is_installed()):
         with redirect_stdout(sys.stderr):
             perform([step()])
     enter()
