@@ -124,7 +124,7 @@ _RESTART = (
     _rule(
         Effect.RESTART,
         "WordPress restarts; with new `nfsOptions`, all replicas at once.",
-        "wordpress: image port public url memoryMb reachesOut",
+        "wordpress: image port public url memoryMb reachesOut tablePrefix extraConfig",
         "wordpress.uploads: nfsOptions s3Region s3PublicUrl s3Acl s3AccessKey s3SecretKey",
     ),
     _rule(

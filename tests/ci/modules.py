@@ -189,7 +189,7 @@ MODULES = (
     Module("galera_service/trial", 1, 13, f"{_members('trial', 'server', 'flavor')} providers/galera/tri"),
     Module("galera_service/upgrade", 2, 13, _members("upgrade", "flavor")),
     Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
-    Module("galera_service/wordpress_site", 3, 18, f"{_WORDPRESS} components/load_balancer/config.py"),
+    Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
     Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
     Module("galera_service/fail_open", 3, 24, _members("writer", "claim", "lb-")),
     Module(
