@@ -5,7 +5,7 @@ from difflib import get_close_matches
 #: A test compares these with docs/reference/environment.md.
 _OURS = (
     *("AUTHORITY", "BACKEND", "DELETE_REPOSITORY", "DELETE_VOLUMES", "NEW_STATE", "PASSWORDS_STORED"),
-    *("PROGRAM", "RESTART", "SILENT", "STARTED_IN", "STOCK_IMAGES", "SUPERVISED"),
+    *("LEFT_BEHIND", "PROGRAM", "RESTART", "SILENT", "STARTED_IN", "STOCK_IMAGES", "SUPERVISED"),
 )
 _PROXIES = ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY")
 NAMES = (
