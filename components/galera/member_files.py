@@ -106,6 +106,7 @@ def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
         for script in directory.iterdir()
         if script.is_file() and script.suffix != ".md"
     }
+    scripts |= {f"election/{script.name}": script for script in (_SCRIPTS / "election").glob("*.sh")}
     return {script: _shipped(path) for script, path in scripts.items()}
 
 

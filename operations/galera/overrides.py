@@ -20,6 +20,8 @@ OVERRIDE_SECONDS = 930
 _SSH_SECONDS = 20.0
 #: Phases without a server. A failed member retries its crash recovery.
 _WAITING = ("parked", "failed")
+#: At equal positions the higher rank wins, as in the election (services/galera/election/winner.sh).
+SCHEMA_CHANGE_RANKS = {"filled": 3, "no": 2, "ddl": 1, "unfilled": 0}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -119,7 +121,7 @@ def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
             message = f"{chosen.member} does not know its position, so it cannot bootstrap"
             raise OperationError(message)
     elif able:
-        able.sort(key=lambda one: {"filled": 0, "ddl": 2, "unfilled": 3}.get(one.flaw, 1))  # as in elect.sh
+        able.sort(key=lambda one: -SCHEMA_CHANGE_RANKS.get(one.flaw, SCHEMA_CHANGE_RANKS["no"]))
         chosen = max(able, key=lambda one: (not one.is_unusable, one.view_seqno, one.seqno or 0))
     else:
         message = "no parked member knows its position, so none can bootstrap"

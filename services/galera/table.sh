@@ -97,19 +97,20 @@ _sort() { # ARRAY
 # bootstrapped from a point before the end of MEMBER's data; or MEMBER's branch was bootstrapped from a point that
 # both it and LINEAGE have passed. SEQNO is the position of LINEAGE's data, or "" if it runs and still advances.
 _parted() { # MEMBER LINEAGE SEQNO
-    local own=${field[$1.seqno]} theirs="" mine=""
-    ! lineage_parting "${field[$1.lineage]}" "$2" || theirs=$parting
-    ! lineage_parting "$2" "${field[$1.lineage]}" || mine=$parting
-    [[ -z $theirs ]] || ((own > theirs)) || theirs=""
-    [[ -z $mine ]] || { ((own > mine)) && [[ -z $3 || $3 -gt $mine ]]; } || mine=""
-    parting=${theirs:-$mine}
-    [[ -z $theirs || -z $mine ]] || parting=$((theirs < mine ? theirs : mine))
+    local own_lineage=${field[$1.lineage]} own_seqno=${field[$1.seqno]} other_lineage=$2 other_seqno=$3
+    local earliest=""
+    if lineage_parting "$own_lineage" "$other_lineage" && ((own_seqno > parting)); then
+        earliest=$parting
+    fi
+    if lineage_parting "$other_lineage" "$own_lineage" && ((own_seqno > parting)) &&
+        [[ -z $other_seqno || $other_seqno -gt $parting ]]; then
+        if [[ -z $earliest ]] || ((parting < earliest)); then
+            earliest=$parting
+        fi
+    fi
+    parting=$earliest
     [[ -n $parting ]]
 }
-
-# Does MEMBER's data after the fork that _parted found consist only of view changes? Then it has no transaction to
-# lose, although that part of its history still differs.
-_only_views_beyond_parting() { [[ ${field[$1.quiet]} != - ]] && ((${field[$1.quiet]} <= parting + 1)); } # MEMBER
 
 # Are two Primary members of one cluster UUID in disjoint views? That means two components, not a view change in
 # progress: views are recorded before they take effect, so the views of one component's members always overlap.

@@ -25,8 +25,8 @@ def released(commit: str, into: Path) -> Path:
 
 def shipped(into: Path) -> Path:
     """Today's scripts as a stack gets them, without comments."""
-    into.mkdir()
     for name, text in script_texts("mariadb").items():
+        (into / name).parent.mkdir(parents=True, exist_ok=True)
         (into / name).write_text(text)
         (into / name).chmod(0o555)
     return into

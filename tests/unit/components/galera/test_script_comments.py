@@ -1,6 +1,7 @@
 """Comments are removed from the members' scripts, and nothing else is."""
 
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -119,10 +120,11 @@ def test_editing_a_comment_changes_nothing_that_members_get(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = member_files.script_texts("mariadb")
-    for path in (SERVICES / "galera").iterdir():
+    shutil.copytree(SERVICES / "galera", tmp_path, dirs_exist_ok=True)
+    for path in tmp_path.rglob("*"):
         if path.is_file():
             edited = re.sub(r"^( *# .*)", r"\1 isn't\n# the same", path.read_text(), flags=re.M)
             assert edited != path.read_text() or path.suffix == ".sql"
-            (tmp_path / path.name).write_text(edited)
+            path.write_text(edited)
     monkeypatch.setattr(member_files, "_SCRIPTS", tmp_path)
     assert member_files.script_texts("mariadb") == before

@@ -4,6 +4,7 @@ import itertools
 
 import pytest
 
+from operations.galera.overrides import SCHEMA_CHANGE_RANKS
 from tests.unit.services.galera.tables import UUID_A, Answer, Decider
 
 NAMES = ("a", "b", "c")
@@ -44,7 +45,9 @@ def test_the_operator_may_pass_over_a_member_of_an_earlier_release(decider: Deci
 
 
 def test_a_tie_goes_to_the_member_with_the_rows_of_a_copied_table(decider: Decider) -> None:
-    for better, worse in itertools.combinations(("filled", "no", "ddl", "unfilled"), 2):
+    as_force_bootstrap_ranks = sorted(SCHEMA_CHANGE_RANKS, key=SCHEMA_CHANGE_RANKS.get, reverse=True)
+    assert as_force_bootstrap_ranks == ["filled", "no", "ddl", "unfilled"]
+    for better, worse in itertools.combinations(as_force_bootstrap_ranks, 2):
         answers = [A.but(flaw=worse), B.but(flaw=better), C.but(flaw=worse)]
         assert decider.decide(B.member, answers).verdict == "bootstrap", (better, worse)
 

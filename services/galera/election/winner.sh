@@ -1,0 +1,135 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # the parsed table belongs to decide
+# Rules 9 and 10: every required member has reported its position, and the member with the best data wins.
+# Reads: self, answered and field. decide.sh describes them, and what a rule returns. VIEW and REQUIRED come
+# from last_view.sh.
+
+# Rule 9. If two required members each hold transactions that the other lacks, any winner would lose some.
+_rule_park_for_diverged_members() { # VIEW REQUIRED
+    local view=$1 required=$2 member other
+    local until="you choose one, and delete the other with \`galera-swarm discard\`"
+    for member in "${answered[@]}"; do
+        if _is_required_copy "$member" "$required" && _find_diverged_peer other "$member" "$required"; then
+            _verdict park diverged \
+                "$member at $(_at "$member") and $other at $(_at "$other") have diverged" \
+                "$until (discard ${field[$self.uuid]})" view "$view"
+            return 0
+        fi
+    done
+    return 1
+}
+
+_is_required_copy() { # MEMBER REQUIRED: is it in that list, with data that counts?
+    _in_list "$1" "$2" && _has_cluster_data "$1" && ! _is_superseded "$1"
+}
+
+# Sets the variable named PEER to a required member from whose history MEMBER has diverged, or returns 1.
+_find_diverged_peer() { # PEER MEMBER REQUIRED
+    # shellcheck disable=SC2034 # _parted sets parting
+    local member=$2 required=$3 peer parting
+    for peer in "${answered[@]}"; do
+        if [[ $peer != "$member" ]] && _is_required_copy "$peer" "$required" &&
+            _parted "$member" "${field[$peer.lineage]}" "${field[$peer.seqno]}"; then
+            printf -v "$1" '%s' "$peer"
+            return 0
+        fi
+    done
+    return 1
+}
+
+# Rule 10. It always has a verdict. Of equal candidates the first wins, and the members are sorted by name.
+_rule_elect_highest_position() { # VIEW REQUIRED
+    local view=$1 required=$2 member winner=""
+    if _park_for_view_without_data "$view" "$required"; then
+        return 0
+    fi
+    for member in "${answered[@]}"; do
+        if ! _is_candidate "$member" "$required"; then
+            continue
+        elif [[ -z $winner ]] || _is_better "$member" "$winner"; then
+            winner=$member
+        fi
+    done
+    if _park_for_inconsistent_member_ahead "$view" "$required" "$winner"; then
+        return 0
+    elif [[ $winner == "$self" ]]; then
+        _verdict bootstrap bootstrapping \
+            "all required members have answered, and this member has the highest position, $(_at "$self")" \
+            "" winner "$self" voters "$(_peers)" view "$view"
+    elif _has_cluster_data "$self" && ! _is_candidate "$self" "$required"; then
+        local until="a member becomes Primary, and you delete them with \`galera-swarm discard\`"
+        _verdict park diverged "this member holds transactions that the others do not have" \
+            "$until (discard ${field[$self.uuid]})" winner "$winner" view "$view"
+    else
+        _verdict wait peer-bootstraps \
+            "$winner will bootstrap: it has the highest position, $(_at "$winner")" \
+            "$winner is Primary" winner "$winner" view "$view"
+    fi
+}
+
+# Members outside the last view have missed its transactions.
+_park_for_view_without_data() { # VIEW REQUIRED
+    local view=$1 required=$2 member
+    for member in ${required//,/ }; do
+        if _is_required_copy "$member" "$required"; then
+            return 1
+        fi
+    done
+    _verdict park view-without-data "no member of the last Primary view has data any more" \
+        "a member becomes Primary, or you accept older data by adding the empty members to database.absent" \
+        view "$view"
+}
+
+_is_candidate() { # MEMBER REQUIRED
+    local member=$1 required=$2 other
+    if [[ ${field[$member.phase]} != parked ]] || ! _has_cluster_data "$member"; then
+        return 1
+    elif _is_superseded "$member"; then
+        return 1
+    fi
+    # Rule 9 has already compared the required members with each other.
+    _in_list "$member" "$required" || ! _find_diverged_peer other "$member" "$required"
+}
+
+# The higher position is better. At the same position, the more complete last schema change is better.
+_is_better() { # MEMBER OTHER
+    local own_seqno=${field[$1.seqno]} other_seqno=${field[$2.seqno]} rank other_rank
+    if ((own_seqno != other_seqno)); then
+        ((own_seqno > other_seqno))
+    elif _rank_schema_change rank "$1" && _rank_schema_change other_rank "$2"; then
+        ((rank > other_rank))
+    else
+        return 1 # a release that reports no flaw decides by name, and all members must reach the same winner
+    fi
+}
+
+# Sets the variable named RANK, or returns 1. `force-bootstrap` must rank alike, also where members run
+# older scripts, so operations/galera/overrides.py has these numbers too; a test compares the two.
+_rank_schema_change() { # RANK MEMBER
+    case ${field[$2.flaw]} in
+    filled) printf -v "$1" 3 ;;   # it has the rows of its last CREATE TABLE ... SELECT, perhaps the only copy
+    no) printf -v "$1" 2 ;;       # no schema change was interrupted
+    ddl) printf -v "$1" 1 ;;      # it may hold part of a schema change
+    unfilled) printf -v "$1" 0 ;; # it has the table of its last CREATE TABLE ... SELECT, but no rows in it
+    *) return 1 ;;
+    esac
+}
+
+# Galera also assumes an inconsistency when a vote is interrupted, so such a member may hold the only copy of
+# a write.
+_park_for_inconsistent_member_ahead() { # VIEW REQUIRED WINNER
+    local view=$1 required=$2 winner=$3 member seqno
+    local until="you choose its data with \`galera-swarm force-bootstrap\`"
+    for member in ${required//,/ }; do
+        seqno=${field[$member.seqno]}
+        if [[ ${field[$member.flaw]} != inconsistent || ${field[$member.discard]} == unusable ]]; then
+            continue
+        elif [[ $seqno == - ]] || ((seqno > ${field[$winner.seqno]})); then
+            _verdict park inconsistent \
+                "$member may hold newer transactions than $winner, but Galera found it inconsistent" \
+                "$until, or give it up with \`galera-swarm discard\`" view "$view"
+            return 0
+        fi
+    done
+    return 1
+}
