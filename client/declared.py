@@ -15,14 +15,32 @@ from tools.errors import ToolError
 class Declared:
     """services: the number of containers of each; 0 if the swarm decides. users: by USER@HOST.
 
-    urns: what to refresh if a service or user is gone. failure: why the state could not be read.
+    urns: the resources of each service and user. failure: why the state could not be read.
+    containers: each service's container spec. Like `recorded_databases`, it omits what a refresh found gone.
     """
 
     services: dict[str, int] = field(default_factory=dict)
     users: dict[str, grants.Grants] = field(default_factory=dict)
     databases: list[str] = field(default_factory=list)
     urns: dict[str, list[str]] = field(default_factory=dict)
+    containers: dict[str, Mapping[str, Any]] = field(default_factory=dict)
+    recorded_databases: list[str] = field(default_factory=list)
     failure: str = ""
+
+    def reduced(self, service: str) -> str:
+        """The advice for a service that was scaled down by hand."""
+        return (
+            f"The service {service} was stopped or reduced. If a restore or a repair did that, finish it."
+            f" Otherwise, on a manager: docker service scale {service}={self.services[service]}"
+        )
+
+    @staticmethod
+    def lost(database: str) -> str:
+        """The advice for a database that was dropped."""
+        return (
+            f"the declared database {database} is missing. Restore it (docs/how-to/restore-table.md), or"
+            " create it empty with `galera-swarm refresh` and `galera-swarm up`."
+        )
 
 
 def read_declared(stack: DeployedStack) -> Declared:
@@ -43,6 +61,8 @@ def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
             case "docker:index/service:Service", {"name": str(name)}:
                 replicas = ((inputs.get("mode") or {}).get("replicated") or {}).get("replicas")
                 found.services[name] = int(replicas) if isinstance(replicas, int | float) else 0
+                task = (one.get("outputs") or {}).get("taskSpec") or {}
+                found.containers[name] = task.get("containerSpec") or {}
                 found.urns.setdefault(name, []).append(one["urn"])
             case "pulumi-python:dynamic/swarm:TaskCount", {"service": str(name)}:
                 found.urns.setdefault(name, []).append(one["urn"])
@@ -53,6 +73,7 @@ def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
                 found.urns[f"{user}@{host}"] = [one["urn"]]
             case "pulumi-python:dynamic/galera:Database", {"database": str(name)}:
                 found.databases.append(name)
+                found.recorded_databases.append(name)
             case "pulumi:pulumi:Stack", _:
                 for name in (one.get("outputs") or {}).get("databaseUserPasswords") or ():
                     if "@" in name:

@@ -20,9 +20,10 @@ def _up(options: Namespace) -> None:
 def _review(options: Namespace) -> None:
     """A rotation deploys the stack file, with whatever else has changed in it."""
     from operations.deploy.engine_run import EngineStack
-    from operations.lifecycle.up import review
+    from operations.lifecycle.up import review, show_repairs
 
     if would_ask(options) and (stack := EngineStack.open(options.stack)).exists():
+        show_repairs(stack)
         review(stack, partial(confirm_outside_sandbox, options))
 
 
@@ -108,6 +109,7 @@ COMMANDS = (
         name="up",
         summary="Create or update the stack, and wait until every member is Synced",
         details="Installs what is missing first. An interrupted run continues where it stopped.\n"
+        "It makes the repairs that `preview` lists, and exits with 5 if a fault remains.\n"
         "On a terminal, outside the sandbox, it previews first, and asks for the stack's name before it\n"
         "cancels or cleans up a server, or deletes a database, a user or Consul's data.",
         options=(YES, VERBOSE),
@@ -116,7 +118,7 @@ COMMANDS = (
     ),
     Command(
         name="preview",
-        summary="Show what `up` would change, restart and cost",
+        summary="Show what `up` would repair, change, restart and cost",
         options=(switch("--raw", "same as --verbose", "RAW"), VERBOSE),
         in_project=False,
         run=_preview,
@@ -124,7 +126,8 @@ COMMANDS = (
     Command(
         name="refresh",
         summary="Read the real state of servers and services into Pulumi's state",
-        details="Changes nothing on the servers. The next `up` repairs what differs from the configuration.",
+        details="Changes nothing on the servers. The next `up` repairs what differs from the configuration.\n"
+        "That includes declared users' passwords and privileges that were changed by SQL.",
         options=(VERBOSE,),
         in_project=False,
         run=_refresh,

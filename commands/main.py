@@ -88,6 +88,8 @@ def _lock(command: Command, options: Namespace) -> AbstractContextManager[object
 def _run(command: Command, options: Namespace) -> int:
     try:
         return command.run(options) or 0
+    except ToolError:
+        raise
     except Exception as exc:
         # Each package has its own error classes, and importing them all here would slow every command down.
         if type(exc).__module__.partition(".")[0] in ("operations", "components", "providers", "settings"):

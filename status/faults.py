@@ -45,10 +45,7 @@ def _services(now: StackNow) -> Iterator[str]:
             continue
         running, wanted = map(int, listed[name].split()[0].split("/"))
         if wanted < declared:
-            yield (
-                f"The service {name} was stopped or reduced. If a restore or a repair did that, finish it."
-                f" Otherwise, on a manager: docker service scale {name}={declared}"
-            )
+            yield now.declared.reduced(name)
         elif running < wanted:
             yield f"The service {name} runs {running} of {wanted} containers. See `galera-swarm logs {name}`."
 
@@ -81,9 +78,6 @@ def _of_member(has: Inventory, declared: Declared) -> Iterator[str]:
             yield f"the declared user {name} {state}. Unlock it or set its password again with ALTER USER."
     for name in declared.databases:
         if not has.has_database(name):
-            yield (
-                f"the declared database {name} is missing. Restore it (docs/how-to/restore-table.md), or"
-                " create it empty with `galera-swarm refresh` and `galera-swarm up`."
-            )
+            yield declared.lost(name)
     if has.policies:
         yield f"{', '.join(has.policies)} {POLICY_ADVICE}"

@@ -27,21 +27,27 @@ def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool 
 
     Raises ToolError when the status cannot be determined.
     """
+    report = settled(stack) if members_only else collect(stack)
+    if json_format:
+        print(json.dumps(as_json(report), indent=2))
+    else:
+        print(rendered(report), end="")
+    is_unhealthy = MEMBERS in report.problems if members_only else report.problems
+    return UNHEALTHY if is_unhealthy else 0
+
+
+def settled(stack: DeployedStack) -> Report:
+    """The report once no member is in a passing state, or after a time limit. Raises ToolError."""
     report = collect(stack)
     # `up` ends with this check, just as the first backup desyncs its member or a slow one rejoins.
     deadline = time.monotonic() + _SILENT_SECONDS
-    for _ in range(RECHECKS if members_only else 0):
+    for _ in range(RECHECKS):
         passing = (*_PASSING, NO_ANSWER) if time.monotonic() < deadline else _PASSING
         if not any(member.state.startswith(passing) for member in report.now.members):
             break
         time.sleep(1)
         report = collect(stack)
-    if json_format:
-        print(json.dumps(as_json(report), indent=2))
-    else:
-        print(_rendered(report), end="")
-    is_unhealthy = MEMBERS in report.problems if members_only else report.problems
-    return UNHEALTHY if is_unhealthy else 0
+    return report
 
 
 def watch(stack: DeployedStack) -> int:
@@ -50,7 +56,7 @@ def watch(stack: DeployedStack) -> int:
     try:
         while True:
             try:
-                last, at, stale = _rendered(collect(stack)), datetime.now(), ""
+                last, at, stale = rendered(collect(stack)), datetime.now(), ""
             except ToolError as exc:
                 if not last:
                     raise
@@ -62,7 +68,8 @@ def watch(stack: DeployedStack) -> int:
         return 0
 
 
-def _rendered(report: Report) -> str:
+def rendered(report: Report) -> str:
+    """The screen as text."""
     # No markup: text from the servers stays text, whatever it has in brackets.
     console = Console(markup=False, highlight=False, width=None if Console().is_terminal else 160)
     with console.capture() as captured:

@@ -72,12 +72,13 @@ class Change:
     description: str
 
 
-def screen(preview: Mapping[str, Any]) -> list[str]:
+def screen(preview: Mapping[str, Any], *, has_repairs: bool = False) -> list[str]:
     """The lines of a successful preview."""
     steps = list(_by_resource(preview.get("steps") or ()))
     prices, sums = _prices(preview.get("diagnostics") or ())
     if not steps:
-        return ["`galera-swarm up` would change nothing", *sums]
+        verdict = "make only these repairs" if has_repairs else "change nothing"
+        return [f"`galera-swarm up` would {verdict}", *sums]
     changes = list(_changes(steps, prices))
     rows = list(_rows(changes))
     widths = [max((len(row[column]) for row in rows), default=0) for column in range(3)]
@@ -96,6 +97,8 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
     found = list(dict.fromkeys(_LOSS.findall(messages)))
     for step in _by_resource(preview.get("steps") or ()):
         title, old = _kind(step).title, {**step, "newState": None}
+        if title == "user" and step["op"] == "update" and (undone := resets(step.get("oldState") or {})):
+            found.append(f"user {_name(old)}: {undone}")
         if step["op"] not in ("delete", "replace"):
             continue
         if title == "server":
@@ -107,6 +110,12 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
         elif title in {"user", *_IRRECOVERABLE} and step["op"] == "delete":
             found.append(f"{title} {_name(old)} is deleted")
     return found
+
+
+def resets(user: Mapping[str, Any]) -> str:
+    """The changes by SQL that a refresh has marked in a user's state, and that the next `up` undoes."""
+    words = {"password": "its password is reset", "grants": "its undeclared privileges are revoked"}
+    return ", and ".join(words[one] for one in (user.get("outputs") or {}).get("to_reset") or ())
 
 
 def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
@@ -137,6 +146,8 @@ def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> I
             description = _of_server(step, prices)
         elif kind.title == "existing server":
             description = _of_existing(step)
+        elif kind.title == "user" and how == "update":
+            description = resets(step.get("oldState") or {}) or description
         elif kind.suffix and how == "update":
             # A readiness check's other inputs only say how to connect, and restart nothing.
             if not _differs(step, "triggers"):

@@ -4,7 +4,7 @@ import io
 import json
 import os
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import redirect_stderr
 from dataclasses import dataclass
 from typing import Any
@@ -129,22 +129,22 @@ class EngineStack:
         take_back(self.name, self.environment, self.config_options(), self.deployment())
 
     def change(
-        self, verb: str, *options: str, verbose: bool = False, on_change: Callable[[], None] = lambda: None
+        self, verb: str, *options: str, verbose: bool = False, events: RunEvents | None = None
     ) -> Mapping[str, int]:
         """Run `pulumi VERB` with progress; returns the changes by operation.
 
         Raises ToolError with the causes when it fails. After Ctrl-C Pulumi finishes its running steps and
         saves the state; a second Ctrl-C ends it at once. With the published language host, steps that need
-        the program's SSH agent or tunnel fail instead. `on_change` is called when Pulumi begins a change.
+        the program's SSH agent or tunnel fail instead. `events` receives what Pulumi reports.
         """
         command = ["pulumi", verb, "--stack", self.name, *self.config_options(), *options]
         command += ["--yes", "--skip-preview", "--suppress-outputs"] * (verb != "preview")
         if verb in ("refresh", "destroy") or self.has_existing_servers:
             command += _PARALLEL
         environment = {**self.environment, SUPERVISED: "1", **(TAKING_ALL_AWAY if verb == "destroy" else {})}
-        events = RunEvents(on_change=on_change)
+        events = events or RunEvents()
         if verbose:
-            on_change()  # the events of such a run are read only after its end
+            events.on_change()  # the events of such a run are read only after its end
             command += ["--non-interactive", "--suppress-progress"] * (not sys.stdout.isatty())
             status = run_verbosely(command, environment, events)
         else:

@@ -31,6 +31,10 @@ _WRAPPING = re.compile(
     r"|Traceback (?s:.*)\nproviders\.[\w.]+: (?!(?s:.*)\nTraceback )"  # a bug keeps its traceback
     r"|\S+ resource '.*?' has a problem: )+"
 )
+#: The warning of StatelessProvider.unseen. Those of several threads may share a line.
+_UNREAD = re.compile(
+    r"warning: (.+? could not be read), so its recorded state is kept(: .*?)(?=warning: |$)", re.M
+)
 _COLOR = re.compile(r"<\{%.*?%\}>|\x1b\[[0-9;]*m")
 
 
@@ -76,6 +80,10 @@ class RunEvents:
             counts = event["summaryEvent"].get("resourceChanges") or {}
             self.changes = Counter({op: n for op, n in counts.items() if op not in _UNCHANGED and n})
         return None
+
+    def unread(self) -> list[str]:
+        """The resources that a refresh could not read, each with the reason."""
+        return sorted({"".join(found) for line in self.log for found in _UNREAD.findall(line)})
 
     def causes(self) -> list[str]:
         """Why the run failed: each distinct error with the resources that reported it."""

@@ -1,31 +1,41 @@
 """The status screen that ends `up`.
 
 Most runs of `up` change nothing, so the status is collected while Pulumi runs. That result is used only if
-Pulumi changed nothing and the members were healthy; otherwise the status is collected again.
+Pulumi changed nothing and nothing was wrong; otherwise the status is collected again.
 """
 
+import json
 import shutil
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from operations.deploy.processes import python, supervise
 from tools.checkout import ROOT
+
+
+class Verdict(NamedTuple):
+    """The output of status/after_up.py. are_synced: all members are Synced in one cluster."""
+
+    screen: str = ""
+    are_synced: bool = False
+    missing: Sequence[str] = ()
 
 
 class StatusCheck:
     """A context that starts the early check, and ends it if its result was not needed."""
 
     def __init__(self, stack: str, environment: Mapping[str, str]) -> None:
-        self._command = python("status", "--members", "--stack", stack)
-        self._environment = environment
+        terminal = {"FORCE_COLOR": "1", "COLUMNS": str(shutil.get_terminal_size().columns)}
+        self._command = python("status.after_up", stack)
+        self._environment = {**environment, **(terminal if sys.stdout.isatty() else {})}
 
     def __enter__(self) -> "StatusCheck":
-        terminal = {"FORCE_COLOR": "1", "COLUMNS": str(shutil.get_terminal_size().columns)}
         self._early = subprocess.Popen(
             self._command,
             cwd=ROOT,
-            env={**self._environment, **(terminal if sys.stdout.isatty() else {})},
+            env=self._environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
@@ -36,11 +46,16 @@ class StatusCheck:
         with self._early:
             self._early.kill()
 
-    def show(self, *, is_outdated: bool) -> bool:
-        """Print the screen; returns whether all members are Synced in one cluster."""
+    def show(self, *, is_outdated: bool) -> Verdict:
+        """Print the screen, and return the verdict."""
+        verdict = Verdict()
         if not is_outdated:
-            screen, _ = self._early.communicate()
+            output, _ = self._early.communicate()
             if self._early.returncode == 0:
-                print(screen.decode(errors="replace"), end="", flush=True)
-                return True
-        return supervise(self._command, self._environment) == 0
+                verdict = Verdict(**json.loads(output.splitlines()[-1]))
+        if not verdict.are_synced or verdict.missing:
+            lines: list[str] = []
+            has_failed = supervise(self._command, self._environment, lines.append)
+            verdict = Verdict() if has_failed else Verdict(**json.loads(lines[-1]))
+        print(verdict.screen, end="", flush=True)
+        return verdict

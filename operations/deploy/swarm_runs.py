@@ -9,6 +9,7 @@ from client.pulumi import pulumi
 from operations.deploy.deployment import forgotten
 from operations.deploy.docker_objects import has_no_leader, is_gone
 from operations.deploy.engine_run import EngineStack
+from operations.deploy.events import RunEvents
 from tools.errors import ToolError
 from tools.progress import say
 
@@ -16,7 +17,9 @@ LEADER_SECONDS = 180
 Resources = Sequence[Mapping[str, Any]]
 
 
-def refresh(stack: EngineStack, *options: str, verbose: bool) -> Mapping[str, int]:
+def refresh(
+    stack: EngineStack, *options: str, verbose: bool, events: RunEvents | None = None
+) -> Mapping[str, int]:
     """`pulumi refresh`; returns the changes by operation. Raises ToolError.
 
     The Docker provider mistakes a lost connection for a deleted config, secret or network. The next `up`
@@ -24,7 +27,7 @@ def refresh(stack: EngineStack, *options: str, verbose: bool) -> Mapping[str, in
     """
     before = stack.ask("stack", "export", "--stack", stack.name)
     try:
-        return stack.change("refresh", *options, verbose=verbose)
+        return stack.change("refresh", *options, verbose=verbose, events=events)
     finally:
         deployment = json.loads(before).get("deployment") or {}
         if lost := forgotten(deployment, stack.resources(), is_gone):

@@ -1,16 +1,20 @@
 """`up`, `preview` and `refresh`: setup and the sandbox where they are needed, then Pulumi."""
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
-from client.stack import DeployedStack, NotDeployedError
+from client.stack import DeployedStack
 from operations.deploy import copied_state, sandbox, swarm_runs
-from operations.deploy.changes import losses, screen
+from operations.deploy.changes import losses, resets, screen
 from operations.deploy.engine_run import EngineStack
+from operations.deploy.events import RunEvents
 from operations.deploy.silence import Silence
 from operations.deploy.status_check import StatusCheck
 from operations.lifecycle.exclusive import changing
-from tools.errors import ToolError
+from operations.repair.plan import Plan
+from tools.errors import PartlyDoneError, ToolError
 from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
 from tools.progress import duration, say
@@ -18,6 +22,7 @@ from tools.setup import chosen
 
 #: Gets a description of what would be destroyed, and raises ToolError to cancel.
 Confirm = Callable[[str], None]
+Deploy = Callable[[str], Mapping[str, int]]
 
 
 class NotSyncedError(ToolError):
@@ -29,10 +34,19 @@ class NotSyncedError(ToolError):
         self.changes = changes
 
 
+class IncompleteError(PartlyDoneError):
+    """Pulumi made `changes` and all members are Synced, but the stack is not entirely as declared."""
+
+    def __init__(self, stack: str, changes: Mapping[str, int], missing: Sequence[str]) -> None:
+        done = "the stack file is deployed and all members are Synced"
+        super().__init__(done, missing, f"follow the advice above, then: galera-swarm up --stack {stack}")
+        self.changes = changes
+
+
 def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None) -> Mapping[str, int]:
     """Deploy a stack and show its status; returns the changes by operation. Raises ToolError.
 
-    Only the members decide the outcome: an overdue backup must not make a key rotation fail.
+    Problems that may pass by themselves, such as an overdue backup or an alert, do not decide the outcome.
     """
     begun = time.monotonic()
     stack = _prepared(name)
@@ -40,6 +54,7 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
         with changing(stack, "up") as announce:
             stack.ensure()
             stack.take_back()
+            plan = show_repairs(stack)
             if confirm:
                 review(stack, confirm)
             say(f"Deploying stack {name}")
@@ -48,36 +63,79 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
                 announce()
                 silence.begin()
 
-            is_repaired = _repair(stack, begin, verbose=verbose)
-            changes = stack.change("up", verbose=verbose, on_change=begin)
+            _repair(stack, plan, begin, verbose=verbose)
+            changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
         if stack.local:
             sandbox.record_ready(name)
         say("")
-        if not status.show(is_outdated=bool(changes) or is_repaired):
+        verdict = status.show(is_outdated=bool(changes or plan.repairs))
+        if not verdict.are_synced:
             raise NotSyncedError(name, changes)
+    missing = [*_left_of(stack, plan), *verdict.missing]
     summary = ", ".join(f"{number} {kind}" for kind, number in sorted(changes.items()))
-    say(f"\ndone in {duration(time.monotonic() - begun)}")
-    say(f"changes: {summary}" if changes else "no other changes" if is_repaired else "no changes")
+    say(f"\n{'ended after' if missing else 'done in'} {duration(time.monotonic() - begun)}")
+    say(f"changes: {summary}" if changes else "no other changes" if plan.repairs else "no changes")
+    if missing:
+        raise IncompleteError(name, changes, missing)
     return changes
 
 
-def _repair(stack: EngineStack, begin: Callable[[], None], *, verbose: bool) -> bool:
-    """Repair our accounts, and let Pulumi see what was removed by hand. Returns whether there was any."""
-    from operations.repair.drift import repair  # loads Pulumi's SDK, which `preview` does not need
+@contextmanager
+def incomplete_last(deploy: Deploy) -> Iterator[Deploy]:
+    """For a rotation, which an unrelated fault must not stop halfway: only the block's end raises the
+    IncompleteError, if the last run had one."""
+    last: list[IncompleteError] = []
 
-    lines, deployed = [], DeployedStack(stack.name, stack.environment)
-    try:
-        for line in repair(deployed):
-            begin()
-            lines.append(line)
-            name = line.rpartition("::")[2]
-            say(f"{name} was removed or changed by hand" if line.startswith("urn:") else line)
-    except Exception as exc:  # noqa: BLE001 - a damaged stack needs its `up` all the more
-        if not isinstance(exc, NotDeployedError):
-            say(f"warning: accounts and services were not checked: {exc!r}")
-    if urns := [line for line in lines if line.startswith("urn:")]:
-        swarm_runs.refresh(stack, *(f"--target={urn}" for urn in urns), verbose=verbose)
-    return bool(lines)
+    def run(name: str) -> Mapping[str, int]:
+        last.clear()
+        try:
+            return deploy(name)
+        except IncompleteError as exc:
+            last.append(exc)
+            return exc.changes
+
+    yield run
+    if last:
+        raise last[0]
+
+
+def show_repairs(stack: EngineStack) -> Plan:
+    """Plan the repairs, and print them."""
+    return _shown(_plan_repairs(stack))
+
+
+def _plan_repairs(stack: EngineStack) -> Plan:
+    from operations.repair.drift import plan_repairs  # slow to load; `preview` starts Pulumi meanwhile
+
+    return plan_repairs(DeployedStack(stack.name, stack.environment))
+
+
+def _shown(plan: Plan) -> Plan:
+    if lines := list(plan.lines()):
+        say("\n".join(lines))
+    return plan
+
+
+def _repair(stack: EngineStack, plan: Plan, begin: Callable[[], None], *, verbose: bool) -> None:
+    """Carry out the planned repairs, and prepare Pulumi for its part of them."""
+    from providers.galera.user_provider import INCOMPLETE_USERS
+
+    for repair in plan.repairs:
+        begin()
+        try:
+            for line in repair.carry_out():
+                say(line)
+        except Exception as exc:  # noqa: BLE001 - the run goes on, and its end reports what is left
+            say(f"warning: a repair failed ({repair.fault}): {exc!r}")
+    if targets := [f"--target={urn}" for repair in plan.repairs for urn in repair.refresh]:
+        swarm_runs.refresh(stack, *targets, verbose=verbose)
+    stack.environment[INCOMPLETE_USERS] = "\n".join(one.user for one in plan.repairs if one.user)
+
+
+def _left_of(stack: EngineStack, plan: Plan) -> list[str]:
+    from operations.repair.drift import still_missing
+
+    return still_missing(DeployedStack(stack.name, stack.environment)) if plan.missing() else []
 
 
 def review(stack: EngineStack, confirm: Confirm) -> None:
@@ -87,14 +145,21 @@ def review(stack: EngineStack, confirm: Confirm) -> None:
 
 
 def preview(name: str, *, raw: bool) -> None:
-    """Show what `up` would change and order. Raises ToolError."""
+    """Show what `up` would repair, change and order. Raises ToolError."""
     stack = _prepared(name)
     stack.recover()
     stack.ensure()
     if raw:
+        show_repairs(stack)
         stack.change("preview", verbose=True)
-    else:
-        say("\n".join(screen(stack.plan())))
+        return
+    with ThreadPoolExecutor(max_workers=1) as pool:
+        planning = pool.submit(_plan_repairs, stack)
+        try:
+            changes = stack.plan()
+        finally:  # Pulumi's preview may fail for the very reason that a repair removes
+            plan = _shown(planning.result())
+    say("\n".join(screen(changes, has_repairs=bool(plan.repairs))))
 
 
 def refresh(name: str, *, verbose: bool) -> None:
@@ -102,9 +167,25 @@ def refresh(name: str, *, verbose: bool) -> None:
     stack = _prepared(name, must_exist=True)
     with changing(stack, "refresh"):
         say(f"Refreshing stack {name}")
-        drifted = sum(swarm_runs.refresh(stack, verbose=verbose).values())
-    after = f"to see what `up` would repair: galera-swarm preview --stack {name}"
-    say(f"{drifted} resources differed from the state; {after}" if drifted else "the state is up to date")
+        drifted = 0
+        for _ in range(2):  # a read gives up within seconds, which a busy server can exceed
+            events = RunEvents()
+            drifted = max(drifted, sum(swarm_runs.refresh(stack, verbose=verbose, events=events).values()))
+            if not events.unread():
+                break
+    for user in filter(resets, stack.deployment().get("resources") or ()):
+        say(
+            f"warning: user {user['id']} was changed by SQL. At the next `up`, {resets(user)}."
+            " To keep the change, declare it in database.users first."
+        )
+    if drifted:
+        after = f"to see what `up` would repair: galera-swarm preview --stack {name}"
+        say(f"{drifted} resources differed from the state; {after}")
+    if unread := events.unread():
+        done, remedy = "the other resources are refreshed", f"galera-swarm status --stack {name}"
+        raise PartlyDoneError(done, unread, f"{remedy}, repair what it reports, and refresh again")
+    if not drifted:
+        say("the state is up to date")
 
 
 def _prepared(name: str, *, must_exist: bool = False) -> EngineStack:

@@ -1,23 +1,58 @@
 """Repairs our own accounts on one member. Only a creation is replicated: damage may be on one member."""
 
-from collections.abc import Callable, Iterator
-from threading import Lock
+from collections.abc import Callable, Collection, Iterator
 
 from client.accounts import Account, Inventory, administer, literal, take_inventory
-from client.members import QUERY_SECONDS, failure_of, in_member
+from client.hosts import Host
+from client.members import QUERY_SECONDS, SSH_SECONDS, failure_of, in_member
+from operations.repair.plan import Plan, Repair
 from providers.galera import grants
 from providers.galera.accounts import password_hash
-from providers.ssh import Session
+from providers.ssh import Session, connect
 
 _UNLIMITED = "MAX_QUERIES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"
-_ONE_AT_A_TIME = Lock()
 _ROOTS = ("root@localhost", "root@%")
+_ROOT_IS_KEPT = "root has a new password, which is kept; database.rootPassword must be set to it"
+_ALL_EXPIRED = "ERROR 1820"
 
 
-def repair_accounts(session: Session, service: str, has: Inventory, root: Callable[[], str]) -> Iterator[str]:
+def plan_accounts(host: Host, member: str, has: Inventory, root: Callable[[], str]) -> Plan:
+    """The repair of our own accounts on one member, if any is due."""
+    if _has_new_root_password(has):
+        return Plan(faults=[_ROOT_IS_KEPT])
+    if has.failure and not has.failure.startswith(_ALL_EXPIRED):
+        advice = "; see docs/explanation/security.md#hardening" * bool(has.refusals)
+        return Plan(unchecked=[f"the accounts on {member}: {has.failure}{advice}"])
+    due, service = _due(has), host.members[member]
+
+    def carry_out() -> Iterator[str]:
+        with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
+            now = take_inventory(session, service, has.declared)  # another member's repair may have arrived
+            yield from (f"{member}: {line}" for line in repair_accounts(session, service, now, root, due))
+
+    fault = f"on {member}, " + ", and ".join(f"the account {name} {wrong}" for name, wrong in due.items())
+    action = "the stack's own login and privileges are restored"
+    return Plan([Repair(fault=fault, action=action, carry_out=carry_out)] if due else [])
+
+
+def _has_new_root_password(has: Inventory) -> bool:
+    return all(name in has.accounts and "ERROR 1045" in has.refusals.get(name, "") for name in _ROOTS)
+
+
+def _due(has: Inventory) -> dict[str, str]:
+    """What is wrong with each account. Earlier releases left them subject to default_password_lifetime."""
+    expiring = (one.name for one in has.own if has.accounts.get(one.name) != "permanent")
+    state = "may have expired" if has.failure else "is not exempt from password expiry"
+    return dict.fromkeys(expiring, state) | {account.name: wrong for account, wrong in has.faults()}
+
+
+def repair_accounts(
+    session: Session, service: str, has: Inventory, root: Callable[[], str], only: Collection[str] = ()
+) -> Iterator[str]:
     """Yields a line for each repair, after reading the accounts back. Raises SshError.
 
     root: returns the password in the state. After an interrupted rotation a member's secret is older.
+    only: the accounts to repair; by default all that are due.
     """
 
     def password(account: Account) -> str:
@@ -26,26 +61,25 @@ def repair_accounts(session: Session, service: str, has: Inventory, root: Callab
         script = "cat /run/secrets/galera_monitor_password"
         return in_member(session, service, script, seconds=QUERY_SECONDS).stdout.partition("\n")[0]
 
-    if all(name in has.accounts and "ERROR 1045" in has.refusals.get(name, "") for name in _ROOTS):
-        yield "root has a new password, which is kept; database.rootPassword must be set to it"
+    if _has_new_root_password(has):
+        yield _ROOT_IS_KEPT
         return
     faults = {account.name: wrong for account, wrong in has.faults()}
-    if has.failure.startswith("ERROR 1820"):  # every password has expired; this is all that a session may do
+    if has.failure.startswith(_ALL_EXPIRED):  # this is all that such a session may do
         administer(session, service, f"SET PASSWORD = '{password_hash(root())}'")
         has = take_inventory(session, service, has.declared)
         faults |= {account.name: wrong for account, wrong in has.faults()}
-    # Earlier releases left the accounts subject to default_password_lifetime.
-    due = [one for one in has.own if one.name in faults or has.accounts.get(one.name) != "permanent"]
+    names = {*faults, *_due(has)}
+    due = [one for one in has.own if one.name in names and one.name in (only or names)]
     if has.failure:
         yield from (f"could not repair the account {name}: {has.failure}" for name in faults)
     if has.failure or not due:
         return
     scripts = {one.name: ";\n".join(_statements(one, has, password)) for one in due}
-    with _ONE_AT_A_TIME:
-        errors = {name: failure_of(administer(session, service, script)) for name, script in scripts.items()}
+    errors = {name: failure_of(administer(session, service, script)) for name, script in scripts.items()}
     after = take_inventory(session, service, has.declared)
     left = {account.name: wrong for account, wrong in after.faults()}
-    for name in faults:
+    for name in scripts:
         why = errors[name].partition("\n")[0] or after.failure or left.get(name)
         yield f"could not repair the account {name}: {why}" if why else f"repaired the account {name}"
 
@@ -74,4 +108,4 @@ def _statements(account: Account, has: Inventory, password: Callable[[Account], 
         yield f"{stored} '{account.name}'"
         yield f"EXECUTE IMMEDIATE CONCAT('SET PASSWORD FOR {name} = ', QUOTE(@hash))"
     if has.lacks(account.name, account.grants):
-        yield from (statement + name for statement in grants.statements({}, account.grants))
+        yield from (statement + name for statement in grants.granting(account.grants))

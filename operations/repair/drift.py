@@ -1,23 +1,27 @@
-"""The repairs with which `up` begins. What cannot be reached is left to Pulumi."""
+"""Examines a stack and plans its repairs. Planning changes nothing."""
 
 import functools
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from dataclasses import dataclass, field
-from itertools import chain
 
-from client.accounts import has_inventory, take_inventory
+from client.accounts import Inventory, has_inventory, take_inventory
 from client.declared import Declared, read_declared
 from client.hosts import Host, hosts
 from client.members import query
-from client.stack import DeployedStack
-from operations.repair.accounts import repair_accounts
-from operations.repair.engines import has_leaked_port, nodes_with_lost_tasks, restart_stuck, revive_managers
+from client.stack import DeployedStack, NotDeployedError
+from operations.repair.accounts import plan_accounts
+from operations.repair.engines import has_leaked_port, nodes_with_lost_tasks, plan_restarts, plan_revival
+from operations.repair.plan import Plan, Repair
+from operations.repair.services import plan_services, read_services
+from providers.patience import Patience
 from providers.ssh import SshError, connect
 
-_SECONDS = 5
+#: For one answer, before and after the run. A lost server must not delay the `up` that replaces it.
+_SECONDS, _SECONDS_AFTERWARDS = 8, 20
+#: For a busy server to answer, and for a repair to take effect everywhere.
+_SETTLING_SECONDS = 60
 
 
 @dataclass
@@ -25,29 +29,52 @@ class _Findings:
     """sees_leader: None if the server was not reached."""
 
     host: Host
-    lines: list[str] = field(default_factory=list)
+    plan: Plan = field(default_factory=Plan)
     sees_leader: bool | None = None
     has_leaked_port: bool = False
     stuck_nodes: list[str] = field(default_factory=list)
 
 
-def repair(stack: DeployedStack, *, revive: bool = True) -> Iterator[str]:
-    """Yields a line for each repair, and the URNs of drifted services and users. Raises ToolError."""
+def plan_repairs(stack: DeployedStack, seconds: int = _SECONDS) -> Plan:
+    """The plan is empty if nothing is deployed. A failure is an entry in `unchecked`."""
+    try:
+        return _examine(stack, seconds)
+    except NotDeployedError:
+        return Plan()
+    except Exception as exc:  # noqa: BLE001 - a damaged stack needs its `up` all the more
+        return Plan(unchecked=[f"accounts and services: {exc!r}"])
+
+
+def still_missing(stack: DeployedStack) -> list[str]:
+    """Examine the stack again after `up`, which may also have fixed what the plan had to leave out."""
+    for _ in Patience(_SETTLING_SECONDS).pauses():
+        left = plan_repairs(stack, _SECONDS_AFTERWARDS)
+        if not left.repairs and not left.unchecked:
+            break
+    return left.missing()
+
+
+def _examine(stack: DeployedStack, seconds: int) -> Plan:
     outputs = stack.outputs()
     servers, declared = hosts(outputs).values(), read_declared(stack)
     root = functools.cache(lambda: _root_password(stack))
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
-        found = list(pool.map(lambda host: _on_server(host, declared, root), servers))
-    yield from dict.fromkeys(line for one in found for line in one.lines)
-    if any(one.sees_leader for one in found):
-        nodes = {node for one in found for node in one.stuck_nodes}
-        names = {one["hostname"] for one in outputs["access"]["hosts"] if one.get("nodeId") in nodes}
-        stuck = (one.host for one in found if one.has_leaked_port or one.host.name in names)
-        progress = restart_stuck(stuck, servers)
-    else:
-        progress = revive_managers(one.host for one in found if one.sees_leader is not None)
-    if revive and (first := next(progress, "")):
-        yield from chain([first], progress, repair(stack, revive=False))
+        found = list(pool.map(lambda host: _on_server(host, declared, root, seconds), servers))
+    plan = Plan(unchecked=[f"the declared services and users: {declared.failure}"] * bool(declared.failure))
+    for one in found:
+        plan.add(one.plan)
+    try:
+        if any(one.sees_leader for one in found):
+            nodes = {node for one in found for node in one.stuck_nodes}
+            names = {one["hostname"] for one in outputs["access"]["hosts"] if one.get("nodeId") in nodes}
+            stuck = (one.host for one in found if one.has_leaked_port or one.host.name in names)
+            plan.add(plan_restarts(stuck, servers))
+        else:
+            plan.unchecked.append("the services: no swarm manager lists them")
+            plan.add(plan_revival(one.host for one in found if one.sees_leader is not None))
+    except SshError as exc:
+        plan.unchecked.append(f"whether Docker can restart: {exc}")
+    return plan
 
 
 def _root_password(stack: DeployedStack) -> str:
@@ -57,19 +84,38 @@ def _root_password(stack: DeployedStack) -> str:
     return stack.outputs(show_secrets=True)["databaseRootPassword"]
 
 
-def _on_server(host: Host, declared: Declared, root: Callable[[], str]) -> _Findings:
-    found, drifted = _Findings(host), []
-    with suppress(SshError), connect(host.target(), deadline_seconds=_SECONDS) as session:
-        command = f"timeout {_SECONDS} docker service ls --format '{{{{.Name}}}}'"
-        listed = session.run(command, timeout_seconds=3 * _SECONDS)
-        found.sees_leader, found.has_leaked_port = listed.ok, has_leaked_port(session)
-        found.stuck_nodes = nodes_with_lost_tasks(session) if listed.ok else []
-        drifted += [name for name in declared.services if listed.ok and name not in listed.stdout.split()]
-        for member, service in host.members.items():
-            if has_inventory(query(session, service)):
-                has = take_inventory(session, service, declared.users)
-                found.lines += [f"{member}: {text}" for text in repair_accounts(session, service, has, root)]
-                users = () if has.failure else declared.users.items()
-                drifted += [name for name, grants in users if has.lacks(name, grants)]
-    found.lines += [urn for name in drifted for urn in declared.urns.get(name, ())]
+def _on_server(host: Host, declared: Declared, root: Callable[[], str], seconds: int) -> _Findings:
+    found = _Findings(host)
+    try:
+        with connect(host.target(), deadline_seconds=seconds) as session:
+            services = read_services(session, seconds)
+            found.sees_leader, found.has_leaked_port = services is not None, has_leaked_port(session)
+            if services is not None:
+                found.stuck_nodes = nodes_with_lost_tasks(session)
+                found.plan.add(plan_services(declared, services))
+            for member, service in host.members.items():
+                if has_inventory(answer := query(session, service)):
+                    has = take_inventory(session, service, declared.users)
+                    found.plan.add(plan_accounts(host, member, has, root))
+                    found.plan.add(plan_declared(declared, has))
+                elif not answer.serves:
+                    found.plan.unchecked.append(f"the accounts on {member}: its state is '{answer.state}'")
+    except SshError as exc:
+        found.plan.unchecked.append(f"server {host.name}: {exc}")
     return found
+
+
+def plan_declared(declared: Declared, has: Inventory) -> Plan:
+    """The declared users and databases that one member lacks. An empty database would hide a loss."""
+    plan = Plan()
+    if has.failure:
+        return plan
+    own = {one.name for one in has.own if one.grants}
+    for name, grants in declared.users.items():
+        if name in declared.urns and name not in own and (wrong := has.lacks(name, grants)):
+            kept = "that is granted, and its password and other privileges stay"
+            action = kept if name in has.accounts else "it is created as declared"
+            plan.repairs.append(Repair(fault=f"the user {name} {wrong}", action=action, user=name))
+    lost = (name for name in declared.recorded_databases if not has.has_database(name))
+    plan.faults += map(declared.lost, lost)
+    return plan

@@ -17,10 +17,13 @@ from contextlib import suppress
 from client.hosts import Host
 from client.members import SSH_SECONDS, query
 from components.host.engine import restart_script
+from operations.repair.plan import Plan, Repair
 from providers.patience import START_SECONDS, Patience
 from providers.ssh import Session, SshError, connect
 from providers.swarm.docker_view import LocalSwarm, local_swarm
 
+_LOST, _STOPPED = "Docker has lost a task or a port", "the swarm manager has stopped"
+_RESTARTS = "Docker restarts there with all its containers"
 #: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 #: Docker would not start on a full disk, and its restart stops containers that are not ours.
@@ -54,6 +57,29 @@ def nodes_with_lost_tasks(manager: Session) -> list[str]:
     return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
 
 
+def plan_restarts(stuck: Iterable[Host], servers: Collection[Host]) -> Plan:
+    """For servers with a lost task or port. Raises SshError."""
+    able, plan = _restartable(stuck, _LOST)
+    if able:
+        action = f"{_RESTARTS}, but under a running member only while all members are Synced"
+        fault = f"{_names(able)}: {_LOST}"
+        plan.repairs.append(
+            Repair(fault=fault, action=action, carry_out=lambda: restart_stuck(able, servers))
+        )
+    return plan
+
+
+def _restartable(servers: Iterable[Host], fault: str) -> tuple[list[Host], Plan]:
+    """The servers whose Docker can restart, and a plan that names the obstacles on the others."""
+    obstacles = [(host, "; ".join(_run(host, _OBSTACLE).strip().splitlines())) for host in servers]
+    faults = [f"{host.name}: {fault}; {obstacle}" for host, obstacle in obstacles if obstacle]
+    return [host for host, obstacle in obstacles if not obstacle], Plan(faults=faults)
+
+
+def _names(servers: Iterable[Host]) -> str:
+    return ", ".join(host.name for host in servers)
+
+
 def restart_stuck(stuck: Iterable[Host], servers: Collection[Host]) -> Iterator[str]:
     """Yields lines of progress. A member that may be at work is only restarted while all serve."""
     waiting = {host.name: host for host in stuck}
@@ -65,7 +91,7 @@ def restart_stuck(stuck: Iterable[Host], servers: Collection[Host]) -> Iterator[
             obstacle = _run(host, _OBSTACLE).strip()
             if not _is_idle(host) and not all(map(_serves, servers)):
                 obstacle = "run up again when all members are Synced"
-            yield f"{host.name}: Docker has lost a task or a port; {obstacle or 'restarting Docker'}"
+            yield f"{host.name}: {_LOST}; {obstacle or 'restarting Docker'}"
             if not obstacle:
                 _run(host, restart_script(host.name))
                 restarted.append(host)
@@ -74,36 +100,36 @@ def restart_stuck(stuck: Iterable[Host], servers: Collection[Host]) -> Iterator[
 
 def _await(restarted: Collection[Host], is_back: Callable[[Host], bool]) -> Iterator[str]:
     if restarted:
-        yield f"waiting for {', '.join(host.name for host in restarted)}"
+        yield f"waiting for {_names(restarted)}"
         if not any(all(map(is_back, restarted)) for _ in Patience(START_SECONDS).pauses()):
             yield f"not all are back after {START_SECONDS} s; see docs/runbooks/index.md"
 
 
-def revive_managers(servers: Iterable[Host]) -> Iterator[str]:
-    """For a swarm without a leader: restart only as many as it needs. Yields lines of progress."""
+def plan_revival(servers: Iterable[Host]) -> Plan:
+    """For a swarm without a leader: restart only as many as it needs. Raises SshError."""
     views = [(host, _view_of(host)) for host in servers]
     stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]
     if any(view.is_manager for _, view in views):
-        return
+        return Plan()
     running = sum(view.is_leaderless for _, view in views)
     total = max([running + len(stopped), *(len(view.managers) for _, view in views)])
-    able = []
-    try:
-        for host in stopped:
-            obstacle = _run(host, _OBSTACLE).strip()
-            yield f"{host.name}: its swarm manager has stopped" + (obstacle and f"; {obstacle}")
-            able += [] if obstacle else [host]
-        if 2 * (running + len(able)) <= total:
-            return  # without a leader, no container would start again
-        for host in sorted(able, key=_serves):
+    able, plan = _restartable(stopped, _STOPPED)
+    needed = max(1, total // 2 + 1 - running)
+    if len(able) < needed:  # without a leader, no container would start again
+        plan.faults += [
+            f"{host.name}: {_STOPPED}, and too few can restart to elect a leader" for host in able
+        ]
+        return plan
+    chosen = sorted(able, key=_serves)[:needed]
+
+    def revive() -> Iterator[str]:
+        for host in chosen:
             yield f"{host.name}: restarting Docker"
             _run(host, restart_script(host.name))
-            running += 1
-            if 2 * running > total:
-                yield from _await(able, lambda one: _view_of(one).is_manager and _serves(one))
-                return
-    except SshError as error:
-        yield str(error)
+        yield from _await(able, lambda one: _view_of(one).is_manager and _serves(one))
+
+    plan.repairs.append(Repair(fault=f"{_names(chosen)}: {_STOPPED}", action=_RESTARTS, carry_out=revive))
+    return plan
 
 
 def _run(host: Host, script: str) -> str:

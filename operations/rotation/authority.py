@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 
 from client.stack import DeployedStack
-from operations.lifecycle.up import NotSyncedError, bring_up
+from operations.lifecycle.up import Deploy, NotSyncedError, bring_up, incomplete_last
 from tools.errors import PartlyDoneError, ToolError
 from tools.progress import say
 
@@ -26,11 +26,16 @@ STEPS = {
 
 def advance(stack: DeployedStack, *, to_the_end: bool) -> None:
     """Deploy the stack as it is, and then with the next step. Raises ToolError."""
+    with incomplete_last(bring_up) as deploy:
+        _advance(stack, deploy, to_the_end=to_the_end)
+
+
+def _advance(stack: DeployedStack, deploy: Deploy, *, to_the_end: bool) -> None:
     before = _taken(stack)
     # A run that still changes something may have completed an interrupted step, or only applied the stack
     # file. The state does not tell which, and one step too many would lock out clients that are not prepared.
     interrupted = next(iter(before)) if len(before) == 1 else ""
-    last = _bring_up(stack.name, lambda changes: interrupted if changes else "")
+    last = _bring_up(deploy, stack.name, lambda changes: interrupted if changes else "")
     if last == "forget" or (last and not to_the_end):
         done = "pending changes are deployed, which completes the last step if it was interrupted"
         missing = "no new rotation was begun" if last == "forget" else "the next step was not taken"
@@ -38,15 +43,15 @@ def advance(stack: DeployedStack, *, to_the_end: bool) -> None:
         raise PartlyDoneError(done, [missing], f"unless you only meant to complete that step: {again}")
     left = steps_left(before)
     for step in left if to_the_end else left[:1]:
-        _take(stack.name, step)
+        _take(deploy, stack.name, step)
 
 
-def _take(name: str, step: str) -> None:
+def _take(deploy: Deploy, name: str, step: str) -> None:
     with _asked_for(step):
-        _bring_up(name, lambda _: step)
+        _bring_up(deploy, name, lambda _: step)
 
 
-def _bring_up(name: str, finished: Callable[[Mapping[str, int]], str]) -> str:
+def _bring_up(deploy: Deploy, name: str, finished: Callable[[Mapping[str, int]], str]) -> str:
     """Deploy, and report and return the step that this completed, even if a member is down afterwards."""
 
     def reported(changes: Mapping[str, int]) -> str:
@@ -55,7 +60,7 @@ def _bring_up(name: str, finished: Callable[[Mapping[str, int]], str]) -> str:
         return step
 
     try:
-        return reported(bring_up(name))
+        return reported(deploy(name))
     except NotSyncedError as exc:
         reported(exc.changes)
         raise

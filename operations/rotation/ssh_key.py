@@ -17,7 +17,7 @@ from typing import Protocol
 from client.hosts import Host, hosts
 from client.stack import DeployedStack
 from components.ssh_key import GENERATED, generate
-from operations.lifecycle.up import bring_up
+from operations.lifecycle.up import bring_up, incomplete_last
 from tools.checkout import ROOT
 from tools.errors import ToolError
 from tools.progress import say
@@ -81,7 +81,8 @@ def rotate_key(stack: DeployedStack) -> None:
         raise ToolError(message, "authorize the new key on the servers, change keyFile, then galera-swarm up")
     servers = list(hosts(outputs).values())
     files, comment = KeyFiles(ROOT / key_file), f"galera-swarm-{stack.name}"
-    rotate(files, servers, comment=comment, settle=lambda: bring_up(stack.name), reach=by_ssh)
+    with incomplete_last(bring_up) as deploy:
+        rotate(files, servers, comment=comment, settle=lambda: deploy(stack.name), reach=by_ssh)
 
 
 def rotate(

@@ -74,6 +74,17 @@ def set_password(
         rows(connection, f"ALTER USER %s@%s {form}", user, host, secret)
 
 
+def create_if_missing(
+    connection: "SqlConnection", user: str, host: str, passwords: tuple[str, str | None], clauses: str
+) -> None:
+    """One statement, so that members which have the account keep it as it is. See `set_password`."""
+    password, previous = passwords
+    form, *hashes = _prepare(connection, password)
+    if previous:
+        form, hashes = _TWO_ON_MARIADB, [*hashes, password_hash(previous)]
+    rows(connection, f"CREATE USER IF NOT EXISTS %s@%s {form} {clauses}".strip(), user, host, *hashes)
+
+
 def set_passwords(connection: "SqlConnection", accounts: Sequence[tuple[object, ...]], password: str) -> None:
     """Set the password of existing accounts, all in one statement."""
     form, secret = _prepare(connection, password)

@@ -12,7 +12,7 @@ Grants = Mapping[str, frozenset[str]]
 _ON = re.compile(r"(?P<database>\*|[^.`*]+)\.(?P<table>\*|[^.`*]+)")
 _PRIVILEGE = re.compile(r"[A-Z_]+( [A-Z_]+)*")
 _SHOWN = re.compile(r"GRANT (?P<privileges>.+) ON (?P<on>\S+\.\S+) TO (?P<rest>.*)")
-_ALL = "ALL PRIVILEGES"
+_ALL, _OPTION = "ALL PRIVILEGES", "GRANT OPTION"
 #: MySQL 8 lists these instead of ALL PRIVILEGES on *.*. Its dynamic privileges, such as BACKUP_ADMIN, follow
 #: in a second line.
 # fmt: off
@@ -63,20 +63,33 @@ def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
     return {on: _collapse_all(privileges) for on, privileges in found.items()}
 
 
-def statements(old: Grants, new: Grants) -> list[str]:
-    """The statements that turn `old` into `new`. The caller appends the account to each."""
-    todo: list[str] = []
-    for on in sorted({*old, *new}):
-        had, wanted = old.get(on, frozenset()), new.get(on, frozenset())
-        if too_many := had - wanted:
-            # ALL PRIVILEGES has to stand alone.
-            parts = [{_ALL}, too_many - {_ALL}] if _ALL in too_many else [too_many]
-            todo += [f"REVOKE {', '.join(sorted(part))} ON {on} FROM " for part in parts if part]
-        if missing := (wanted - had) - {"GRANT OPTION"}:
-            todo.append(f"GRANT {', '.join(sorted(missing))} ON {on} TO ")
-        if "GRANT OPTION" in wanted - had:
-            todo.append(f"GRANT GRANT OPTION ON {on} TO ")
+def beyond(grants: Grants, others: Grants) -> Grants:
+    """The privileges of `grants` that `others` do not include."""
+    found = {}
+    for on, privileges in grants.items():
+        held = others.get(on, frozenset())
+        if rest := (privileges & {_OPTION} if _ALL in held else privileges) - held:
+            found[on] = rest
+    return found
+
+
+def granting(grants: Grants) -> list[str]:
+    """The statements that add these privileges. The caller appends the account to each."""
+    return [f"GRANT {part} ON {on} TO " for on in sorted(grants) for part in _parts(grants[on])]
+
+
+def revoking(grants: Grants, has: Grants) -> list[str]:
+    """The statements that remove these privileges. REVOKE fails on an object without any grant."""
+    todo = []
+    for on in sorted(grants):
+        if held := has.get(on) or has.get(on.lower()):  # lower_case_table_names
+            todo += [f"REVOKE {part} ON {on} FROM " for part in _parts(grants[on] - ({_OPTION} - held))]
     return todo
+
+
+def _parts(privileges: frozenset[str]) -> list[str]:
+    """GRANT OPTION gets its own statement, since ALL PRIVILEGES has to stand alone."""
+    return [", ".join(sorted(part)) for part in (privileges - {_OPTION}, privileges & {_OPTION}) if part]
 
 
 def as_declared(grants: Grants) -> list[dict[str, Any]]:

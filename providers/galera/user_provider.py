@@ -1,17 +1,31 @@
-"""The `DatabaseUser` resource: an account with exactly the declared password and grants."""
+"""The `DatabaseUser` resource: an account with the declared password and grants.
 
+An update applies what has changed in the declaration, and adds what is missing. An application may depend on
+a password or a grant that was set by SQL, so these are undone only after the operator's own refresh.
+"""
+
+import os
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar, TypedDict
 
 import pulumi
-from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, ReadResult, Resource, UpdateResult
+from pulumi.dynamic import (
+    CheckFailure,
+    CheckResult,
+    CreateResult,
+    DiffResult,
+    ReadResult,
+    Resource,
+    UpdateResult,
+)
 
 from providers.arguments import inputs_of, props_of
 from providers.galera.accounts import (
     POLICIES,
     POLICY_ADVICE,
+    create_if_missing,
     further_hashes,
     is_password,
     password_hash,
@@ -20,7 +34,7 @@ from providers.galera.accounts import (
     stored_password,
 )
 from providers.galera.errors import GaleraError
-from providers.galera.grants import as_declared, declared, problem, shown, statements
+from providers.galera.grants import as_declared, beyond, declared, granting, problem, revoking, shown
 from providers.galera.sql import WRITER_ROLE, any_member, execute, rows
 from providers.ssh import SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, holds_unknown, whole, without_provider
@@ -38,6 +52,10 @@ SYSTEM_USERS = frozenset(
 )
 SYSTEM_USER_PREFIX = "galera_swarm"
 OWN_USERS = MONITORING_USER, AGENT_USER = "swarm_monitoring", "galera_swarm_agent"
+#: Set by `up` for Pulumi: the users that some member lacks in whole or in part, a USER@HOST on each line.
+INCOMPLETE_USERS = "GALERA_SWARM_INCOMPLETE_USERS"
+#: An output that a refresh sets and the next update removes. It lists "password", "grants" or both.
+_TO_RESET = "to_reset"
 
 
 class Grant(TypedDict):
@@ -87,6 +105,12 @@ class DatabaseUserProvider(StatelessProvider):
             failures += [CheckFailure("grants", reason) for reason in reasons if reason]
         return CheckResult(inputs, failures)
 
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        """Also updates a user that a refresh found changed, or that `up` has planned to repair."""
+        found = super().diff(_id, _olds, _news)
+        is_due = _olds.get(_TO_RESET) or _is_incomplete(_olds)
+        return DiffResult(changes=True, replaces=[]) if is_due and not found.changes else found
+
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Create the account, or give an existing one the declared password and grants."""
         self._apply({}, props)
@@ -94,7 +118,7 @@ class DatabaseUserProvider(StatelessProvider):
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
         self._apply(_olds, _news)
-        return UpdateResult(outs=self.taken_over(_olds, _news))
+        return UpdateResult(outs=self.taken_over(_unmarked(_olds), _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Report a missing account as gone, and any other difference as drift."""
@@ -103,7 +127,7 @@ class DatabaseUserProvider(StatelessProvider):
                 drift = _drift(connection, props)
         except (GaleraError, SshError) as exc:
             return self.unseen(id_, props, exc)
-        return gone() if drift is None else self.found(id_, {**props, **drift})
+        return gone() if drift is None else self.found(id_, {**_unmarked(props), **drift})
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         user, host = str(_props["user"]), str(_props["host"])
@@ -114,6 +138,8 @@ class DatabaseUserProvider(StatelessProvider):
 
     def _apply(self, olds: Mapping[str, Any], props: Mapping[str, Any]) -> None:
         user, host = str(props["user"]), str(props["host"])
+        resets = olds.get(_TO_RESET, ()) if olds and user not in OWN_USERS else ("password", "grants")
+        passwords, is_incomplete = (str(props["password"]), _previous(props)), _is_incomplete(props)
 
         def apply(connection: "SqlConnection") -> None:
             if user == AGENT_USER and rows(connection, POLICIES):  # root stands in, so an update can go on
@@ -121,24 +147,42 @@ class DatabaseUserProvider(StatelessProvider):
                 if stored is None or is_password(str(props["password"]), stored):
                     print(f"warning: {user} is left as it is: a plugin {POLICY_ADVICE}", file=sys.stderr)
                     return
-            set_password(connection, user, host, str(props["password"]), _previous(props))
+            if is_incomplete or stored_password(connection, user, host) is None:
+                create_if_missing(connection, user, host, passwords, _restricting({}, props))
+            if "password" in resets or passwords != (olds["password"], _previous(olds)):
+                set_password(connection, user, host, *passwords)
             if clauses := _restricting(olds, props):
                 rows(connection, f"ALTER USER %s@%s {clauses}", user, host)
             if user in OWN_USERS:
                 rows(connection, "ALTER USER %s@%s PASSWORD EXPIRE NEVER", user, host)
-            wanted = declared(props.get("grants") or ())
-            for statement in statements(_grants(connection, user, host), wanted):
-                rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)
+
+            def run(statements: Sequence[str]) -> None:
+                for statement in statements:
+                    rows(connection, statement.replace("%", "%%") + "%s@%s", user, host)
+
+            wanted, has = declared(props.get("grants") or ()), _grants(connection, user, host)
+            before = has if "grants" in resets else declared(olds.get("grants") or ())
+            run(revoking(beyond(before, wanted), has))
+            # The member that lacks a privilege need not be the member that is asked here.
+            run(granting(wanted if is_incomplete else beyond(wanted, _grants(connection, user, host))))
 
         execute(props, f"user {user}", apply)
 
 
 class DatabaseUser(Resource, module="galera", name="DatabaseUser"):
-    """One account. Its password and grants are what is declared, and nothing else."""
+    """One account. An existing account is adopted, and gets exactly the declared password and grants."""
 
     def __init__(self, name: str, args: DatabaseUserArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         secrets = ["root_password", "password", *["previous_password"] * (args.previous_password is not None)]
         super().__init__(DatabaseUserProvider(), name, props_of(args, DatabaseUser, *secrets), opts)
+
+
+def _is_incomplete(props: Mapping[str, Any]) -> bool:
+    return f"{props.get('user')}@{props.get('host')}" in os.environ.get(INCOMPLETE_USERS, "").split("\n")
+
+
+def _unmarked(props: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in props.items() if key != _TO_RESET}
 
 
 def _previous(props: Mapping[str, Any]) -> str | None:
@@ -147,12 +191,12 @@ def _previous(props: Mapping[str, Any]) -> str | None:
 
 
 def _restricting(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
-    """The clauses of ALTER USER for the restrictions that are declared, or were."""
+    """The clauses of ALTER USER for the restrictions whose declaration has changed."""
     clauses = {
         "require_tls": "REQUIRE SSL" if news.get("require_tls") else "REQUIRE NONE",
         "max_connections": f"WITH MAX_USER_CONNECTIONS {whole(news, 'max_connections', 0)}",
     }
-    return " ".join(text for key, text in clauses.items() if {olds.get(key), news.get(key)} != {None})
+    return " ".join(text for key, text in clauses.items() if olds.get(key) != news.get(key))
 
 
 def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -164,9 +208,13 @@ def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, A
     drift: dict[str, Any] = {}
     further = [password_hash(previous)] if previous else []
     if not is_password(str(props["password"]), stored) or further_hashes(connection, user, host) != further:
-        drift["password"] = ""
-    if (has := _grants(connection, user, host)) != declared(props.get("grants") or ()):
+        drift[_TO_RESET] = ["password"]
+    has, recorded = _grants(connection, user, host), declared(props.get("grants") or ())
+    if has != recorded:
         drift["grants"] = as_declared(has)
+    # An earlier refresh has replaced the recorded grants with those that it found.
+    if beyond(has, recorded) or "grants" in props.get(_TO_RESET, ()):
+        drift.setdefault(_TO_RESET, []).append("grants")
     actual = zip(("require_tls", "max_connections"), restrictions(connection, user, host), strict=True)
     return drift | {key: value for key, value in actual if props.get(key) not in (None, value)}
 

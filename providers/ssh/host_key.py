@@ -1,6 +1,5 @@
 """The resource that waits until a new server has stopped rebooting, and records its host key."""
 
-import sys
 import time
 from dataclasses import dataclass
 from typing import Any, ClassVar
@@ -94,7 +93,7 @@ class HostKeyProvider(StatelessProvider):
         try:
             _read_identity(_target(props, props.get("host_key")), REFRESH_PATIENCE_SECONDS)
         except SshError as exc:
-            print(f"warning: {exc}", file=sys.stderr)
+            return self.unseen(id_, props, exc)
         return self.found(id_, props)
 
 

@@ -1,7 +1,6 @@
 """`SwarmInit`: creates or adopts the swarm, rejoins a replaced first server, and finally dissolves it."""
 
 import shlex
-import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
@@ -91,8 +90,7 @@ class SwarmInitProvider(StatelessProvider):
         except (SwarmError, SshError) as exc:
             if none_has_one(managers):
                 return gone()
-            print(f"warning: {exc}", file=sys.stderr)
-            return self.found(id_, props)
+            return self.unseen(id_, props, exc)
 
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Dissolve the swarm. Raises SwarmError if the first server is unreachable and not declared lost."""

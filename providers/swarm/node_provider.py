@@ -135,8 +135,7 @@ class SwarmNodeProvider(StatelessProvider):
                     return gone()
         except (SwarmError, SshError) as own:
             print(f"warning: {own}", file=sys.stderr)
-        print(f"warning: {exc}", file=sys.stderr)
-        return self.found(id_, props)
+        return self.unseen(id_, props, exc)
 
 
 class SwarmNode(ResourceOf[SwarmNodeArgs], module="swarm", name="SwarmNode"):

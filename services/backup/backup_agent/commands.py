@@ -154,6 +154,7 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     "state": _state,
     "space": space.publish,
     "copied": lambda agent, until: agent.notebook.write("copied", str(int(until))),
+    "foreign": lambda agent: agent.repository.foreign(),
     "take-over": _take_over,
     "add-password": keys.add,
     "retire-password": keys.retire,

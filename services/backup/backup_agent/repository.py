@@ -72,6 +72,15 @@ class Repository:
         """The catalogue, for a caller that goes on to write. Raises ForeignError."""
         return self._claimed(self._listed(), takes_over=takes_over)
 
+    def foreign(self) -> list[str]:
+        """Why this cluster may not write here; nothing if it may. Unlike `owned`, it records no owner."""
+        own = Owner(0, self._notebook.cluster_uuid(), self._config.switch, "")
+        try:
+            require_own(self._listed(), own, self._notebook.read(), text_of(self._config.secret("place")))
+        except ForeignError as exc:
+            return [str(exc)]
+        return []
+
     def _claimed(self, catalogue: Catalogue, *, takes_over: bool = False) -> Catalogue:
         owner, switch = catalogue.owner or Owner(0, "", ""), self._config.switch
         others = "+".join(sorted(other_stacks(catalogue, switch)))

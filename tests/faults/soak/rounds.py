@@ -154,11 +154,11 @@ class Round:
             if (scene.needs_up and has_failed) or (
                 self.plan.fault == "full-disk" and site.has_stopped_manager()
             ):
-                site.repeat_up()
+                site.repeat_up(may_postpone=True)
             elif scene.needs_up:
                 site.note_deployed()
             if self.plan.fault == "full-disk" and site.has_lost_task():
-                site.repeat_up()
+                site.repeat_up(may_postpone=True)
             await_condition(
                 "all members Synced",
                 lambda: site.cluster.synced() or site.has_refused_port(),

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from commands.main import PARTLY_DONE
 from sandbox.nodes.layout import GUEST_LABEL, NAME_LABEL, checkout_layout
 from settings import stack_file
 from tests.e2e.cloud import bring_images, docker
@@ -120,8 +121,10 @@ class Site:
         program = self.commit.encode() if self.commit else source
         return hashlib.sha256(program + self.stack.config_file.read_bytes()).hexdigest()
 
-    def repeat_up(self, times: int = 3) -> None:
-        is_up = any(self.up().returncode == 0 for _ in range(times))
+    def repeat_up(self, times: int = 3, *, may_postpone: bool = False) -> None:
+        """may_postpone: `up` may end as partly done, because the caller goes on to check and repair."""
+        accepted = (0, PARTLY_DONE) if may_postpone else (0,)
+        is_up = any(self.up().returncode in accepted for _ in range(times))
         assert is_up, f"`up` failed {times} times:\n{(self.directory / 'commands.log').read_text()[-3000:]}"
         self.note_deployed()
 

@@ -56,7 +56,13 @@ def test_only_as_many_restart_as_a_leader_needs(monkeypatch, servers, restarts) 
     monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
     monkeypatch.setattr(engines, "query", lambda server, _: server)
     monkeypatch.setattr(engines, "local_swarm", view)
-    list(engines.revive_managers(servers))
+    for number, one in enumerate(servers):
+        one.name = f"db-{number}"
+    plan = engines.plan_revival(servers)
+    assert not any(one.restarts for one in servers)
+    assert [sum(one.name in repair.fault for repair in plan.repairs) for one in servers] == restarts
+    for repair in plan.repairs:
+        list(repair.carry_out())
     assert [one.restarts for one in servers] == restarts
 
 
@@ -94,7 +100,11 @@ def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking,
     servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
     monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
     monkeypatch.setattr(engines, "query", lambda server, _: server)
-    list(engines.restart_stuck([one for one in servers if one.name in leaking], servers))
+    plan = engines.plan_restarts([one for one in servers if one.name in leaking], servers)
+    assert not any(one.restarts for one in servers)
+    assert "".join(fault[0] for fault in plan.faults) == foreign
+    for repair in plan.repairs:
+        list(repair.carry_out())
     assert [one.restarts for one in servers] == restarts
 
 

@@ -9,7 +9,9 @@ from typing import Any
 
 import pytest
 
+from operations.deploy.status_check import Verdict
 from operations.lifecycle import down, exclusive, kept_data, up
+from operations.repair.plan import Plan
 from tools import environment
 from tools.errors import ToolError
 
@@ -30,6 +32,7 @@ class FakeStack:
         self.changed = facts.get("changed", {})
         self.failing = facts.get("failing")
         self.errors = list(facts.get("errors", ()))
+        self.messages = list(facts.get("messages", ()))
         self.kept = facts.get("protected", [])
         self.steps = facts.get("steps", [])
         self.given = facts.get("outputs", {})
@@ -64,8 +67,12 @@ class FakeStack:
         self.log.append("look for leftovers")
         return ["db-1: running and billed"] * (self.failing == "leftovers")
 
-    def change(self, verb: str, *_: str, verbose: bool = False, on_change: object = None) -> dict[str, int]:
+    def change(self, verb: str, *_: str, verbose: bool = False, events: Any = None) -> dict[str, int]:
         self.log.append(verb)
+        if self.messages:
+            events.read(
+                json.dumps({"diagnosticEvent": {"severity": "info#err", "message": self.messages.pop(0)}})
+            )
         if verb == "destroy" and self.errors:
             raise ToolError(self.errors.pop(0))
         if verb == "destroy" and (doomed := self.environment.get(kept_data.DELETE_VOLUMES)):
@@ -91,9 +98,9 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     log: list[str] = []
     stack = FakeStack(log, **facts)
 
-    def show(*, is_outdated: bool) -> bool:
+    def show(*, is_outdated: bool) -> Verdict:
         log.append("status")
-        return stack.failing != "status"
+        return Verdict(are_synced=stack.failing != "status", missing=facts.get("missing", ()))
 
     monkeypatch.setattr(up.EngineStack, "open", lambda _name: stack)
     for module in (up.sandbox, down):
@@ -104,7 +111,9 @@ def playing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **facts: Any) -> It
     monkeypatch.setattr(exclusive, "_listed", lambda _stack: [])
     monkeypatch.setattr(environment, "is_local", lambda _name: stack.local)
     monkeypatch.delenv("STACK", raising=False)
-    monkeypatch.setattr("operations.repair.drift.repair", lambda _stack: [])
+    plans = iter(facts.get("plans", ()))
+    monkeypatch.setattr("operations.repair.drift.plan_repairs", lambda *_: next(plans, Plan()))
+    monkeypatch.setattr("operations.repair.drift._SETTLING_SECONDS", facts.get("settling", 0))
     monkeypatch.setattr(down, "left", stack.left)
     monkeypatch.setattr(up, "chosen", lambda *_: [])
     monkeypatch.setattr(up, "perform", lambda _steps: log.append("setup"))

@@ -117,18 +117,25 @@ def test_a_log_gets_plain_lines_and_the_exit_status_is_kept(capsys):
 
 
 @pytest.mark.parametrize(
-    ("early", "is_outdated", "screen"), [(0, False, "early"), (0, True, "again"), (2, False, "again")]
+    ("early", "is_outdated", "screen"),
+    [
+        ({}, False, "early"),
+        ({}, True, "again"),
+        ({"are_synced": False}, False, "again"),
+        ({"missing": ["the members differ"]}, False, "again"),
+    ],
 )
 def test_the_early_status_counts_only_if_it_is_healthy_and_nothing_changed(
     monkeypatch, capfd, early, is_outdated, screen
 ):
-    def fake_status(text, status):
-        return [sys.executable, "-c", f"print({text!r}); raise SystemExit({status})"]
+    def fake_status(text, verdict):
+        output = json.dumps({"screen": f"{text}\n", "are_synced": True, **verdict})
+        return [sys.executable, "-c", f"print({output!r})"]
 
     monkeypatch.setattr("operations.deploy.status_check.python", lambda *_: fake_status("early", early))
     with StatusCheck("dev", {}) as check:
-        monkeypatch.setattr(check, "_command", fake_status("again", 0))
-        assert check.show(is_outdated=is_outdated)
+        monkeypatch.setattr(check, "_command", fake_status("again", {}))
+        assert check.show(is_outdated=is_outdated).are_synced
     assert capfd.readouterr().out == f"{screen}\n"
 
 

@@ -132,7 +132,7 @@ def test_a_refresh_that_forgets_an_object_which_may_exist_is_undone(
 ) -> None:
     imported: list[Any] = []
 
-    def forget(stack: FakeStack, _verb: str, *, verbose: bool) -> dict[str, int]:
+    def forget(stack: FakeStack, _verb: str, **_: object) -> dict[str, int]:
         stack.further = []
         return {"delete": 1}
 

@@ -92,7 +92,11 @@ def _change(maria: FakeMaria, found: re.Match[str], values: tuple[Any, ...]) -> 
     has = maria.grants[values].setdefault(found["on"], set())
     privileges = set(found["privileges"].split(", "))
     if found["verb"] == "GRANT":
+        if "ALL PRIVILEGES" in privileges:
+            has &= {"GRANT OPTION"}
         has |= privileges
+    elif "ALL PRIVILEGES" in privileges:
+        has &= {"GRANT OPTION"}
     else:
         has -= privileges
 

@@ -8,6 +8,7 @@ from pulumi.runtime.rpc import UNKNOWN
 from providers.galera import DatabaseProvider, DatabaseUserProvider, GaleraError
 from providers.galera.accounts import password_hash
 from providers.galera.sha2_password import is_form_of
+from providers.galera.user_provider import INCOMPLETE_USERS
 from tests.unit.providers.galera.fake_maria import FakeMaria, installed
 
 WAY = {"members": [], "port": 3306.0, "root_password": "root"}
@@ -151,8 +152,42 @@ class TestUser:
         else:
             maria.grants[KEY]["`shop`.*"].discard("INSERT")
         assert not self.is_clean()
+        seen = dict(USER)
+        for _ in range(2):  # a second refresh forgets nothing
+            seen = self.provider.read("app@%", seen).outs or {}
+        assert seen["password"] == USER["password"], "a restore sets the password that the state has"
+        assert self.provider.update("app@%", seen, dict(USER)).outs == USER
+        assert self.is_clean()
+
+    @pytest.mark.parametrize(
+        ("change", "privileges"),
+        [
+            ({}, "SELECT INSERT DROP"),
+            ({"members": [{"host": "a replaced server"}]}, "SELECT INSERT DROP"),
+            ({"root_password": "rotated"}, "SELECT INSERT DROP"),
+            ({"grants": [{"privileges": ["INSERT", "UPDATE"], "on": "shop.*"}]}, "INSERT UPDATE DROP"),
+        ],
+    )
+    def test_an_update_keeps_what_was_set_by_sql(self, maria, monkeypatch, change, privileges) -> None:
+        monkeypatch.setenv(INCOMPLETE_USERS, "other@%" if change else "other@%\napp@%")
+        maria.passwords[KEY] = "*ROTATED"
+        maria.grants[KEY] = {"`shop`.*": {"SELECT", "DROP"}, "`other`.*": {"SELECT"}}
+        assert self.provider.diff("app@%", dict(USER), USER | change).changes
+        self.provider.update("app@%", dict(USER), USER | change)
+        assert maria.passwords[KEY] == "*ROTATED"
+        assert maria.grants[KEY] == {"`shop`.*": {*privileges.split()}, "`other`.*": {"SELECT"}}
+
+    def test_completing_all_privileges_revokes_none(self, maria: FakeMaria) -> None:
+        self.provider.create(dict(USER))
+        self.provider.update(
+            "app@%", dict(USER), {**USER, "grants": [{"privileges": ["ALL"], "on": "shop.*"}]}
+        )
+        assert not any("REVOKE" in statement for statement in maria.log)
+
+    def test_a_missing_user_returns_without_altering_it_on_other_members(self, maria: FakeMaria) -> None:
         self.provider.update("app@%", dict(USER), dict(USER))
         assert self.is_clean()
+        assert not any("ALTER" in statement for statement in maria.log)
 
     def test_password_and_grants_change_in_place(self, maria: FakeMaria) -> None:
         self.provider.create(dict(USER))

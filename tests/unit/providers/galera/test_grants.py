@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from providers.galera.grants import as_declared, declared, problem, shown, statements
+from providers.galera.grants import Grants, as_declared, beyond, declared, granting, problem, revoking, shown
 from tests.unit.providers.galera.fake_maria import ALL_OF_MYSQL
 
 
@@ -92,7 +92,7 @@ def test_what_mysql_names_one_by_one_is_all_privileges() -> None:
 def test_all_privileges_are_taken_away_by_a_statement_of_their_own() -> None:
     """Neither server takes "REVOKE ALL PRIVILEGES, GRANT OPTION ON"."""
     old = declared([{"on": "app.*", "privileges": ["ALL", "GRANT OPTION"]}])
-    assert statements(old, {}) == [
+    assert revoking(old, old) == [
         "REVOKE ALL PRIVILEGES ON `app`.* FROM ",
         "REVOKE GRANT OPTION ON `app`.* FROM ",
     ]
@@ -107,22 +107,26 @@ GRANTS = st.lists(
 )
 
 
-@given(GRANTS, GRANTS)
-def test_the_statements_lead_from_one_to_the_other(old: list[Any], new: list[Any]) -> None:
-    has = {on: set(some) for on, some in declared(old).items()}
-    for statement in statements(declared(old), declared(new)):
+def after(grants: Grants, statements: list[str]) -> Grants:
+    has = dict(grants)
+    for statement in statements:
         verb, _, rest = statement.partition(" ")
         privileges, _, tail = rest.partition(" ON ")
         on = tail.removesuffix(" TO ").removesuffix(" FROM ")
-        change = set(privileges.split(", "))
-        current = has.setdefault(on, set())
-        has[on] = current | change if verb == "GRANT" else current - change
-    assert {on: some for on, some in has.items() if some} == declared(new)
+        change = frozenset(privileges.split(", "))
+        has[on] = has.get(on, frozenset()) | change if verb == "GRANT" else has[on] - change
+    return declared(as_declared({on: some for on, some in has.items() if some}))
+
+
+@given(GRANTS.map(declared), GRANTS.map(declared))
+def test_the_statements_lead_from_one_to_the_other(old: Grants, new: Grants) -> None:
+    rest = after(old, revoking(beyond(old, new), old))
+    assert after(rest, granting(beyond(new, rest))) == new
 
 
 @given(GRANTS)
 def test_what_is_there_needs_no_statement(grants: list[Any]) -> None:
-    assert statements(declared(grants), declared(grants)) == []
+    assert beyond(declared(grants), declared(grants)) == {}
 
 
 @given(GRANTS)

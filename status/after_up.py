@@ -1,0 +1,60 @@
+"""`python -m status.after_up STACK`: the screen and the verdict with which `up` ends, as JSON."""
+
+import gc
+import json
+import sys
+from contextlib import suppress
+
+from client.hosts import hosts
+from client.members import QUERY_SECONDS, in_member
+from client.stack import DeployedStack
+from providers.ssh import SshError
+from services.agent_common.masking import printable
+from status import backup
+from status.report import MEMBERS, Report
+from status.services import VIEWS
+from status.show import rendered, settled
+from tools.errors import ToolError
+
+_ASK = "/opt/galera-swarm-backup/do ask foreign"
+
+
+def missing(report: Report) -> list[str]:
+    """What keeps the stack from being as declared, and does not pass by itself as a late backup does."""
+    found = []
+    if any(one.differences for one in report.now.findings.values()):
+        found.append(f"the members differ; run `galera-swarm check-consistency --stack {report.stack}`")
+    if reason := _foreign_repository(report):
+        found.append(f"no backups are taken: {reason}")
+    return found
+
+
+def _foreign_repository(report: Report) -> str:
+    """Asks an agent, since its health is silent on a new repository, and still describes the previous one.
+
+    A repository that cannot be read may not have been created yet; `status` reports it once that lasts.
+    """
+    rows = dict(zip(VIEWS, report.now.shown, strict=False)).get(backup.VIEW, ())
+    full, _, log, *_ = backup.summary(rows)
+    is_writing = log.state == "good" and not log.trouble and not full.trouble
+    server = next((row.server for row in rows if not row.fault), None)
+    if is_writing or server is None:
+        return ""
+    with suppress(SshError):
+        host, service = hosts(report.outputs)[server], backup.agents(report.outputs)[server]
+        return printable(in_member(host, service, _ASK, seconds=QUERY_SECONDS).stdout.strip())
+    return ""
+
+
+def main(stack: str) -> None:
+    try:
+        report = settled(DeployedStack(stack))
+    except ToolError as exc:
+        sys.exit(str(exc))
+    verdict = {"are_synced": MEMBERS not in report.problems, "missing": missing(report)}
+    print(json.dumps({"screen": rendered(report), **verdict}))
+    gc.freeze()  # skips the garbage collection at exit, 0.2 s
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

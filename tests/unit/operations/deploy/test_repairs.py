@@ -1,0 +1,143 @@
+"""Repairs are shown before they happen, and work that is left decides the exit status. Pulumi is a fake."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from client.declared import Declared
+from client.stack import DeployedStack
+from commands.main import main
+from operations.deploy.changes import losses, screen
+from operations.lifecycle import up
+from operations.repair import drift
+from operations.repair.plan import Plan, Repair
+from operations.repair.services import plan_services
+from providers.ssh import SshError
+from providers.stateless import StatelessProvider
+from status import after_up
+from tests.unit.operations.deploy.fake_stack import playing
+from tools.errors import ToolError
+
+SKIPPED = Plan(unchecked=["server db-3: timed out"])
+RESET = {
+    "op": "update",
+    "urn": "urn:pulumi:dev::p::pulumi-python:dynamic/galera:DatabaseUser::app",
+    "oldState": {
+        "custom": True,
+        "inputs": {"user": "app", "host": "%"},
+        "outputs": {"to_reset": ["password"]},
+    },
+}
+
+
+def plan_of(carry_out=tuple) -> Plan:
+    return Plan([Repair(fault="a port is lost", action="Docker restarts", carry_out=carry_out)])
+
+
+@pytest.mark.parametrize(("words", "calls"), [("preview", 0), ("preview --raw", 0), ("up", 1)])
+def test_a_repair_is_shown_by_both_and_made_by_up(monkeypatch, tmp_path, capsys, words, calls) -> None:
+    repair = Mock(return_value=[])
+    with playing(monkeypatch, tmp_path, plans=[plan_of(repair)]):
+        assert main(words.split()) == 0
+    output = capsys.readouterr().out
+    assert "! a port is lost; Docker restarts" in output
+    assert "change nothing" not in output
+    assert repair.call_count == calls
+
+
+def test_repairs_are_shown_before_the_question_and_wait_for_it(monkeypatch, tmp_path, capsys) -> None:
+    repair = Mock()
+    with playing(monkeypatch, tmp_path, plans=[plan_of(repair)], steps=[RESET]), pytest.raises(ToolError):
+        up.bring_up("dev", confirm=Mock(side_effect=ToolError("declined")))
+    assert "a port is lost" in capsys.readouterr().out
+    repair.assert_not_called()
+
+
+def test_a_fault_that_the_plan_lacks_is_only_reported(monkeypatch, tmp_path) -> None:
+    repair = Mock()
+    with playing(monkeypatch, tmp_path, plans=[SKIPPED, plan_of(repair)]):
+        assert main(["up"]) == 5
+    repair.assert_not_called()
+
+
+@pytest.mark.parametrize(
+    ("facts", "missing"),
+    [
+        ({"plans": [plan_of()] * 2}, "not repaired: a port is lost"),
+        ({"plans": [plan_of(Mock(side_effect=KeyError))] * 2}, "not repaired: a port is lost"),
+        ({"plans": [SKIPPED] * 2}, "not checked: server db-3"),
+        ({"plans": [Plan(faults=["a database is missing"])] * 2}, "a database is missing"),
+        ({"missing": ["the members differ"]}, "the members differ"),
+        ({"plans": [SKIPPED]}, ""),
+        ({"plans": [SKIPPED] * 3, "settling": 60}, ""),
+    ],
+    ids=["postponed", "crashed", "skipped", "left alone", "status", "replaced server", "slow server"],
+)
+def test_what_is_left_decides_the_exit_status(monkeypatch, tmp_path, capsys, facts, missing) -> None:
+    with playing(monkeypatch, tmp_path, **facts) as log:
+        assert main(["up"]) == (5 if missing else 0)
+    assert "up" in log
+    assert missing in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("differences", [(), ("demo.t",)])
+def test_members_that_differ_are_work_that_is_left(differences) -> None:
+    now = SimpleNamespace(findings={"": SimpleNamespace(differences=differences)}, shown=())
+    assert len(after_up.missing(Mock(now=now))) == len(differences)
+
+
+@pytest.mark.parametrize("lasts", [True, False])
+def test_a_rotation_runs_to_its_end_before_it_reports(lasts) -> None:
+    error, results = up.IncompleteError("dev", {"update": 1}, ["a database is missing"]), []
+    fake_up = Mock(side_effect=[error, error if lasts else error.changes])
+    with pytest.raises(up.IncompleteError) if lasts else nullcontext(), up.incomplete_last(fake_up) as deploy:
+        results += [deploy("dev"), deploy("dev")]
+    assert results == [{"update": 1}] * 2
+
+
+@pytest.mark.parametrize(("outputs", "warns"), [({}, False), (ToolError("the backend timed out"), True)])
+def test_only_an_empty_stack_is_skipped_silently(monkeypatch, outputs, warns) -> None:
+    monkeypatch.setattr(DeployedStack, "all_outputs", Mock(side_effect=[outputs]))
+    assert bool(drift.plan_repairs(DeployedStack("dev")).unchecked) is warns
+
+
+def test_an_unreachable_server_is_named(monkeypatch) -> None:
+    monkeypatch.setattr(drift, "hosts", lambda _: {"db-3": SimpleNamespace(name="db-3", target=Mock())})
+    monkeypatch.setattr(drift, "read_declared", lambda _: Declared())
+    monkeypatch.setattr(drift, "connect", Mock(side_effect=SshError("timed out")))
+    assert "server db-3: timed out" in drift.plan_repairs(Mock()).unchecked
+
+
+@pytest.mark.parametrize(("failures", "status"), [(0, 0), (1, 0), (2, 5)])
+def test_refresh_names_what_it_could_not_read(monkeypatch, tmp_path, capsys, failures, status) -> None:
+    StatelessProvider().unseen("demo", {}, SshError("timed out"))
+    with playing(monkeypatch, tmp_path, messages=[capsys.readouterr().err] * failures):
+        assert main(["refresh"]) == status
+    output = capsys.readouterr()
+    assert ("demo could not be read: timed out" in output.err) == bool(status) != ("up to date" in output.out)
+
+
+def test_a_reset_after_a_refresh_is_named_and_confirmed() -> None:
+    assert losses({"steps": [RESET]}) == ["user app@%: its password is reset"]
+    assert "its password is reset" in "".join(screen({"steps": [RESET]}))
+
+
+@pytest.mark.parametrize(
+    ("state", "change", "repairs"),
+    [
+        ("rollback_paused", {"Configs": [{"ConfigID": "old"}]}, 1),
+        ("rollback_completed", {"Image": "old"}, 1),
+        ("rollback_started", {"Env": []}, 1),
+        ("rollback_completed", {}, 0),
+        ("updating", {"Image": "of an interrupted run"}, 0),
+    ],
+)
+def test_a_rollback_counts_while_it_differs_from_the_state(state, change, repairs) -> None:
+    recorded = {"image": "i", "env": {"A": "b=c"}, "configs": [{"configId": "c"}], "secrets": []}
+    container = {"Image": "i", "Env": ["A=b=c"], "Configs": [{"ConfigID": "c"}], **change}
+    spec = {"Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
+    declared = Declared(services={"a": 0}, containers={"a": recorded}, urns={"a": ["urn"]})
+    plan = plan_services(declared, {"a": {"Spec": spec, "UpdateStatus": {"State": state}}})
+    assert len(plan.repairs) == repairs
