@@ -124,7 +124,7 @@ _RESTART = (
     _rule(
         Effect.RESTART,
         "WordPress restarts; with new `nfsOptions`, all replicas at once.",
-        "wordpress: image port public url memoryMb reachesOut tablePrefix extraConfig",
+        "wordpress: image port public url memoryMb reachesOut extraConfig",
         "wordpress.uploads: nfsOptions s3Region s3PublicUrl s3Acl s3AccessKey s3SecretKey",
     ),
     _rule(
@@ -250,6 +250,11 @@ _REFUSED = (
         Effect.REFUSED,
         "Unless `startEmpty` is set: [uploads are never moved](../how-to/wordpress.md#store-uploads).",
         "wordpress.uploads: kind server nfsServer nfsPath s3Bucket s3Endpoint",
+    ),
+    _rule(
+        Effect.REFUSED,
+        "The first replica does not start unless the database has a site with that prefix, or is empty.",
+        "wordpress: tablePrefix",
     ),
 )
 

@@ -76,7 +76,13 @@ CASES: dict[str, tuple[dict[str, Any], Any, str]] = {
     "monitoring.keepGb": (METRICS, 2, "2 instead of 10"),
 }
 #: Keys whose guard has to query a server or an image, and is tested with that provider or script.
-ON_SERVERS = {"database.flavor", "database.image", "etcd.image", "host.dataDisk.filesystem"}
+ON_SERVERS = {
+    "database.flavor",
+    "database.image",
+    "etcd.image",
+    "host.dataDisk.filesystem",
+    "wordpress.tablePrefix",
+}
 
 
 def test_every_key_that_deletes_or_is_refused_has_a_case() -> None:
