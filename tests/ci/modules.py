@@ -197,7 +197,7 @@ MODULES = (
     ),
     # Stacks with the database alone.
     Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
-    Module("galera_stack/alone", 4, 1, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
+    Module("galera_stack/alone", 3, 1, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
     Module(
         "galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth operations/deploy/recovery", "spine"
     ),
