@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from operations.deploy.changes import losses
 from providers.aerospike.info_protocol import InfoError, ask, checked, number, pairs, seeds
 from tests.e2e.cloud import docker, node_container, on_node, sandbox
 from tests.e2e.stack import Stack, await_condition, temporary_stack
@@ -140,6 +141,31 @@ def test_a_container_on_the_overlay_network_finds_every_node_by_one_name(stack: 
     assert found == "2"
 
 
+def test_a_smaller_file_is_refused_and_a_removed_namespace_is_named(stack: Stack) -> None:
+    stack.set("aerospike.namespaces", [{"name": "test", "sizeMb": 512}])
+    done = stack.up(check=False)
+    stack.set("aerospike.namespaces", [{"name": "other"}])
+    named = losses(stack.preview())
+    stack.set("aerospike.namespaces", [])
+    assert done.returncode != 0
+    assert "sizeMb 512 instead of 1024 for test truncates" in done.stdout + done.stderr
+    assert named == ["aerospike.namespaces no longer has test, so its records are given up"]
+
+
+def test_a_node_does_not_restart_while_the_other_is_down(stack: Stack) -> None:
+    hosts, server = hosts_of(stack.outputs()), f"{NAME}-1"
+    listed = "docker ps -q --filter label=com.docker.swarm.service.name=aerospike-1"
+    container = on_node(server, listed)
+    on_node(server, "docker service scale --detach aerospike-2=0")
+    await_condition("a cluster of one", lambda: is_one(hosts[:1]), timeout=120)
+    stack.set("aerospike.memoryMb", 1024)  # the next test applies it
+    done = stack.up(check=False)
+    on_node(server, "docker service scale --detach aerospike-2=1")
+    assert "aerospike-1 is not restarted for this change" in done.stdout + done.stderr
+    assert on_node(server, listed) == container
+    await_condition("a cluster of two", lambda: is_one(hosts), timeout=120)
+
+
 def test_two_become_four_while_another_image_rolls_through_them(stack: Stack) -> None:
     before = stack.outputs()["aerospike"]["nodes"]
     assert info(hosts_of(stack.outputs())[0], INDEX)[INDEX] == "ok"
@@ -216,6 +242,9 @@ def test_switched_off_and_on_again_it_finds_its_volumes(stack: Stack) -> None:
     assert "aerospike-data" in on_node(f"{NAME}-2", "docker volume ls -q").split()
     assert stack.changes() == {}
     stack.set("aerospike.enabled", True)
+    stack.set("aerospike.namespaces", [{"name": "test", "sizeMb": 512}])
+    assert "truncates its file" in losses(stack.preview())[0]
+    stack.set("aerospike.namespaces", [])
     stack.up()
     hosts = hosts_of(stack.outputs())
     assert is_one(hosts)
