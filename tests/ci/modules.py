@@ -8,7 +8,7 @@ STORY = "tests/e2e/test_story.py"
 SOAK = "tests/e2e/test_soak.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 31
+SHIFTS = 37
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -253,6 +253,7 @@ MODULES = (
     ),
     Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
     Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
+    Module("preview", 6, 36, "operations/repair/ operations/lifecycle/up.py status/after_up.py"),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
     Module(

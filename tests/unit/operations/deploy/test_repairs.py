@@ -16,7 +16,8 @@ from operations.repair.plan import Plan, Repair
 from operations.repair.services import plan_services
 from providers.ssh import SshError
 from providers.stateless import StatelessProvider
-from status import after_up
+from status import after_up, backup
+from status.services import VIEWS
 from tests.unit.operations.deploy.fake_stack import playing
 from tools.errors import ToolError
 
@@ -86,6 +87,19 @@ def test_what_is_left_decides_the_exit_status(monkeypatch, tmp_path, capsys, fac
 def test_members_that_differ_are_work_that_is_left(differences) -> None:
     now = SimpleNamespace(findings={"": SimpleNamespace(differences=differences)}, shown=())
     assert len(after_up.missing(Mock(now=now))) == len(differences)
+
+
+@pytest.mark.parametrize(
+    ("log", "answer", "missing"),
+    [("none", "foreign\n", ["no backups are taken: foreign"]), ("none", "", []), ("good", "not asked", [])],
+)
+def test_an_agent_that_does_not_archive_is_asked_for_the_owner(monkeypatch, log, answer, missing) -> None:
+    agent = backup.AgentNow(server="db-1", health=backup.read_health(f"backup\t0\tnone\t\nlog\t0\t{log}\t"))
+    now = SimpleNamespace(findings={}, shown=[[agent] * (view is backup.VIEW) for view in VIEWS])
+    outputs = {"backup": {"agents": [{"server": "db-1", "service": "backup-1"}]}}
+    fake_host = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=answer))
+    monkeypatch.setattr(after_up, "hosts", lambda _: {"db-1": fake_host})
+    assert after_up.missing(Mock(now=now, outputs=outputs)) == missing
 
 
 @pytest.mark.parametrize("lasts", [True, False])
