@@ -2,7 +2,7 @@
 
 import functools
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -68,13 +68,19 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
             nodes = {node for one in found for node in one.stuck_nodes}
             names = {one["hostname"] for one in outputs["access"]["hosts"] if one.get("nodeId") in nodes}
             stuck = (one.host for one in found if one.has_leaked_port or one.host.name in names)
-            plan.add(plan_restarts(stuck, servers))
+            plan.add(plan_restarts(stuck, servers, has_one_copy=_has_one_copy(servers, declared)))
         else:
             plan.unchecked.append("the services: no swarm manager lists them")
-            plan.add(plan_revival(one.host for one in found if one.sees_leader is not None))
+            reached = [one.host for one in found if one.sees_leader is not None]
+            plan.add(plan_revival(reached, has_one_copy=_has_one_copy(servers, declared)))
     except SshError as exc:
         plan.unchecked.append(f"whether Docker can restart: {exc}")
     return plan
+
+
+def _has_one_copy(servers: Iterable[Host], declared: Declared) -> bool:
+    containers = [declared.containers.get(one, {}) for host in servers for one in host.members.values()]
+    return [(one.get("env") or {}).get("GALERA_STORAGE") for one in containers] == ["ephemeral"]
 
 
 def _root_password(stack: DeployedStack) -> str:

@@ -19,11 +19,16 @@ from client.members import SSH_SECONDS, query
 from components.host.engine import restart_script
 from operations.repair.plan import Plan, Repair
 from providers.patience import START_SECONDS, Patience
+from providers.restart_check import RESTART_ANYWAY, RESTART_VARIABLE, is_forced
 from providers.ssh import Session, SshError, connect
 from providers.swarm.docker_view import LocalSwarm, local_swarm
 
 _LOST, _STOPPED = "Docker has lost a task or a port", "the swarm manager has stopped"
 _RESTARTS = "Docker restarts there with all its containers"
+_LAST_COPY = (
+    "a restart of Docker would delete the only member's ephemeral data, so dump the data, and run up with"
+    f" {RESTART_VARIABLE}={RESTART_ANYWAY}"
+)
 #: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 #: Docker would not start on a full disk, and its restart stops containers that are not ours.
@@ -57,9 +62,9 @@ def nodes_with_lost_tasks(manager: Session) -> list[str]:
     return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
 
 
-def plan_restarts(stuck: Iterable[Host], servers: Collection[Host]) -> Plan:
+def plan_restarts(stuck: Iterable[Host], servers: Collection[Host], *, has_one_copy: bool = False) -> Plan:
     """For servers with a lost task or port. Raises SshError."""
-    able, plan = _restartable(stuck, _LOST)
+    able, plan = _restartable(stuck, _LOST, has_one_copy=has_one_copy)
     if able:
         action = f"{_RESTARTS}, but under a running member only while all members are Synced"
         fault = f"{_names(able)}: {_LOST}"
@@ -69,9 +74,18 @@ def plan_restarts(stuck: Iterable[Host], servers: Collection[Host]) -> Plan:
     return plan
 
 
-def _restartable(servers: Iterable[Host], fault: str) -> tuple[list[Host], Plan]:
-    """The servers whose Docker can restart, and a plan that names the obstacles on the others."""
-    obstacles = [(host, "; ".join(_run(host, _OBSTACLE).strip().splitlines())) for host in servers]
+def _restartable(servers: Iterable[Host], fault: str, *, has_one_copy: bool) -> tuple[list[Host], Plan]:
+    """The servers whose Docker can restart, and a plan that names the obstacles on the others.
+
+    has_one_copy: the stack has a single member, which keeps its data in its container.
+    """
+
+    def obstacle_on(host: Host) -> str:
+        if has_one_copy and not is_forced() and not _is_idle(host):
+            return _LAST_COPY
+        return "; ".join(_run(host, _OBSTACLE).strip().splitlines())
+
+    obstacles = [(host, obstacle_on(host)) for host in servers]
     faults = [f"{host.name}: {fault}; {obstacle}" for host, obstacle in obstacles if obstacle]
     return [host for host, obstacle in obstacles if not obstacle], Plan(faults=faults)
 
@@ -105,7 +119,7 @@ def _await(restarted: Collection[Host], is_back: Callable[[Host], bool]) -> Iter
             yield f"not all are back after {START_SECONDS} s; see docs/runbooks/index.md"
 
 
-def plan_revival(servers: Iterable[Host]) -> Plan:
+def plan_revival(servers: Iterable[Host], *, has_one_copy: bool = False) -> Plan:
     """For a swarm without a leader: restart only as many as it needs. Raises SshError."""
     views = [(host, _view_of(host)) for host in servers]
     stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]
@@ -113,7 +127,7 @@ def plan_revival(servers: Iterable[Host]) -> Plan:
         return Plan()
     running = sum(view.is_leaderless for _, view in views)
     total = max([running + len(stopped), *(len(view.managers) for _, view in views)])
-    able, plan = _restartable(stopped, _STOPPED)
+    able, plan = _restartable(stopped, _STOPPED, has_one_copy=has_one_copy)
     needed = max(1, total // 2 + 1 - running)
     if len(able) < needed:  # without a leader, no container would start again
         plan.faults += [

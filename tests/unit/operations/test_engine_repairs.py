@@ -3,10 +3,13 @@
 from contextlib import nullcontext
 from dataclasses import dataclass, field
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
-from operations.repair import engines
+from client.declared import Declared
+from operations.repair import drift, engines
+from operations.repair.plan import Plan
 
 REJOINS = "manager stopped: can't initialize raft node: failed to rejoin cluster"
 LOCKED = "manager stopped: can't initialize raft node: failed to open WAL: fileutil: file already locked"
@@ -123,3 +126,34 @@ def test_a_task_is_lost_if_it_stays_accepted(state, nodes) -> None:
     output = f"a Running 2 days ago\nb {state}\nc Running 2 seconds ago\n"
     fake_session = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=output))
     assert engines.nodes_with_lost_tasks(fake_session) == nodes
+
+
+@pytest.mark.parametrize("has_leader", [True, False])
+@pytest.mark.parametrize(
+    ("storage", "serves", "override", "restarts"),
+    [
+        ("ephemeral", True, "", 0),
+        ("ephemeral", True, "anyway", 1),
+        ("ephemeral", False, "", 1),
+        ("persistent", True, "", 1),
+    ],
+)
+def test_no_repair_restarts_the_only_ephemeral_member(
+    monkeypatch, *, has_leader, storage, serves, override, restarts
+) -> None:
+    server = FakeServer(REJOINS, serves=serves)
+    view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
+    declared = Declared(containers={"galera": {"env": {"GALERA_STORAGE": storage}}})
+    found = SimpleNamespace(
+        host=server, plan=Plan(), sees_leader=has_leader, has_leaked_port=True, stuck_nodes=[]
+    )
+    monkeypatch.setenv("GALERA_SWARM_RESTART", override)
+    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
+    monkeypatch.setattr(engines, "query", lambda server, _: server)
+    monkeypatch.setattr(engines, "local_swarm", lambda _: view)
+    monkeypatch.setattr(drift, "hosts", lambda _: {"db": server})
+    monkeypatch.setattr(drift, "read_declared", lambda _: declared)
+    monkeypatch.setattr(drift, "_on_server", lambda *_: found)
+    plan = drift.plan_repairs(Mock(outputs=lambda: {"access": {"hosts": []}}))
+    assert len(plan.repairs) == restarts
+    assert ("ephemeral data" in "".join(plan.faults)) == (not restarts)

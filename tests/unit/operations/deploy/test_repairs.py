@@ -118,7 +118,8 @@ def test_only_an_empty_stack_is_skipped_silently(monkeypatch, outputs, warns) ->
 
 
 def test_an_unreachable_server_is_named(monkeypatch) -> None:
-    monkeypatch.setattr(drift, "hosts", lambda _: {"db-3": SimpleNamespace(name="db-3", target=Mock())})
+    server = SimpleNamespace(name="db-3", target=Mock(), members={})
+    monkeypatch.setattr(drift, "hosts", lambda _: {"db-3": server})
     monkeypatch.setattr(drift, "read_declared", lambda _: Declared())
     monkeypatch.setattr(drift, "connect", Mock(side_effect=SshError("timed out")))
     assert "server db-3: timed out" in drift.plan_repairs(Mock()).unchecked
