@@ -13,6 +13,8 @@ _ON = re.compile(r"(?P<database>\*|[^.`*]+)\.(?P<table>\*|[^.`*]+)")
 _PRIVILEGE = re.compile(r"[A-Z_]+( [A-Z_]+)*")
 _SHOWN = re.compile(r"GRANT (?P<privileges>.+) ON (?P<on>\S+\.\S+) TO (?P<rest>.*)")
 _ALL, _OPTION = "ALL PRIVILEGES", "GRANT OPTION"
+#: MariaDB accepts the first name, and shows the second.
+_SYNONYMS = frozenset({"REPLICATION CLIENT", "BINLOG MONITOR"})
 #: MySQL 8 lists these instead of ALL PRIVILEGES on *.*. Its dynamic privileges, such as BACKUP_ADMIN, follow
 #: in a second line.
 # fmt: off
@@ -68,6 +70,8 @@ def beyond(grants: Grants, others: Grants) -> Grants:
     found = {}
     for on, privileges in grants.items():
         held = others.get(on, frozenset())
+        if held & _SYNONYMS:
+            held |= _SYNONYMS
         if rest := (privileges & {_OPTION} if _ALL in held else privileges) - held:
             found[on] = rest
     return found

@@ -210,7 +210,7 @@ def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, A
     if not is_password(str(props["password"]), stored) or further_hashes(connection, user, host) != further:
         drift[_TO_RESET] = ["password"]
     has, recorded = _grants(connection, user, host), declared(props.get("grants") or ())
-    if has != recorded:
+    if beyond(has, recorded) or beyond(recorded, has):
         drift["grants"] = as_declared(has)
     # An earlier refresh has replaced the recorded grants with those that it found.
     if beyond(has, recorded) or "grants" in props.get(_TO_RESET, ()):

@@ -177,6 +177,12 @@ class TestUser:
         assert maria.passwords[KEY] == "*ROTATED"
         assert maria.grants[KEY] == {"`shop`.*": {*privileges.split()}, "`other`.*": {"SELECT"}}
 
+    def test_the_servers_name_for_a_privilege_is_no_change_by_sql(self, maria: FakeMaria) -> None:
+        wanted = {**USER, "grants": [{"privileges": ["PROCESS", "REPLICATION CLIENT"], "on": "*.*"}]}
+        self.provider.create(dict(wanted))
+        maria.grants[KEY] = {"*.*": {"PROCESS", "BINLOG MONITOR"}}
+        assert self.is_clean(wanted)
+
     def test_completing_all_privileges_revokes_none(self, maria: FakeMaria) -> None:
         self.provider.create(dict(USER))
         self.provider.update(
