@@ -2,7 +2,8 @@
 
 # A thin project includes this file from its pinned version.
 HERE := $(dir $(lastword $(MAKEFILE_LIST)))
-STACK ?= dev
+default-stack := dev
+STACK ?= $(default-stack)
 PYTHON ?= python3
 VENV := .venv/bin
 RUN := tools/run
@@ -35,7 +36,9 @@ help: ## list the targets
 # Shims over `galera-swarm`, which reads NAME=value like an option. A value is passed through the environment, so
 # that it stays text. Variables that skip a safeguard count only on make's command line, never from the shell.
 # Those that narrow a command count from both.
-CLI = $(check-make) $(PYTHON) $(HERE)tools/cli $@ --stack=$(call quoted,$(strip $(STACK)))
+CLI = $(check-make) $(PYTHON) $(HERE)tools/cli $@ $(stack-option)
+# The default is left to the command, which refuses it if PULUMI_STACK names another stack.
+stack-option = $(if $(filter $$(default-stack),$(value STACK)),,--stack=$(call quoted,$(strip $(STACK))))
 given = $(foreach .name,$(1),$(if $(filter-out undefined,$(origin $(.name))),$(.name)="$$$(.name)"))
 typed = $(call given,$(filter $(1),$(typed-names)))
 typed-names = $(strip $(foreach .name,$(.VARIABLES),$(if $(filter command,$(origin $(.name))),$(.name))))

@@ -11,6 +11,7 @@ from difflib import get_close_matches
 
 from commands import variables
 from commands.command import STACK, Command, Option
+from tools.checkout import DEV_STACK
 from tools.errors import ToolError
 
 _READ_ONLY = frozenset(
@@ -90,17 +91,27 @@ def as_options(command: Command, words: Sequence[str]) -> list[str]:
     known = variables_of(command)
     takes_value = {name for name, one in _flags_of(command).items() if one.takes_value}
     found: list[str] = []
+    switched_off: list[Option] = []
     for previous, word in zip(["", *words], words, strict=False):
         assigned = None if previous in takes_value else _ASSIGNMENT.fullmatch(word)
         if assigned is None:
             found.append(word)
         elif assigned[1] in known:
-            found += _as_option(command, known[assigned[1]], assigned[2])
+            option = _as_option(command, known[assigned[1]], assigned[2])
+            found += option
+            switched_off += [] if option else [known[assigned[1]]]
         elif variables.is_read(assigned[1]):
             os.environ[assigned[1]] = assigned[2]
         else:
             raise unknown_word(command, word)
+    for one in switched_off:
+        if changes_anything(command) and _is_given(one, found):
+            raise _given_twice(one.variable)
     return found
+
+
+def _given_twice(name: str) -> ToolError:
+    return ToolError(f"{name} is given twice, with different values; nothing was changed", "give it once")
 
 
 def _as_option(command: Command, one: Option, value: str) -> list[str]:
@@ -130,8 +141,7 @@ def check_values(command: Command, given: Sequence[tuple[Option, str]]) -> None:
         _refuse_empty(command, name, value)
         is_repeatable = one.settings.get("action") == "append"
         if changes_anything(command) and not is_repeatable and first.setdefault(name, value) != value:
-            message = f"{name} is given twice, with different values; nothing was changed"
-            raise ToolError(message, "give it once")
+            raise _given_twice(name)
 
 
 def check_environment(command: Command, words: Sequence[str], *, names_stack: bool) -> None:
@@ -140,6 +150,10 @@ def check_environment(command: Command, words: Sequence[str], *, names_stack: bo
         _refuse_empty(command, "STACK", os.environ["STACK"])
     if not can_destroy(command):
         return
+    meant = os.environ.get("PULUMI_STACK") or DEV_STACK
+    if not names_stack and "STACK" not in os.environ and meant != DEV_STACK:
+        message = f"PULUMI_STACK is set, but {command.name} would act on {DEV_STACK}; nothing was changed"
+        raise ToolError(message, f"add --stack {meant}, or STACK={meant} on make's command line")
     known = variables_of(command)
     given = {name for name, one in known.items() if _is_given(one, words)}
     unread = {*known, "DRY_RUN"} - NOT_NARROWING - {"STACK"} - given

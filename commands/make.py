@@ -39,7 +39,7 @@ def check(target: str, goals: Sequence[str], typed: Sequence[str], makefiles: Se
     text = "".join(Path(file).read_text(errors="replace") for file in makefiles if Path(file).is_file())
     for name in typed:
         if not variables.is_read(name) and name not in _MAKES_OWN:
-            reference = rf"(\$[({{$]|ifn?def ){re.escape(name)}\b"
+            reference = rf"(\$[({{$]|ifn?def ){re.escape(name)}(?![\w-])"
             is_referenced = re.search(reference, text) is not None
             _check_variable(name, commands, is_referenced=is_referenced, has_other_goal=bool(other_goals))
     for command in commands:

@@ -34,6 +34,8 @@ With status 5, what the command has done stays in effect, and its output on stdo
 
 | Command | What is missing |
 | --- | --- |
+| `up`, the rotations | A [repair](../how-to/change-settings.md#repairs) or a check was not possible. |
+| `refresh` | A resource could not be read. |
 | `down` | An existing server was not cleaned up, or `--delete-data` found no volumes in the state. |
 | `recover-state` | The copy lacks a later run, or a server that may have a newer copy did not answer. |
 | `rotate-authority` | It deployed pending changes, and took no new step. |
@@ -58,6 +60,7 @@ reads. A command that changes anything also refuses these, before it starts:
 - Two different values for an option that takes one.
 - A variable in the environment that seems to limit a destructive command, but would be ignored: `DRY_RUN=1`,
   or an option such as `TO` or `SERVER`. Pass the option instead.
+- A destructive command that names no stack while `PULUMI_STACK` names another stack than `dev`.
 
 ## Confirmation
 

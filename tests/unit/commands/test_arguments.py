@@ -152,3 +152,23 @@ def test_the_commands_outside_the_tree(capsys, program, line, problem):
 def test_pulumi_does_not_get_the_default_stack_for_an_empty_name(words):
     with pytest.raises(ToolError, match="set but empty"):
         run_command._named_stack(["pulumi", "destroy", *words], "destroy")
+
+
+@pytest.mark.parametrize("name", DESTRUCTIVE)
+def test_the_default_stack_is_not_changed_while_pulumis_variable_names_another(name):
+    os.environ["PULUMI_STACK"] = "prod"
+    assert "--stack prod" in refusal(name)
+    assert parse([name, "--stack", "dev"])[1].stack == "dev"
+    with mock.patch.dict(os.environ, STACK="test"):
+        assert parse([name])[1].stack == "test"
+    os.environ["PULUMI_STACK"] = "dev"
+    assert parse([name])[1].stack == "dev"
+
+
+@pytest.mark.parametrize("name", [name for name in CHANGING if name in TARGETS])
+def test_a_switch_cannot_be_both_on_and_off(name):
+    for variable, one in variables_of(COMMANDS[name]).items():
+        if not one.takes_value:
+            assert "given twice" in refusal(name, f"{variable}=1", f"{variable}=0")
+            assert "given twice" in refusal(name, f"{variable}=no", one.names[-1])
+            assert parse([name, f"{variable}=1", one.names[-1]]) == parse([name, one.names[-1]])

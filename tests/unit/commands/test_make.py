@@ -99,6 +99,7 @@ def test_every_target_refuses_an_unknown_variable(make, name):
         ("down dry-run=1", "down does not take dry-run"),
         ("down stack=prod", "did you mean STACK?"),
         ("down name=prod", "down does not take name"),
+        ("down check=1", "down does not take check"),
         ("down FILE=x", "down does not take FILE"),
         ("down STACK= YES=1", "set but empty"),
         ("down STACK=", "set but empty"),
@@ -137,3 +138,13 @@ def test_several_targets_and_the_users_own_rules_work(make, line, expected):
     done = make(*line.split())
     assert done.returncode == 0, done.stderr
     assert expected in done.stdout
+
+
+def test_makes_default_stack_does_not_hide_pulumis_variable(make, tmp_path):
+    (tmp_path / "Makefile").write_text(f"include {ROOT}/Makefile\nshow:\n\t@echo $(STACK)\n")
+    done = make("down", PULUMI_STACK="prod")
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "PULUMI_STACK" in done.stderr
+    assert "stack='dev'" in make("down", "STACK=dev", PULUMI_STACK="prod").stdout
+    assert "stack='dev'" in make("down").stdout
+    assert make("show").stdout == "dev\n"
