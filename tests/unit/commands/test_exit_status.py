@@ -71,6 +71,8 @@ WARNINGS = {
     "exclusive._finish": "an error follows",
     "exclusive._refuse_without_access": "the lock is a safeguard, and lost servers must block nothing",
     "up._repair": "a damaged stack needs its `up` all the more",
+    "up.refresh": "a caution about the next `up`; the user has been read",
+    "events.": "a pattern that finds unread resources, for which `refresh` raises PartlyDoneError",
     "during_up.main": "a missing silence only lets alerts through",
     "planned_work.planned_work": "a missing silence only lets alerts through",
     "recover._apply": "PartlyDoneError follows, or the user's own stack file is newer than the copy",
