@@ -18,9 +18,10 @@ from operations.backup import restore as restore_module
 from operations.backup.target import planned
 from operations.errors import OperationError
 from tests.e2e.galera_service.backups import Agents, backed_up_pair, last_gtid, restored
-from tests.e2e.galera_service.members import Members
+from tests.e2e.galera_service.members import Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.restore_points import restore_point
+from tools.errors import PartlyDoneError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -144,3 +145,27 @@ def test_after_an_interrupted_restore_the_same_command_restores_again(
     restored(pair, agents, monkeypatch, backup=backup)
     assert pair.sql(2, "SELECT COUNT(*) FROM r.t WHERE id BETWEEN 100 AND 200") == ((0,),)
     assert "restore --resume" not in agents.do(1, "ask", "health")
+
+
+def test_unarchived_writes_stop_a_restore_unless_the_cluster_is_down(
+    agents: Agents, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pair, uuid = agents.members, agents.members.uuid(1)
+    agents.follow_a_restore()
+    run(pair, "INSERT INTO r.t VALUES (776, 'archived')")
+    assert planned(agents.named(1, 2), "-", "-").unarchived == ""
+
+    for n in (1, 2):  # the agents still answer, but their daemons archive nothing
+        daemons = "grep -las 'main.py.[s]erve' /proc/[0-9]*/cmdline | cut -d/ -f3"
+        docker("exec", agents.name(n), "bash", "-c", f"kill -STOP $({daemons})")
+    run(pair, "INSERT INTO r.t VALUES (777, 'not archived')")
+    with pytest.raises(OperationError, match=r"are not in the archive .* nothing was changed"):
+        restored(pair, agents, monkeypatch)
+    newest = "SELECT MAX(id) FROM r.t WHERE id IN (776, 777)"
+    assert pair.sql(2, newest) == ((777,),)
+
+    for n in (2, 1):
+        pair.stop(n)
+    with pytest.raises(PartlyDoneError, match="are not in the archive"):
+        restored(pair, agents, monkeypatch, uuid=uuid)
+    assert pair.sql(2, newest) == ((776,),)
