@@ -70,7 +70,7 @@ WARNINGS = {
     "down._destroy": "a caution before the confirmation",
     "exclusive._finish": "an error follows",
     "exclusive._refuse_without_access": "the lock is a safeguard, and lost servers must block nothing",
-    "up._repair": "a damaged stack needs its `up` all the more",
+    "up._repair": "the end of the run reports what is still not repaired",
     "up.refresh": "a caution about the next `up`; the user has been read",
     "events.": "a pattern that finds unread resources, for which `refresh` raises PartlyDoneError",
     "during_up.main": "a missing silence only lets alerts through",
