@@ -150,6 +150,10 @@ def check_environment(command: Command, words: Sequence[str], *, names_stack: bo
         _refuse_empty(command, "STACK", os.environ["STACK"])
     if not can_destroy(command):
         return
+    for name in filter(variables.NARROWING.fullmatch, os.environ):
+        if os.environ[name]:
+            message = f"{name} is set, but {command.name} cannot be limited like that; nothing was changed"
+            raise ToolError(message, f"unset {name}")
     meant = os.environ.get("PULUMI_STACK") or DEV_STACK
     if not names_stack and "STACK" not in os.environ and meant != DEV_STACK:
         message = f"PULUMI_STACK is set, but {command.name} would act on {DEV_STACK}; nothing was changed"

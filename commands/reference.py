@@ -60,6 +60,7 @@ reads. A command that changes anything also refuses these, before it starts:
 - Two different values for an option that takes one.
 - A variable in the environment that seems to limit a destructive command, but would be ignored: `DRY_RUN=1`,
   or an option such as `TO` or `SERVER`. Pass the option instead.
+- A destructive command while a variable such as `PULUMI_TARGET` or `PULUMI_OPTION_EXCLUDE` is set.
 - A destructive command that names no stack while `PULUMI_STACK` names another stack than `dev`.
 
 ## Confirmation

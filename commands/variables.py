@@ -1,5 +1,6 @@
 """Which `NAME=value` words are environment variables that we, Pulumi or a provider read."""
 
+import re
 from difflib import get_close_matches
 
 #: A test compares these with docs/reference/environment.md.
@@ -29,11 +30,15 @@ _PREFIXES = (
 )
 #: `PULUMI_STACK=prod` and `PULUMI_DRY_RUN=1` look as if they limited a command, but they do not.
 _MISLEADING = ("_STACK", "_DRY_RUN", "_DRYRUN", "_PREVIEW", "_PREVIEW_ONLY")
+#: Pulumi ignores `PULUMI_TARGET`. It obeys `PULUMI_OPTION_TARGET`, but we would report a complete run.
+NARROWING = re.compile(r"PULUMI_(OPTION_)?(TARGET|EXCLUDE)\w*")
 
 
 def is_read(name: str) -> bool:
     """Whether a program that a command starts reads this variable."""
     if name in NAMES:
         return True
+    if NARROWING.fullmatch(name):
+        return False
     is_misspelt = bool(get_close_matches(name, NAMES, cutoff=0.87))
     return name.startswith(_PREFIXES) and not name.endswith(_MISLEADING) and not is_misspelt

@@ -172,3 +172,11 @@ def test_a_switch_cannot_be_both_on_and_off(name):
             assert "given twice" in refusal(name, f"{variable}=1", f"{variable}=0")
             assert "given twice" in refusal(name, f"{variable}=no", one.names[-1])
             assert parse([name, f"{variable}=1", one.names[-1]]) == parse([name, one.names[-1]])
+
+
+@pytest.mark.parametrize("command", ["up", "down"])
+@pytest.mark.parametrize("name", ["PULUMI_TARGET", "PULUMI_OPTION_TARGET", "PULUMI_OPTION_EXCLUDE_PROTECTED"])
+def test_no_variable_of_pulumi_narrows_a_run(command, name):
+    assert f"does not take {name}" in refusal(command, f"{name}=urn")
+    with mock.patch.dict(os.environ, {name: "urn"}):
+        assert f"unset {name}" in refusal(command)
