@@ -12,6 +12,7 @@ from components.host.scripts import settings_for
 from components.server_plan import host_plan
 from components.swarm_service import SwarmServiceArgs, spec_digest
 from providers.restart_check import RESTART_ANYWAY, RESTART_VARIABLE, is_forced
+from providers.softlayer.guest_diff import Effect, compare
 from settings import Server, Settings
 from settings.data_changes import losses
 from settings.stored import State, wanted
@@ -37,21 +38,21 @@ class RestartWatch:
     def restarts(self, *specs: SwarmServiceArgs) -> pulumi.Output[bool]:
         """The services must wait for this output, which fails with RunError if their restart is refused."""
 
-        def compare(digests: Mapping[str, str]) -> bool:
+        def judge(digests: Mapping[str, str]) -> bool:
             differs = any(self.state.spec_digest(name) not in (None, new) for name, new in digests.items())
             if differs and self.refusal:
                 _refuse_restart(self.refusal)
             return differs or self.by_docker
 
-        return pulumi.Output.all(**{one.service_name: spec_digest(one) for one in specs}).apply(compare)
+        return pulumi.Output.all(**{one.service_name: spec_digest(one) for one in specs}).apply(judge)
 
 
 def guard_data(settings: Settings) -> None:
     """Call it before any resource is declared. Raises RunError."""
     found = list(losses(settings))
     if refused := [f"{one.text}; {one.remedy}" for one in found if one.remedy]:
-        raise pulumi.RunError("\n  ".join(["refused, and nothing was changed:", *refused]))
-    for refusal in filter(None, _certain_restarts(settings)):
+        raise pulumi.RunError("\n  ".join(["refused, and the stack file was not applied:", *refused]))
+    for refusal in filter(None, (*_certain_restarts(settings), *_reboots(settings))):
         _refuse_restart(refusal)
     for loss in found:
         pulumi.log.warn(LOSS + loss.text)
@@ -103,6 +104,34 @@ def _certain_restarts(settings: Settings) -> Iterator[str]:
             "this run restarts the Docker daemons without waiting for Aerospike, which can delete the"
             f" in-memory namespace {in_memory}; {_REVERT}"
         )
+
+
+def _reboots(settings: Settings) -> Iterator[str]:
+    """Refusals of resizes that reboot all servers with a copy of some data."""
+    state = State(settings.deployed)
+    running, refusal = state.running, "this run reboots {} for a resize, which deletes {}; revert the change"
+    if running.get("database", {}).get("storage") == "ephemeral":
+        servers = [one.server for one in settings.members][: running["database"]["members"]]
+        if (resized := _resized(state, servers)) and len(resized) == len(servers):
+            yield refusal.format(", ".join(resized), "the ephemeral database")
+    if "aerospike" in running and settings.aerospike.enabled:
+        nodes = len(state.all(":JoinedNode"))
+        resized = _resized(state, settings.servers[:nodes])
+        for name, one in running["aerospike"]["namespaces"].items():
+            if one["storage"] == "memory" and len(resized) >= min(nodes, one["replicationFactor"]):
+                yield refusal.format(", ".join(resized), f"records of the in-memory namespace {name}")
+
+
+def _resized(state: State, servers: Iterable[Server]) -> list[str]:
+    """The servers that change their size in place. Replacements are judged in providers/topology."""
+    guests = {one.get("hostname"): one for one in state.all(":VirtualGuest").values()}
+    found = []
+    for one in (one for one in servers if one.name in guests):
+        sizes = {"cpus": one.cpus, "memory_mb": one.memory_mb, "flavor": one.flavor, "disks": [*one.disks_gb]}
+        effects, _ = compare(guests[one.name], {**guests[one.name], **sizes})
+        if effects.keys() & sizes and Effect.REPLACE not in effects.values():
+            found.append(one.name)
+    return found
 
 
 def _restarts_docker(settings: Settings, servers: Iterable[Server]) -> bool:

@@ -7,7 +7,7 @@ that the preview names it and `galera-swarm up` asks. Changes of servers are jud
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from settings import release_series
+from settings import changes, release_series
 from settings.model import Settings
 from settings.stored import Facts, State, wanted
 
@@ -44,7 +44,28 @@ def losses(settings: Settings) -> Iterator[Loss]:
                 section == "wordpress" and settings.wordpress.uploads.start_empty
             )
             for loss in _RULES[section](before, after[section]):
-                yield replace(loss, remedy="") if is_meant else loss
+                if section == "aerospike" and _reverts_unused_files(settings, state):
+                    yield Loss(f"{loss.text}, but only if an unfinished run has restarted a node")
+                else:
+                    yield replace(loss, remedy="") if is_meant else loss
+    for user in state.all(":DatabaseUser").values():
+        # This is how the refresh of release 0.5.0 recorded a password that was changed by SQL.
+        if user.get("password") == "" and not user.get("to_reset"):
+            yield Loss(f"user {user['user']}@{user['host']}: its password is reset")
+
+
+def _reverts_unused_files(settings: Settings, state: State) -> bool:
+    """Whether Aerospike returns to its last complete deployment, from files that no node has received.
+
+    A killed run may have updated a node without recording it, so the change is still announced.
+    """
+    nodes = [name.removesuffix("-joined") for name in state.all(":JoinedNode")]
+    last = changes.recorded(settings.deployed)
+    return (
+        bool(nodes and last)
+        and all(state.is_unused(f"{node}-conf", node) for node in nodes)
+        and not any("aerospike" in line for line in changes.differences(last, settings.given))
+    )
 
 
 def switched_off(settings: Settings) -> dict[str, Facts]:
@@ -72,6 +93,11 @@ def _consul(before: Facts, after: Facts) -> Iterator[Loss]:
     (image,) = after["images"]
     known = [(at, one) for one in before["images"] if (at := _consul_series(one)) is not None]
     if not known or (target := _consul_series(image)) is None:
+        if before["images"] and image not in before["images"]:
+            yield Loss(
+                f"consul.image {image} instead of {before['images'][0]} cannot be checked, because a version"
+                " is unknown; a downgrade, or a step of more than two release series, can lose the keys"
+            )
         return
     oldest, former = min(known)
     change = f"consul.image {image} instead of {former}"

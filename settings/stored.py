@@ -20,6 +20,7 @@ _SERVICE = "docker:index/service:Service"
 #: The resources whose outputs this module reads besides the services', by the end of their URN.
 TELLING = re.compile(
     r"(:Revisions::.*|:AbsentMembers::.*|:JoinedNode::.*|HomogeneousCluster\$.*:SyncedMember::.*-synced"
+    r"|:DatabaseUser::.*"
     r"|:Command::.*-settings|:Secret::(.*-conf|backup-place)|:ServiceConfig::wordpress-site-json)$"
 )
 _KEEP = ("last", "daily", "weekly", "monthly")
@@ -44,6 +45,12 @@ class State:
         """The content of a Docker config or secret."""
         outputs = (self.all(":Secret") | self.all(":ServiceConfig")).get(name, {})
         return base64.b64decode(outputs.get("data") or "").decode()
+
+    def is_unused(self, secret: str, service: str) -> bool:
+        """Whether a run stopped after it had replaced a Docker secret, and before it updated the service."""
+        name = self.all(":Secret").get(secret, {}).get("name")
+        mounted = [one.get("secretName") for one in self.container(service).get("secrets") or ()]
+        return bool(name and mounted) and name not in mounted
 
     def spec_digest(self, service: str) -> str | None:
         """The digest of a service's deployed spec. Release 0.1.0 has it only in the readiness checks."""
@@ -145,9 +152,8 @@ def _consul(state: State) -> Facts:
     return {"images": sorted({one["image"].partition("@")[0] for one in agents if one})}
 
 
-def _aerospike(state: State) -> Facts:
-    nodes = [name.removesuffix("-joined") for name in state.all(":JoinedNode")]
-    conf = next(filter(None, (state.file(f"{node}-conf") for node in sorted(nodes))), "")
+def namespaces_in(conf: str) -> dict[str, Facts]:
+    """The facts of each namespace in an aerospike.conf."""
     namespaces = {}
     for name, body in re.findall(r"^namespace (\S+) \{(.*?)^\}", conf, re.MULTILINE | re.DOTALL):
         options = dict(re.findall(r"([a-z-]+) (\S+)", body))
@@ -157,6 +163,13 @@ def _aerospike(state: State) -> Facts:
             "replicationFactor": int(options["replication-factor"]),
             "defaultTtlSeconds": int(options.get("default-ttl", 0)),
         }
+    return namespaces
+
+
+def _aerospike(state: State) -> Facts:
+    nodes = [name.removesuffix("-joined") for name in state.all(":JoinedNode")]
+    conf = next(filter(None, (state.file(f"{node}-conf") for node in sorted(nodes))), "")
+    namespaces = namespaces_in(conf)
     mounts = [one["source"] for node in nodes for one in state.container(node).get("mounts") or ()]
     return {
         "clusterName": nodes[0].rpartition("-")[0],

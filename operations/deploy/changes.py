@@ -97,7 +97,7 @@ def losses(preview: Mapping[str, Any]) -> list[str]:
     found = list(dict.fromkeys(_LOSS.findall(messages)))
     for step in _by_resource(preview.get("steps") or ()):
         title, old = _kind(step).title, {**step, "newState": None}
-        if title == "user" and step["op"] == "update" and (undone := resets(step.get("oldState") or {})):
+        if title == "user" and step["op"] == "update" and (undone := _undone(step)):
             found.append(f"user {_name(old)}: {undone}")
         if step["op"] not in ("delete", "replace"):
             continue
@@ -116,6 +116,19 @@ def resets(user: Mapping[str, Any]) -> str:
     """The changes by SQL that a refresh has marked in a user's state, and that the next `up` undoes."""
     words = {"password": "its password is reset", "grants": "its undeclared privileges are revoked"}
     return ", and ".join(words[one] for one in (user.get("outputs") or {}).get("to_reset") or ())
+
+
+def _undone(step: Mapping[str, Any]) -> str:
+    """What an update takes from a user. Release 0.5.0's refresh recorded further grants without a mark."""
+    from providers.galera.grants import beyond, declared  # the providers are slow to load
+    from providers.galera.user_provider import OWN_USERS
+
+    marks = [*((step.get("oldState") or {}).get("outputs") or {}).get("to_reset", ())]
+    old, new = (_inputs(one).get("grants") or [] for one in ({**step, "newState": None}, step))
+    are_known = all(isinstance(one, Mapping) for one in (*old, *new))
+    if are_known and _inputs(step).get("user") not in OWN_USERS and beyond(declared(old), declared(new)):
+        marks.append("grants")
+    return resets({"outputs": {"to_reset": dict.fromkeys(marks)}})
 
 
 def _by_resource(steps: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
@@ -147,7 +160,7 @@ def _changes(steps: Sequence[Mapping[str, Any]], prices: Mapping[str, str]) -> I
         elif kind.title == "existing server":
             description = _of_existing(step)
         elif kind.title == "user" and how == "update":
-            description = resets(step.get("oldState") or {}) or description
+            description = _undone(step) or description
         elif kind.suffix and how == "update":
             # A readiness check's other inputs only say how to connect, and restart nothing.
             if not _differs(step, "triggers"):

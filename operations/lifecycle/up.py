@@ -14,6 +14,7 @@ from operations.deploy.silence import Silence
 from operations.deploy.status_check import StatusCheck
 from operations.lifecycle.exclusive import changing
 from operations.repair.plan import Plan
+from services.agent_common.masking import printable
 from tools.errors import PartlyDoneError, ToolError
 from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
@@ -64,7 +65,12 @@ def bring_up(name: str, *, verbose: bool = False, confirm: Confirm | None = None
                 silence.begin()
 
             _repair(stack, plan, begin, verbose=verbose)
-            changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
+            try:
+                changes = stack.change("up", verbose=verbose, events=RunEvents(on_change=begin))
+            except ToolError:
+                for repair in (one for one in plan.repairs if not one.refresh and not one.user):
+                    say(f"note: this repair ran before the deployment stopped: {printable(repair.fault)}")
+                raise
         if stack.local:
             sandbox.record_ready(name)
         say("")

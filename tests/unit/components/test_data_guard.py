@@ -157,3 +157,41 @@ def test_a_released_nfs_volume_keeps_its_name_and_is_never_taken_for_a_local_one
     local, _ = changed(stacks, old, VOLUME | {"wordpress.uploads.startEmpty": True})
     assert mounted(local, "wordpress-files") != ["wordpress-uploads"]
     assert restarted(changed(stacks, local, VOLUME)[0]) == []
+
+
+def test_only_a_size_that_no_node_has_used_can_be_reverted(stacks: Stacks) -> None:
+    old = stacks.deployed(RECORDS)
+    new, _ = changed(stacks, old, RECORDS | {SIZE: 2048})
+    stopped = copy(old)
+    stopped.registered = old.registered | {one.urn: one for one in new.of_type("docker:index/secret:Secret")}
+    assert "only if an unfinished run" in changed(stacks, stopped, RECORDS)[1]
+    with pytest.raises(pulumi.RunError, match="truncates"):
+        changed(stacks, stopped, RECORDS | {SIZE: 512})
+    first = new[SERVICE, "aerospike-1"]
+    stopped.registered[first.urn] = first
+    with pytest.raises(pulumi.RunError, match="truncates"):
+        changed(stacks, stopped, RECORDS)
+
+
+def test_consul_does_not_move_to_an_unknown_version_unasked(stacks: Stacks) -> None:
+    keys = {"consul.enabled": True, "consul.image": "hashicorp/consul:1.19"}
+    latest = keys | {"consul.image": "hashicorp/consul:latest"}
+    new, asked = changed(stacks, stacks.deployed(keys), latest)
+    assert "a version is unknown" in asked
+    assert changed(stacks, new, latest)[1] == ""
+
+
+@pytest.mark.parametrize(("keys", "words"), [(ALONE, "ephemeral database"), (ONE_COPY, "namespace test")])
+def test_a_resize_does_not_reboot_the_only_copy(stacks: Stacks, keys: Keys, words: str) -> None:
+    keys = keys | {"servers.localDisk": False}
+    with pytest.raises(pulumi.RunError, match=f"for a resize.*{words}"):
+        changed(stacks, stacks.deployed(keys), keys | {"servers.cpus": 8})
+
+
+def test_a_password_that_an_earlier_release_refreshed_is_asked_about(stacks: Stacks) -> None:
+    old = copy(stacks.deployed(PERSISTENT))
+    (user,) = (
+        one for one in old.of_type("pulumi-python:dynamic/galera:DatabaseUser") if one.plain["user"] == "demo"
+    )
+    old.registered = old.registered | {user.urn: replace(user, outputs={**user.outputs, "password": ""})}
+    assert changed(stacks, old, PERSISTENT)[1] == "user demo@%: its password is reset"

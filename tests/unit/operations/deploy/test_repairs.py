@@ -156,3 +156,19 @@ def test_a_rollback_counts_while_it_differs_from_the_state(state, change, repair
     declared = Declared(services={"a": 0}, containers={"a": recorded}, urns={"a": ["urn"]})
     plan = plan_services(declared, {"a": {"Spec": spec, "UpdateStatus": {"State": state}}})
     assert len(plan.repairs) == repairs
+
+
+@pytest.mark.parametrize(("recorded", "is_named"), [(["SELECT", "DROP"], True), (["SELECT"], False)])
+def test_a_revocation_without_a_mark_is_named(recorded, is_named) -> None:
+    old, new = (
+        {"custom": True, "inputs": {"user": "app", "host": "%", "grants": [{"on": "a.*", "privileges": one}]}}
+        for one in (recorded, ["SELECT", "INSERT"])
+    )
+    found = losses({"steps": [RESET | {"oldState": old, "newState": new}]})
+    assert found == ["user app@%: its undeclared privileges are revoked"] * is_named
+
+
+def test_a_refused_run_names_the_repairs_that_came_first(monkeypatch, tmp_path, capsys) -> None:
+    with playing(monkeypatch, tmp_path, plans=[plan_of()], failing="up"):
+        assert main(["up", "--yes"]) == 1
+    assert "ran before the deployment stopped: a port is lost" in capsys.readouterr().out
