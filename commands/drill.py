@@ -15,6 +15,7 @@ def _drill(options: Namespace) -> int:
     from operations.drill.access import Access
     from operations.drill.plan import plan, warning
     from operations.drill.run import drill
+    from operations.last_copy import in_memory
     from operations.patch.rolling import SETTLE_SECONDS, await_ready
     from settings.default_tls import member_environments
     from status.readiness import Watch
@@ -25,7 +26,10 @@ def _drill(options: Namespace) -> int:
     await_ready(lambda: watch.fitness(stack.name), SETTLE_SECONDS)
     access = Access(outputs, outputs["databaseRootPassword"])
     environments = member_environments(stack.resources())
-    steps = plan(outputs, environments, safe=options.safe, logs_commits=access.logs_commits())
+    only_copy = min(in_memory(stack, outputs, only_copy=True).values(), default="")
+    steps = plan(
+        outputs, environments, safe=options.safe, logs_commits=access.logs_commits(), only_copy=only_copy
+    )
     if all(one.skipped for one in steps):
         message = "no step suits this stack: " + "; ".join(f"{one.name}: {one.skipped}" for one in steps)
         raise ToolError(message)

@@ -11,6 +11,7 @@ def _patch(options: Namespace) -> None:
     from client.hosts import hosts
     from client.readiness import fragile
     from operations.deploy.engine_run import EngineStack
+    from operations.last_copy import only_copies
     from operations.lifecycle.exclusive import locked
     from operations.patch.rolling import Patching
     from operations.patch.server import Server
@@ -18,7 +19,8 @@ def _patch(options: Namespace) -> None:
     from operations.planned_work import planned_work
     from status.readiness import Watch
 
-    outputs = stack_of(options).outputs()
+    stack = stack_of(options)
+    outputs = stack.outputs()
     known = hosts(outputs)
     servers = {name: Server(host) for name, host in known.items()}
     if options.server and options.server not in servers:
@@ -31,6 +33,7 @@ def _patch(options: Namespace) -> None:
         swarm=Swarm([known[name].target() for name in outputs["swarm"]["managers"]]),
         readiness=Watch(outputs).readiness,
         fragile=fragile(outputs),
+        only_copies=only_copies(stack, outputs),
         silenced=lambda server: planned_work(outputs, "patch", server=server),
         encrypted=bool(network.get("encrypted")),
         reboot=options.reboot,

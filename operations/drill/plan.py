@@ -31,9 +31,17 @@ class Step:
 
 
 def plan(
-    outputs: Outputs, environments: Sequence[Mapping[str, Any]], *, safe: bool, logs_commits: bool = True
+    outputs: Outputs,
+    environments: Sequence[Mapping[str, Any]],
+    *,
+    safe: bool,
+    logs_commits: bool = True,
+    only_copy: str = "",
 ) -> list[Step]:
-    """All steps in their order. environments: the members', as deployed. Raises OperationError."""
+    """All steps in their order. Raises OperationError.
+
+    environments: the members', as deployed. only_copy: other data that a server's reboot would delete.
+    """
     if not any(environments):
         message = "the state does not show whether the members' data survives a kill; run `galera-swarm up`"
         raise OperationError(message)
@@ -59,6 +67,8 @@ def plan(
     # A swarm that regains its quorum may replace containers, and ephemeral data goes with them.
     if caution and weak and not no_reboot:
         no_reboot = f"{' and '.join(weak)} cannot spare a server, and {caution}"
+    if only_copy and not no_reboot:
+        no_reboot = f"it could delete the only copy of {only_copy}"
     reboot = failure("reboot", max(counts.values()), no_reboot)
     lossy = "" if logs_commits else "with innodb_flush_log_at_trx_commit = 0 it would lose your last commits"
     is_mariadb = "checks" in outputs or "MariaDB" in outputs["database"].get("version", "")

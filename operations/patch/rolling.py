@@ -7,13 +7,14 @@ it has pending, so a run that was killed is continued by the next.
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from client.readiness import Readiness
 from operations.errors import OperationError
 from operations.patch.server import Server, Updates
 from operations.patch.swarm import Swarm
 from providers.patience import DATA_SECONDS, NotYet, Patience
+from providers.restart_check import RESTART_ANYWAY, RESTART_VARIABLE, is_forced
 from providers.ssh import SshError
 from providers.swarm.docker_releases import derives_other_keys
 from tools.progress import say, step
@@ -32,6 +33,7 @@ class Patching:
     fragile: for each server, the services that would stop working without it.
     silenced: keeps the alerts about the named server quiet.
     unlocked: ends the lock's session on the named server, which would count as a user of replaced files.
+    only_copies: the data that is deleted when a server is drained, by server.
     encrypted: whether the overlay network is.
     """
 
@@ -42,6 +44,7 @@ class Patching:
     fragile: Mapping[str, Sequence[str]]
     silenced: Callable[[str], AbstractContextManager[object]]
     unlocked: Callable[[str], AbstractContextManager[object]] = nullcontext
+    only_copies: Mapping[str, str] = field(default_factory=dict)
     encrypted: bool = False
     reboot: bool = False
     allow_downtime: bool = False
@@ -64,6 +67,7 @@ class Patching:
             say(f"{name}: {_described(updates)}")
         due = [name for name in plan if name in drained or plan[name] != Updates()]
         self._refuse_other_keys(plan)
+        self._refuse_loss(name for name in due if name not in drained)
         self._refuse_downtime(name for name in due if name not in drained)
         patched, rebooted = len(due), 0
         while due:
@@ -104,6 +108,15 @@ class Patching:
                 f"Docker would go on {', '.join(changes)}, and these releases cannot share an encrypted"
                 " network. Nothing was installed; hold Docker's packages back, or upgrade all servers"
                 " together (docs/how-to/upgrade-docker.md)"
+            )
+            raise OperationError(message)
+
+    def _refuse_loss(self, names: Iterable[str]) -> None:
+        lost = [f"{self.only_copies[name]} on {name}" for name in names if name in self.only_copies]
+        if lost and not is_forced():
+            message = (
+                f"this would delete the only copy of {'; '.join(lost)}. Nothing was installed; save that"
+                f" data, and accept the loss with {RESTART_VARIABLE}={RESTART_ANYWAY}"
             )
             raise OperationError(message)
 

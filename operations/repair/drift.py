@@ -2,7 +2,7 @@
 
 import functools
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -10,9 +10,18 @@ from client.accounts import Inventory, has_inventory, take_inventory
 from client.declared import Declared, read_declared
 from client.hosts import Host, hosts
 from client.members import query
+from client.outputs import Outputs
 from client.stack import DeployedStack, NotDeployedError
+from operations.last_copy import in_memory
 from operations.repair.accounts import plan_accounts
-from operations.repair.engines import has_leaked_port, nodes_with_lost_tasks, plan_restarts, plan_revival
+from operations.repair.engines import (
+    AtRisk,
+    has_leaked_port,
+    is_idle,
+    nodes_with_lost_tasks,
+    plan_restarts,
+    plan_revival,
+)
 from operations.repair.plan import Plan, Repair
 from operations.repair.services import plan_services, read_services
 from providers.patience import Patience
@@ -68,19 +77,28 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
             nodes = {node for one in found for node in one.stuck_nodes}
             names = {one["hostname"] for one in outputs["access"]["hosts"] if one.get("nodeId") in nodes}
             stuck = (one.host for one in found if one.has_leaked_port or one.host.name in names)
-            plan.add(plan_restarts(stuck, servers, has_one_copy=_has_one_copy(servers, declared)))
+            plan.add(plan_restarts(stuck, servers, _at_risk(stack, outputs, declared, in_turn=True)))
         else:
             plan.unchecked.append("the services: no swarm manager lists them")
             reached = [one.host for one in found if one.sees_leader is not None]
-            plan.add(plan_revival(reached, has_one_copy=_has_one_copy(servers, declared)))
+            plan.add(plan_revival(reached, _at_risk(stack, outputs, declared, in_turn=False)))
     except SshError as exc:
         plan.unchecked.append(f"whether Docker can restart: {exc}")
     return plan
 
 
-def _has_one_copy(servers: Iterable[Host], declared: Declared) -> bool:
-    containers = [declared.containers.get(one, {}) for host in servers for one in host.members.values()]
-    return [(one.get("env") or {}).get("GALERA_STORAGE") for one in containers] == ["ephemeral"]
+def _at_risk(stack: DeployedStack, outputs: Outputs, declared: Declared, *, in_turn: bool) -> AtRisk:
+    """in_turn: servers restart one at a time while all members are Synced. No repair waits for Aerospike."""
+    namespaces = functools.cache(lambda: in_memory(stack, outputs))
+
+    def data_on(host: Host) -> str:
+        environments = (declared.containers.get(one, {}).get("env") or {} for one in host.members.values())
+        is_ephemeral = any(one.get("GALERA_STORAGE") == "ephemeral" for one in environments)
+        has_copy = in_turn and sum(bool(one.members) for one in hosts(outputs).values()) > 1
+        members = "the members' ephemeral data" if is_ephemeral and not has_copy and not is_idle(host) else ""
+        return " and ".join(filter(None, (members, namespaces().get(host.name))))
+
+    return data_on
 
 
 def _root_password(stack: DeployedStack) -> str:

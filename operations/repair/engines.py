@@ -25,10 +25,9 @@ from providers.swarm.docker_view import LocalSwarm, local_swarm
 
 _LOST, _STOPPED = "Docker has lost a task or a port", "the swarm manager has stopped"
 _RESTARTS = "Docker restarts there with all its containers"
-_LAST_COPY = (
-    "a restart of Docker would delete the only member's ephemeral data, so dump the data, and run up with"
-    f" {RESTART_VARIABLE}={RESTART_ANYWAY}"
-)
+_OVERRIDE = f"save that data, and run up with {RESTART_VARIABLE}={RESTART_ANYWAY}"
+#: Names the data that a restart of Docker on a server could delete; empty if there is none.
+AtRisk = Callable[[Host], str]
 #: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 #: Docker would not start on a full disk, and its restart stops containers that are not ours.
@@ -62,9 +61,9 @@ def nodes_with_lost_tasks(manager: Session) -> list[str]:
     return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
 
 
-def plan_restarts(stuck: Iterable[Host], servers: Collection[Host], *, has_one_copy: bool = False) -> Plan:
+def plan_restarts(stuck: Iterable[Host], servers: Collection[Host], at_risk: AtRisk = lambda _: "") -> Plan:
     """For servers with a lost task or port. Raises SshError."""
-    able, plan = _restartable(stuck, _LOST, has_one_copy=has_one_copy)
+    able, plan = _restartable(stuck, _LOST, at_risk)
     if able:
         action = f"{_RESTARTS}, but under a running member only while all members are Synced"
         fault = f"{_names(able)}: {_LOST}"
@@ -74,15 +73,12 @@ def plan_restarts(stuck: Iterable[Host], servers: Collection[Host], *, has_one_c
     return plan
 
 
-def _restartable(servers: Iterable[Host], fault: str, *, has_one_copy: bool) -> tuple[list[Host], Plan]:
-    """The servers whose Docker can restart, and a plan that names the obstacles on the others.
-
-    has_one_copy: the stack has a single member, which keeps its data in its container.
-    """
+def _restartable(servers: Iterable[Host], fault: str, at_risk: AtRisk) -> tuple[list[Host], Plan]:
+    """The servers whose Docker can restart, and a plan that names the obstacles on the others."""
 
     def obstacle_on(host: Host) -> str:
-        if has_one_copy and not is_forced() and not _is_idle(host):
-            return _LAST_COPY
+        if not is_forced() and (data := at_risk(host)):
+            return f"a restart of Docker could delete {data}, so {_OVERRIDE}"
         return "; ".join(_run(host, _OBSTACLE).strip().splitlines())
 
     obstacles = [(host, obstacle_on(host)) for host in servers]
@@ -98,12 +94,12 @@ def restart_stuck(stuck: Iterable[Host], servers: Collection[Host]) -> Iterator[
     """Yields lines of progress. A member that may be at work is only restarted while all serve."""
     waiting = {host.name: host for host in stuck}
     while waiting:
-        batch = [host for host in waiting.values() if _is_idle(host)] or [next(iter(waiting.values()))]
+        batch = [host for host in waiting.values() if is_idle(host)] or [next(iter(waiting.values()))]
         restarted = []
         for host in batch:
             del waiting[host.name]
             obstacle = _run(host, _OBSTACLE).strip()
-            if not _is_idle(host) and not all(map(_serves, servers)):
+            if not is_idle(host) and not all(map(_serves, servers)):
                 obstacle = "run up again when all members are Synced"
             yield f"{host.name}: {_LOST}; {obstacle or 'restarting Docker'}"
             if not obstacle:
@@ -119,7 +115,7 @@ def _await(restarted: Collection[Host], is_back: Callable[[Host], bool]) -> Iter
             yield f"not all are back after {START_SECONDS} s; see docs/runbooks/index.md"
 
 
-def plan_revival(servers: Iterable[Host], *, has_one_copy: bool = False) -> Plan:
+def plan_revival(servers: Iterable[Host], at_risk: AtRisk = lambda _: "") -> Plan:
     """For a swarm without a leader: restart only as many as it needs. Raises SshError."""
     views = [(host, _view_of(host)) for host in servers]
     stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]
@@ -127,7 +123,7 @@ def plan_revival(servers: Iterable[Host], *, has_one_copy: bool = False) -> Plan
         return Plan()
     running = sum(view.is_leaderless for _, view in views)
     total = max([running + len(stopped), *(len(view.managers) for _, view in views)])
-    able, plan = _restartable(stopped, _STOPPED, has_one_copy=has_one_copy)
+    able, plan = _restartable(stopped, _STOPPED, at_risk)
     needed = max(1, total // 2 + 1 - running)
     if len(able) < needed:  # without a leader, no container would start again
         plan.faults += [
@@ -158,7 +154,8 @@ def _view_of(host: Host) -> LocalSwarm:
     return LocalSwarm(state="unknown")
 
 
-def _is_idle(host: Host) -> bool:
+def is_idle(host: Host) -> bool:
+    """Whether no database server runs there."""
     return all(query(host, service).state in ("not running", "parked") for service in host.members.values())
 
 

@@ -157,3 +157,32 @@ def test_no_repair_restarts_the_only_ephemeral_member(
     plan = drift.plan_repairs(Mock(outputs=lambda: {"access": {"hosts": []}}))
     assert len(plan.repairs) == restarts
     assert ("ephemeral data" in "".join(plan.faults)) == (not restarts)
+
+
+@pytest.mark.parametrize(
+    ("storage", "memory", "has_leader", "restarts"),
+    [
+        ("ephemeral", "", True, 1),
+        ("ephemeral", "", False, 0),
+        ("persistent", "", False, 1),
+        ("persistent", "namespace test", True, 0),
+        ("persistent", "namespace test", False, 0),
+    ],
+)
+def test_no_repair_restarts_several_copies_unchecked(
+    monkeypatch, storage, memory, has_leader, restarts
+) -> None:
+    servers = {name: FakeServer(REJOINS, name=name) for name in "abc"}
+    view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
+    declared = Declared(containers={"galera": {"env": {"GALERA_STORAGE": storage}}})
+    found = {"sees_leader": has_leader, "has_leaked_port": True}
+    monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
+    monkeypatch.setattr(engines, "query", lambda server, _: server)
+    monkeypatch.setattr(engines, "local_swarm", lambda _: view)
+    monkeypatch.setattr(drift, "hosts", lambda _: servers)
+    monkeypatch.setattr(drift, "read_declared", lambda _: declared)
+    monkeypatch.setattr(drift, "in_memory", lambda *_: dict.fromkeys(servers, memory))
+    monkeypatch.setattr(drift, "_on_server", lambda host, *_: drift._Findings(host, **found))
+    plan = drift.plan_repairs(Mock(outputs=lambda: {"access": {"hosts": []}}))
+    assert len(plan.repairs) == restarts
+    assert ("could delete" in "".join(plan.faults)) == (not restarts)

@@ -187,3 +187,13 @@ def test_which_services_lose_their_quorum_without_a_server(
     }
     found = fragile(cast("Outputs", outputs))
     assert (found["db-1"], found["db-3"]) == (lost, [])
+
+
+def test_an_accepted_outage_does_not_delete_the_only_copy(monkeypatch: pytest.MonkeyPatch) -> None:
+    stack, copies = FakeStack(), {"db-1": "the ephemeral database"}
+    with pytest.raises(OperationError, match="only copy of the ephemeral database on db-1"):
+        stack.patch(only_copies=copies, allow_downtime=True)
+    assert stack.order == []
+    monkeypatch.setenv("GALERA_SWARM_RESTART", "anyway")
+    stack.patch(only_copies=copies)
+    assert stack.pending == set()
