@@ -6,6 +6,7 @@ one of them represents it, and the rest are only counted.
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
@@ -125,9 +126,9 @@ def _undone(step: Mapping[str, Any]) -> str:
 
     marks = [*((step.get("oldState") or {}).get("outputs") or {}).get("to_reset", ())]
     old, new = (_inputs(one).get("grants") or [] for one in ({**step, "newState": None}, step))
-    are_known = all(isinstance(one, Mapping) for one in (*old, *new))
-    if are_known and _inputs(step).get("user") not in OWN_USERS and beyond(declared(old), declared(new)):
-        marks.append("grants")
+    with suppress(TypeError, ValueError):  # the preview has a placeholder for a secret or unknown value
+        if _inputs(step).get("user") not in OWN_USERS and beyond(declared(old), declared(new)):
+            marks.append("grants")
     return resets({"outputs": {"to_reset": dict.fromkeys(marks)}})
 
 

@@ -172,3 +172,9 @@ def test_a_refused_run_names_the_repairs_that_came_first(monkeypatch, tmp_path, 
     with playing(monkeypatch, tmp_path, plans=[plan_of()], failing="up"):
         assert main(["up", "--yes"]) == 1
     assert "ran before the deployment stopped: a port is lost" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("grants", ["[secret]", [{"on": "[secret]", "privileges": ["SELECT"]}]])
+def test_hidden_grants_do_not_break_the_preview(grants) -> None:
+    new = {"custom": True, "inputs": {"user": "app", "host": "%", "grants": grants}}
+    assert losses({"steps": [RESET | {"newState": new}]}) == ["user app@%: its password is reset"]
