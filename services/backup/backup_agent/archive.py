@@ -1,4 +1,4 @@
-"""Archives the binary log of the member that is next to be backed up.
+"""Archives the binary log of the member that is next to be backed up, or of a donor if none is Synced.
 
 A snapshot holds all closed files from a starting file on. Each snapshot supersedes the previous one until it
 reaches a size limit; then the next one starts after it. A member that received an SST has no older log, so
@@ -15,6 +15,7 @@ from contextlib import suppress
 from . import peers, skips, timeline
 from .agent import Agent
 from .catalogue import Catalogue, Marker
+from .ddl_count import DdlCount
 from .errors import BackupError
 from .gaps import Gap, LogFile, files_after, gaps, needs_backup
 from .health import room_left
@@ -22,7 +23,7 @@ from .member_log import Checks, MemberLog
 from .notebook import is_claimed
 from .plan import walk
 from .restic import LOCKED, ResticError
-from .schedule import Note, Notes, Standing, candidates
+from .schedule import Note, Notes, Standing, archivers, candidates
 from .sql import SqlError
 from .system import note, now, remove, say, text_of
 from .timeline import Timeline
@@ -54,6 +55,7 @@ class Archiver:
         """Galera's seqno, as long as nothing has followed the marker."""
         self._marker: Marker | None = None
         self._checks = Checks(agent.config.backup_dir / f"{peers.SCRATCH}own")
+        self._ddl = DdlCount()
         self._compared: object = None
         self._unreached, self._line_since = "", 0
         """Why no backup leads to the present."""
@@ -69,7 +71,7 @@ class Archiver:
         agent, began, state = self._agent, now(), self._agent.config.spool / ARCHIVED
         notes, members = agent.notebook.read(), agent.cluster.standings()
         if self._whose_turn(notes, members) != agent.config.member:
-            self._files = []
+            self._files, self._ddl = [], DdlCount()
             remove(self._checks.directory)
             self._help_out(notes)
             return
@@ -90,13 +92,14 @@ class Archiver:
         self._forget_superseded(notes)
 
     def _whose_turn(self, notes: Notes, members: list[Standing]) -> str:
-        names = candidates(members)
+        names = archivers(members)
         excused = notes["nologs"].member if notes["nologs"].at > now() - _EXCUSED_SECONDS else ""
         return next((name for name in names if name != excused), names[0] if names else "")
 
     def _archive(self, notes: Notes, members: list[Standing]) -> None:
         agent, at, occasion = self._agent, now() - 1, (members, now() // _CHECK_SECONDS)
         is_idle = int(agent.cluster.own.status("wsrep_last_committed")) == self._seqno
+        is_idle &= bool(candidates(members))  # a desynced member may just have stopped applying
         compares = not is_idle and (not self._files or occasion != self._compared)
         line = timeline.checked(agent, notes, compares=compares)
         self._compared = occasion if compares else self._compared
@@ -108,15 +111,15 @@ class Archiver:
         if percent < _FREE_PERCENT:
             raise BackupError(advice)
         catalogue = None if self._files else agent.repository.open()
-        if len(members) == 1:
-            skips.recent_ddl(agent, begins_round=True, is_retry=bool(self._faults))
+        alone = [agent.cluster.own] if sum(one.serves for one in members) == 1 else []
+        self._ddl.begin_round(agent.cluster.everybody() if "apart" in notes else alone)
         if not is_idle:
             seqno = int(agent.cluster.own.status("wsrep_last_committed"))
             self._seqno, self._marker = -1, None
             with suppress(SqlError):  # a long DDL statement blocks writes, and must not block the archive
                 self._marker, self._seqno = peers.write_marker(agent), seqno + 1
         elsewhere = 0 if self._marker or "apart" in notes else timeline.highest(agent, line.domain)
-        log = MemberLog(agent, line)
+        log = MemberLog(agent, line, self._ddl)
         files = self._continued(log) if catalogue is None else self._resumed(log, catalogue, line)
         if not files:  # the member's files have expired or been replaced, or a timeline has begun
             self._files = []
@@ -157,7 +160,11 @@ class Archiver:
         is_last = False
         while not is_last:
             known = set(self._checks.files)
-            count, resumed = log.portion(files, self._checks)
+            try:
+                count, resumed = log.portion(files, self._checks)
+            except skips.UndecidedError:
+                self._save_decided(log, files)
+                raise
             is_last = count == len(files) - 1
             until, marker = (at, self._marker) if is_last else (None, None)
             saved = log.save(files[: count + 1], self._checks, at=until, parent=self._parent, marker=marker)
@@ -167,6 +174,16 @@ class Archiver:
             self._superseded += [self._parent] if self._parent and count >= len(self._files) - 1 else []
             self._parent, self._files = ("", files[resumed : resumed + 1]) if resumed else (saved, files)
             files = files[resumed:]
+
+    def _save_decided(self, log: MemberLog, files: list[LogFile]) -> None:
+        """Saves the files before the first that has to wait, since newer files may keep having to."""
+        count = next(index for index, one in enumerate(files) if one.name not in self._checks.files)
+        archived = self._files[-1].before if self._files else self._checks.floor
+        if count and (files[count].before or 0) > (archived or 0):
+            until = log.complete_until(log.names.index(files[count].name))
+            log.save(files[: count + 1], self._checks, at=until, parent=self._parent)
+            self._examined = ()
+            self._watch_gaps(self._agent.notebook.read())
 
     def _forget_superseded(self, notes: Notes) -> None:
         if len(self._superseded) < _SUPERSEDED or is_claimed(notes, "job") or is_claimed(notes, "reading"):

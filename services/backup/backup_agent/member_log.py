@@ -3,7 +3,7 @@
 import functools
 import re
 from bisect import bisect_left
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -13,6 +13,7 @@ from services.agent_common.events import GTID
 from . import binlog, peers, skips, timeline
 from .agent import Agent
 from .catalogue import Marker, Skip, foreign_tags
+from .ddl_count import DdlCount
 from .errors import BackupError
 from .gaps import LogFile, files_after, log_file, resumed_at
 from .system import remove, text_of
@@ -59,12 +60,13 @@ def _read(path: Path, line: Timeline, _version: tuple[int, int]) -> LogFile:
 class MemberLog:
     """The binary log files of this agent's member, read from its volume."""
 
-    def __init__(self, agent: Agent, line: Timeline) -> None:
-        self._agent, self._line = agent, line
+    def __init__(self, agent: Agent, line: Timeline, ddl: DdlCount | None = None) -> None:
+        """Rotates the log, which ends the round of `ddl`."""
+        self._agent, self._line, self._ddl = agent, line, ddl or DdlCount()
         self._directory = log_directory(agent)
         rows = agent.cluster.own.query(peers.ROTATE, 60)
         self.names = [row[0] for row in rows]
-        self._is_ddl: Callable[[], bool] | None = None
+        self._ddl.end_round(self._directory, self.names, line.domain)
 
     def read(self, name: str) -> LogFile:
         """Describes a file by its first events."""
@@ -125,12 +127,8 @@ class MemberLog:
     def _checked(self, one: LogFile, checks: Checks) -> skips.Checked:
         if one.name not in checks.files:
             path, domain = self._directory / one.name, self._line.domain
-            if not self._is_ddl:  # decided once, for all new files together
-                new = [self._directory / name for name in self.names[self.names.index(one.name) : -1]]
-                self._is_ddl = functools.cache(
-                    lambda: skips.is_only_ddl(self._agent, new, domain, checks.floor)
-                )
-            found = skips.check(self._agent, path, domain, checks.floor, checks.directory, self._is_ddl)
+            is_ddl = one.name in self._ddl.explained
+            found = skips.check(self._agent, path, domain, checks.floor, checks.directory, is_ddl=is_ddl)
             if hidden := self._hidden_after(one.before or 0):
                 found = found._replace(unknown=hidden._replace(until=(found.unknown or hidden).until))
             checks.files[one.name] = found

@@ -50,7 +50,7 @@ def agreement(agent: Agent) -> dict[str, bool]:
     starts, found = [], {}
     for other in agent.cluster.others():
         with suppress(SqlError):
-            if other.status("wsrep_local_state") in ("2", "4"):
+            if other.serves():
                 starts += [(other, row[0], int(row[1])) for row in other.query("SHOW MASTER STATUS")]
     if not starts:
         return {}

@@ -10,6 +10,7 @@ from .gaps import gaps
 from .member_log import MemberLog
 from .notebook import is_claimed
 from .plan import walk
+from .sql import Client, SqlError
 from .system import note, now, say
 
 #: A file in the spool: the warning for `status`, or nothing.
@@ -18,9 +19,11 @@ WARNING = "binlog.warning"
 _FREE, _LOG = 0.15, 0.05
 _KEPT_SECONDS = 3600
 #: A disconnected replica's position is unknown, so any account that a replica could use keeps the log.
-_MAY_BE_FOLLOWED = f"""{timeline.IS_REPLICATED} OR EXISTS (SELECT 1 FROM mysql.global_priv
+_MAY_BE_FOLLOWED = f"""SELECT {timeline.IS_FOLLOWED} OR EXISTS (SELECT 1 FROM mysql.global_priv
     WHERE JSON_VALUE(Priv, '$.access') & 1 << 19 /* REPLICATION SLAVE */
     AND User NOT IN ('root', '{AGENT_USER}') AND (User, Host) <> ('mysql', 'localhost'))"""
+#: services/replication/replication_agent/state.py
+_PHASE = "SELECT value FROM mysql.galera_swarm_replication WHERE name = 'phase'"
 
 
 def watch(agent: Agent) -> float:
@@ -45,7 +48,10 @@ def _first_needed(agent: Agent) -> str:
         return ""
     if notes["unproven"].at > min(notes["full"].at, notes["untested"].at):  # else tests wait for this space
         return ""
-    if not all(one.is_synced() and one.value(_MAY_BE_FOLLOWED) == "0" for one in agent.cluster.everybody()):
+    if not agent.cluster.own.serves() or _is_replica(agent.cluster.own):
+        return ""
+    # A parked or joining member needs no binary log: it catches up by IST or SST.
+    if any(one.value(_MAY_BE_FOLLOWED) != "0" for one in agent.cluster.everybody() if one.serves()):
         return ""
     line, stored = timeline.present(agent, notes), agent.repository.catalogue()
     backups = [one for one in stored.backups if one.line == line.name]
@@ -58,3 +64,13 @@ def _first_needed(agent: Agent) -> str:
     oldest = (log := MemberLog(agent, line)).after(number)[0]
     is_needed = oldest.name == log.names[0] or oldest.is_after(number) or log.contradicts(marker)
     return "" if is_needed else oldest.name
+
+
+def _is_replica(member: Client) -> bool:
+    """Whether the cluster follows a source. A migrated stack keeps its relay log after the cutover."""
+    try:
+        return member.value(f"SELECT {timeline.HAS_RELAY}") != "0" and member.value(_PHASE) != "detached"
+    except SqlError as exc:
+        if "ERROR 1146" not in str(exc):
+            raise
+        return False

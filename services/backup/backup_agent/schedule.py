@@ -1,14 +1,15 @@
 """When a backup or a restore test is due, and whose turn it is."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from .catalogue import series
 from .gaps import Gap
 
 _DAY = 86400
-_SYNCED = 4
+#: Values of wsrep_local_state. A desynced member has the state of a donor.
+_DONOR, _SYNCED = 2, 4
 #: This many failures in a row raise an alert.
 MANY_FAILURES = 3
 #: Seconds until the next member tries after a failed backup: doubled each time, up to the second number.
@@ -98,6 +99,11 @@ class Standing(NamedTuple):
     id: str
     state: int
 
+    @property
+    def serves(self) -> bool:
+        """Whether the member can take writes."""
+        return self.state in (_DONOR, _SYNCED)
+
 
 def latest_due(now: int, schedule: str) -> int:
     """The last due time that is not after `now`; 0 if there was none within a year.
@@ -167,11 +173,20 @@ def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
     return bool(full) and (max(passed, failed) < max(due, 1) or passed < failed < full)
 
 
-def candidates(members: Iterable[Standing]) -> list[str]:
+def _oldest_first(members: Iterable[Standing], state: int) -> list[str]:
+    ordered = sorted(members, key=lambda one: (one.id[15:18], one.id[9:13], one.id[:8], one.id[19:]))
+    return [one.name for one in ordered if one.state == state]
+
+
+def candidates(members: Sequence[Standing]) -> list[str]:
     """The members to back up, youngest Synced first. The oldest is the writer, so only a last resort."""
-    synced = [one for one in members if one.state == _SYNCED]
-    synced.sort(key=lambda one: (one.id[15:18], one.id[9:13], one.id[:8], one.id[19:]), reverse=True)
-    return [one.name for one in synced[:-1] or synced]
+    synced = _oldest_first(members, _SYNCED)[::-1]
+    return synced[:-1] or synced
+
+
+def archivers(members: Sequence[Standing]) -> list[str]:
+    """The members whose log to archive. Desynced members may lag, so among them the writer comes first."""
+    return candidates(members) or _oldest_first(members, _DONOR)
 
 
 def awaits_reader(members: Iterable[Standing]) -> bool:

@@ -8,22 +8,20 @@ tells the two apart. What it has goes into a copy of the file, which is archived
 import os
 import tempfile
 from bisect import bisect_left
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from math import inf
 from pathlib import Path
 from typing import IO, NamedTuple
 
-from services.agent_common.events import GTID, STANDALONE
+from services.agent_common.events import GTID
 
 from . import binlog, peers
 from .agent import Agent
 from .catalogue import Skip
 from .errors import BackupError
 from .plan import APPLY_LAG
-from .system import note, now, say, text_of
+from .system import now, say
 
-_DDL = """SELECT SUM(IF(variable_name = 'WSREP_REPLICATED', 1, -1) * variable_value) FROM
-    information_schema.global_status WHERE variable_name IN ('WSREP_REPLICATED', 'WSREP_LOCAL_COMMITS');"""
 _ASK_SECONDS = 45
 
 
@@ -97,41 +95,18 @@ class Borrowed:
                 file.write(self._spool.read(min(binlog.CHUNK, end - at)))
 
 
-def recent_ddl(agent: Agent, *, begins_round: bool = False, is_retry: bool = False) -> int:
-    """How many DDL statements the member has taken since the previous round of archiving began."""
-    count = min(int(row[0]) for row in agent.cluster.own.query(_DDL * 9))  # a running commit raises it
-    rounds = text_of(path := agent.config.spool / "ddl").split() or [str(count)]
-    if begins_round:
-        note(path, f"{rounds[0 if is_retry else -1]} {count}")
-    return count - int(rounds[0])
+def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path, *, is_ddl: bool) -> Checked:
+    """Checks a closed file after the transaction `floor`.
 
-
-def is_only_ddl(agent: Agent, paths: Sequence[Path], domain: int, floor: int) -> bool:
-    """Whether a lone member has taken enough DDL to explain all numbers that a round's files skip."""
-    if agent.cluster.others():
-        return False
-    count = 0
-    for path in paths:
-        with binlog.opened(path) as data:
-            skips = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
-            count += sum(one.until - max(one.after, floor) for one in skips if one.until > floor)
-            heads = (binlog.gtid_at(data, start) for kind, start, _ in binlog.events(data) if kind == GTID)
-            logged = (gtid for gtid, _, flags in heads if flags & STANDALONE)
-            count += sum(gtid.domain == domain and gtid.number > floor for gtid in logged)
-    return count <= recent_ddl(agent)
-
-
-def check(
-    agent: Agent, path: Path, domain: int, floor: int, directory: Path, is_ddl: Callable[[], bool]
-) -> Checked:
-    """Checks a closed file after the transaction `floor`. directory: for its copy, if it needs one."""
+    directory: for its copy, if it needs one. is_ddl: the count of DDL explains its skips (ddl_count.py).
+    """
     with binlog.opened(path) as data:
         every = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
         start = max((min(skip.until, floor) for skip in every if skip.after < floor), default=0)
         skips = {
             one._replace(after=max(one.after, floor)): at for one, at in every.items() if one.until > floor
         }
-        if not skips or is_ddl():
+        if not skips or (is_ddl and not any(peers.agreement(agent).values())):
             return Checked(path, start)
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         with tempfile.TemporaryFile(dir=directory) as spool:

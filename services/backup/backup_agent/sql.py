@@ -137,6 +137,12 @@ class Client:
             return self.status("wsrep_local_state_comment") == "Synced"
         return False
 
+    def serves(self) -> bool:
+        """Whether the server can take writes: it is Synced, a donor or desynced."""
+        with suppress(SqlError):
+            return self.status("wsrep_local_state") in ("2", "4")
+        return False
+
     def download_log(self, name: str, directory: Path, offset: int = 0) -> list[Path]:
         """Copies a binary log file into the directory; with an offset, the whole log from there on."""
         rest = [f"--start-position={offset}", "--to-last-log"] if offset else []

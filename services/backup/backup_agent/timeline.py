@@ -29,9 +29,11 @@ from .server import members_options
 from .sql import SqlError
 from .system import locked, new_id, note, now, say, server_version, text_of
 
-#: Whether the member takes part in replication, whose agents then look after its domain (upkeep.py there).
-IS_REPLICATED = """SELECT @@relay_log <=> 'galera-swarm-relay'
-    OR EXISTS (SELECT 1 FROM information_schema.processlist WHERE command = 'Binlog Dump')"""
+#: Whether the member is or was set up as a replica (settings/binary_log.py), and whether a replica reads it.
+HAS_RELAY = "@@relay_log <=> 'galera-swarm-relay'"
+IS_FOLLOWED = "EXISTS (SELECT 1 FROM information_schema.processlist WHERE command = 'Binlog Dump')"
+#: The replication agents then look after the member's domain (upkeep.py there).
+_IS_REPLICATED = f"SELECT {HAS_RELAY} OR {IS_FOLLOWED}"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -126,7 +128,7 @@ def _adopt_domain(agent: Agent, former: int) -> bool:
     if former:
         return False
     domain, members = cluster_domain(members_options(agent.config)), agent.cluster.everybody()
-    if not domain or not all(one.is_synced() and one.value(IS_REPLICATED) == "0" for one in members):
+    if not domain or not all(one.is_synced() and one.value(_IS_REPLICATED) == "0" for one in members):
         return False
     for member in members:
         member.query(f"SET GLOBAL wsrep_gtid_domain_id = {domain}")
@@ -166,7 +168,8 @@ def begin(agent: Agent, notes: Notes, reason: str) -> Timeline:
         return replacing(what, Note(agent.config.member, now(), text))
 
     def write(statements: str) -> None:
-        agent.cluster.anywhere(statements, only=lambda member: member.is_synced())
+        has_synced = bool(agent.whose_turn())
+        agent.cluster.anywhere(statements, only=lambda one: one.is_synced() if has_synced else one.serves())
 
     if _can_align(notes):
         unused = highest(agent, peers.write_marker(agent).gtid.domain) + 1_000_000

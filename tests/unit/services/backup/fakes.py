@@ -98,6 +98,9 @@ class FakeMember:
     def is_synced(self) -> bool:
         return self.state == 4
 
+    def serves(self) -> bool:
+        return self.state in (2, 4)
+
     def status(self, name: str) -> str:
         return str(
             {
@@ -113,6 +116,10 @@ class FakeMember:
             return next(before for one, before, _ in self.files if one.encode().hex() == name[1].lower())
         if "Binlog Dump" in statements:
             return str(int(self.is_followed))
+        if "galera_swarm_replication" in statements:
+            return self.world.replication_phase
+        if "@@relay_log" in statements:
+            return str(int(bool(self.world.replication_phase)))
         answers = {
             "last_gtid": f"1-1-{self.number}",
             "gtid_binlog_pos": self.state_of_log,
@@ -245,7 +252,7 @@ class World:
         self.root, self.passes_numbers, self.jumps = root, True, list[int]()
         self.notes = Notes(born=Note("galera-1", 1), line=Note("galera-1", 1, "first"))
         self.tables: list[list[str]] = []
-        self.is_read_only = False
+        self.is_read_only, self.replication_phase = False, ""
         self.repository, self.writers = FakeRepository(), set[str]()
         self.members = [FakeMember(self, f"galera-{n}", joined=n) for n in (1, 2, 3)]
         for member in self.members:

@@ -46,6 +46,25 @@ def test_the_archive_continues_after_all_have_purged(
     assert (reach(world), "gap" in world.notes) == (world.members[0].number, False)
 
 
+@pytest.mark.parametrize(
+    ("states", "phase", "purges"),
+    [
+        ((4, 4, 0), "", True),
+        ((2, 0, 0), "", True),
+        ((4, 4, 4), "detached", True),
+        ((4, 4, 4), "following", False),
+    ],
+)
+def test_neither_parked_members_nor_a_finished_migration_prevent_it(
+    world: World, states: tuple[int, ...], phase: str, purges: bool
+) -> None:
+    world.replication_phase = phase
+    for member, state in zip(world.members, states, strict=True):
+        member.state = state
+    purge.watch(world.agent(1))
+    assert bool(world.members[0].purged) == purges
+
+
 ROWS = ("gap", "missing", "apart", "unproven", "job", "line")
 
 
@@ -56,7 +75,7 @@ def test_in_doubt_the_log_stays(world: World, clock: FakeClock, disk: SimpleName
     disk.used, disk.free = {"room": (80, 20), "small": (900, 100)}.get(case, (90, 10))
     clock.now -= 7200 * (case == "recent")
     world.members[1].is_followed = case == "replica"
-    world.members[1].state = 1 if case == "sst" else 4
+    world.members[0].state = 1 if case == "sst" else 4
     if case == "lost":
         del world.repository.snapshots[3:8]
     if case == "other GTIDs":

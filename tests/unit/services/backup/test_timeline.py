@@ -110,11 +110,11 @@ def test_an_alignment_that_fails_is_tried_once_per_mariadb_version(
     assert check(world).count(".") == 2
 
 
-def test_a_timeline_is_begun_only_through_synced_members(world: World) -> None:
+def test_a_timeline_is_begun_through_a_synced_member_if_any_and_never_through_a_joiner(world: World) -> None:
     world.members[0].state, world.members[1].number = 2, 155
     check(world)
     assert "galera-1" not in world.writers
     for member in world.members:
-        member.state = 2
+        member.state = 1
     with pytest.raises(SqlError):
         timeline.begin(world.agent(3), world.notes, "a reason")
