@@ -1,5 +1,6 @@
 """The age of the last backup and restore test, and how far the binary log is archived."""
 
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -11,6 +12,7 @@ from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
 from services.agent_common.masking import printable
+from services.backup.backup_agent.clocks import RUNBOOK, TOLERANCE
 from status.view import View, table_of
 
 #: How long an agent may take to answer, in seconds.
@@ -19,7 +21,7 @@ PATIENCE_SECONDS = 15.0
 _STYLES = {"late": "red", "failed": "red", "good": "green", "warning": "yellow"}
 _WHAT = ("backup", "proof", "log")
 #: Shown only when an agent reports them.
-_OPTIONAL = ("binlog", "cleanup", "copy", "index", "restore", "space", "password")
+_OPTIONAL = ("binlog", "cleanup", "clock", "copy", "index", "restore", "space", "password")
 _NEVER = datetime.min.replace(tzinfo=UTC)
 _UNSTORED = (
     "the generated backup password may exist only in this stack, and no backup can be read without it: store"
@@ -64,10 +66,22 @@ def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
 
 def _ask(session: Session, server: str, service: str, outputs: Outputs) -> AgentNow:
     answer, backup = ask_agent(session, server, service), outputs.get("backup", {})
+    answer = replace(answer, health=(*answer.health, *_clock_warning(session, server)))
     if not backup.get("ownPassword") or backup.get("passwordStored"):
         return answer
     warning = Health(what="password", at=None, state="warning", trouble=_UNSTORED)
     return replace(answer, health=(*answer.health, warning))
+
+
+def _clock_warning(session: Session, server: str) -> list[Health]:
+    """Compares the server's clock with this machine's, since a lone member's agent has no second clock."""
+    asked = time.time()
+    shown = session.run("date +%s", timeout_seconds=PATIENCE_SECONDS).stdout.strip()
+    if not shown.isdecimal() or asked - TOLERANCE <= int(shown) <= time.time() + TOLERANCE:
+        return []
+    apart = timedelta(seconds=abs(int(shown) - int(asked)))
+    text = f"the clocks of {server} and this machine differ by {apart}: see {RUNBOOK}"
+    return [Health(what="clock", at=None, state="warning", trouble=text)]
 
 
 def read_health(text: str) -> tuple[Health, ...]:
@@ -83,7 +97,8 @@ def read_health(text: str) -> tuple[Health, ...]:
 def summary(rows: Sequence[AgentNow]) -> list[Health]:
     """The newest report on each subject: agents agree on backups and tests, but only one archives the log."""
     reports = [one for row in rows for one in row.health]
-    found = {one.what: one for one in sorted(reports, key=lambda one: one.at or _NEVER)}
+    reports.sort(key=lambda one: (one.at or _NEVER, one.state == "failed"))
+    found = {one.what: one for one in reports}
     faults = "; ".join(f"{row.server}: {row.fault}" for row in rows if row.fault)
     return [
         found.get(what, Health(what=what, at=None, state="late", trouble=faults or "no agent reports it"))

@@ -85,7 +85,7 @@ def stored(text: str, notes: str = "") -> list[Stored]:
         if fields[0] == "proof"
     }
     found = [_parse_backup(line.split("\t"), tested) for line in text.splitlines()]
-    return sorted(found, key=lambda one: one.at, reverse=True)
+    return found[::-1]  # the agents know the order even if a clock was wrong
 
 
 def _parse_backup(fields: Sequence[str], tested: dict[str, datetime]) -> Stored:

@@ -57,7 +57,8 @@ def ensure_backup(
 
 def _is_fresh(health: str) -> bool:
     lines = (line.split("\t") for line in health.splitlines())
-    return any(line[0] == "backup" and time.time() - int(line[1]) < FRESH_SECONDS for line in lines)
+    ages = (time.time() - int(line[1]) for line in lines if line[0] == "backup")
+    return any(-600 < age < FRESH_SECONDS for age in ages)  # a date in the future proves nothing
 
 
 def _first_answer(members: Sequence[Mapping[str, Any]], request: str) -> Completed | None:

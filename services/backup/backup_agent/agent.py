@@ -6,11 +6,12 @@ from dataclasses import dataclass
 
 from services.agent_common.waiting import wait_for
 
+from .clocks import disagreement
 from .config import Config
 from .notebook import Notebook, is_claimed
 from .repository import Repository, SourceRepository
 from .restic import Restic, SourceRestic
-from .schedule import candidates
+from .schedule import candidates, clock_offsets
 from .sql import Cluster, SqlError
 
 
@@ -30,6 +31,13 @@ class Agent:
             with suppress(SqlError):
                 wait_for(lambda: not is_claimed(self.notebook.read(), "tidy"), 900, 1)
             yield
+
+    def clock_skew(self) -> str:
+        """Describes how the members' clocks differ; empty if they agree.
+
+        Claims and restic's locks expire by the clock, so with skew they cannot protect data from a prune.
+        """
+        return disagreement(clock_offsets(self.cluster.standings()), self.config.member)
 
     def whose_turn(self, failures: int = 0) -> str:
         """The member to back up; each failure selects the next one. Empty if none is Synced."""

@@ -51,6 +51,7 @@ class Archiver:
         self._files: list[LogFile] = []
         """The newest snapshot's files and the file after them; empty until the start is known."""
         self._parent, self._at = "", 0
+        self._highest_rank = 0
         self._seqno = -1
         """Galera's seqno, as long as nothing has followed the marker."""
         self._marker: Marker | None = None
@@ -105,7 +106,7 @@ class Archiver:
         self._compared = occasion if compares else self._compared
         if line.name != self._line:
             self._line, self._line_since, self._files, is_idle = line.name, now(), [], False
-        if self._files and is_idle and now() - self._at < _IDLE_SECONDS:
+        if self._files and is_idle and abs(now() - self._at) < _IDLE_SECONDS:
             return
         percent, advice = room_left(notes, now())
         if percent < _FREE_PERCENT:
@@ -145,7 +146,7 @@ class Archiver:
         needed = min((one.gtid.number for one in catalogue.backups if one.line == line.name), default=present)
         archived = min(max((one.last for one in logs), default=needed), present)
         self._parent, self._examined, self._checks = "", (), Checks(self._checks.directory, archived)
-        self._lost = None
+        self._lost, self._highest_rank = None, catalogue.highest_rank
         return log.after(archived)
 
     def _continued(self, log: MemberLog) -> list[LogFile]:
@@ -167,7 +168,7 @@ class Archiver:
                 raise
             is_last = count == len(files) - 1
             until, marker = (at, self._marker) if is_last else (None, None)
-            saved = log.save(files[: count + 1], self._checks, at=until, parent=self._parent, marker=marker)
+            saved = self._snapshot(log, files[: count + 1], until, marker)
             if any(one.unknown for name, one in self._checks.files.items() if name not in known):
                 self._examined = ()
             self._checks.forget(files[:resumed])
@@ -175,13 +176,18 @@ class Archiver:
             self._parent, self._files = ("", files[resumed : resumed + 1]) if resumed else (saved, files)
             files = files[resumed:]
 
+    def _snapshot(self, log: MemberLog, files: list[LogFile], at: int | None, marker: Marker | None) -> str:
+        highest = self._highest_rank
+        self._highest_rank = max(highest + (highest > now()), at or 0)
+        return log.save(files, self._checks, at=at, parent=self._parent, marker=marker, follows=highest)
+
     def _save_decided(self, log: MemberLog, files: list[LogFile]) -> None:
         """Saves the files before the first that has to wait, since newer files may keep having to."""
         count = next(index for index, one in enumerate(files) if one.name not in self._checks.files)
         archived = self._files[-1].before if self._files else self._checks.floor
         if count and (files[count].before or 0) > (archived or 0):
             until = log.complete_until(log.names.index(files[count].name))
-            log.save(files[: count + 1], self._checks, at=until, parent=self._parent)
+            self._snapshot(log, files[: count + 1], until, None)
             self._examined = ()
             self._watch_gaps(self._agent.notebook.read())
 
@@ -200,10 +206,11 @@ class Archiver:
         """Keeps a gap reported, and so a backup due, for as long as no backup leads to the present."""
         agent, missing, full = self._agent, notes["missing"], notes["full"]
         is_overdue = bool(missing.at) and now() - missing.at > _REPAIR_SECONDS
-        is_young = now() - self._line_since <= _REPAIR_SECONDS
+        is_young = abs(now() - self._line_since) <= _REPAIR_SECONDS
         occasion = (full, missing, is_young, now() // _CHECK_SECONDS)
         if occasion != self._examined or is_overdue:
             catalogue = agent.repository.owned()
+            self._highest_rank = catalogue.highest_rank
             backups = [one for one in catalogue.backups if one.line == self._line]
             self._examined, point = occasion, timeline.last_point(agent)
             self._unreached = self._fill_gaps(catalogue, notes, is_overdue=is_overdue)

@@ -11,6 +11,9 @@ owner  turn uuid switch [others]         the cluster that writes here (owner.py)
 `end`, `rows` and `logs` have a tag `foreign` if there are foreign domains (gtid.py): where they end in those.
 `logs` hold every foreign transaction between the cluster's transactions `first` and `last`.
 
+Snapshots are ordered by their dates, unless a clock was wrong: an `end`, `logs` or `proof` that follows a
+snapshot with a later date has the tag `rank`, a number above that date, and is ordered by it.
+
 Earlier releases added the tags of `end` to the `full` snapshot itself.
 """
 
@@ -84,6 +87,7 @@ class Entry:
     at: it holds everything committed until then. line: its GTID timeline (timeline.py).
     seqno, point: Galera's seqno at that time, and the last point of the cluster's lineage.
     foreign: its last GTIDs in foreign domains; the newest of a domain comes last.
+    ranked: its tag `rank`, or 0.
     """
 
     id: str
@@ -94,6 +98,12 @@ class Entry:
     seqno: int | None = None
     point: str = "-"
     foreign: tuple[Gtid, ...] = ()
+    ranked: int = 0
+
+    @property
+    def rank(self) -> tuple[int, int]:
+        """Orders entries as they were written, whatever the clocks showed."""
+        return self.ranked or self.at, self.at
 
     @property
     def short(self) -> str:
@@ -164,8 +174,13 @@ class Catalogue:
     is_shared: bool = False
 
     def __post_init__(self) -> None:
-        self.backups.sort(key=lambda one: (one.at, one.gtid.number, one.id))
-        self.logs.sort(key=lambda one: (one.at, one.last, one.id))
+        self.backups.sort(key=lambda one: (one.rank, one.gtid.number, one.id))
+        self.logs.sort(key=lambda one: (one.rank, one.last, one.id))
+
+    @property
+    def highest_rank(self) -> int:
+        """What the next entry has to outrank (`rank_tags`)."""
+        return max((one.rank[0] for one in [*self.backups, *self.logs]), default=0)
 
     def last_marker(self, line: str) -> Marker | None:
         """The newest marker that is archived in a timeline."""
@@ -189,6 +204,11 @@ def series(version: str) -> str:
 def foreign_tags(gtids: Sequence[Gtid]) -> list[str]:
     """The tag for foreign GTIDs, joined by `+` since a tag cannot contain commas."""
     return [f"foreign={'+'.join(map(str, gtids))}"] if gtids else []
+
+
+def rank_tags(highest: int, now: int) -> list[str]:
+    """The tag that places a new snapshot after the rank `highest`, if its date does not."""
+    return [f"rank={highest + 1}"] if highest > now else []
 
 
 def read_catalogue(text: str, cluster: str = "") -> Catalogue:
@@ -222,7 +242,7 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                     kind=kind,
                     of=of,
                     line=own.get("line", ""),
-                    started=int(started.timestamp()),
+                    started=int(own.get("rank", started.timestamp())),
                     gtid=parse_gtid(own.get("gtid", "")),
                     foreign=parse_gtids(own.get("foreign", "")),
                     until=int(own.get("until", 0)),
@@ -256,6 +276,7 @@ def _common(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> dict[str, A
         "member": tags.get("member", ""),
         "size": int(tags.get("size") or (snapshot.get("summary") or {}).get("total_bytes_processed", 0)),
         "seqno": int(tags["seqno"]) if "seqno" in tags else None,
+        "ranked": int(tags.get("rank", 0)),
         "point": tags.get("point", "-"),
         "foreign": parse_gtids(tags.get("foreign", "")),
     }

@@ -10,14 +10,23 @@ from pathlib import Path
 
 from services.agent_common.waiting import wait_for
 
-from . import health, peers, plugins, prover, purge, restore, space, tables, timeline
+from . import clocks, health, peers, plugins, prover, purge, restore, space, tables, timeline
 from .agent import Agent
 from .archive import ARCHIVED, WAKE, Archiver
 from .errors import BackupError
 from .member_log import ERRORS
 from .notebook import TakenError, is_claimed
 from .restic import last_retry
-from .schedule import MANY_FAILURES, Notes, awaits_reader, is_backup_due, is_test_due, latest_due, may_retry
+from .schedule import (
+    MANY_FAILURES,
+    Notes,
+    awaits_reader,
+    clock_offsets,
+    is_backup_due,
+    is_test_due,
+    latest_due,
+    may_retry,
+)
 from .sql import SqlError
 from .system import note, now, remove, remove_if_empty, say, server_version, text_of
 from .take import take
@@ -93,6 +102,8 @@ def watch_member(agent: Agent) -> float:
 def unlock(agent: Agent) -> float:
     """A shared lock that a power cut or an outage has left would block pruning for half an hour."""
     agent.notebook.read()  # raises until the cluster is up
+    if agent.clock_skew():  # restic would take the other agents' live locks for expired
+        return 60
     with suppress(BackupError):  # the archiver reports the repository's problems
         agent.repository.remove_own_locks()
         return _TIDY_SECONDS
@@ -126,14 +137,17 @@ class Scheduler:
     def poll(self) -> float:
         """Seconds until the next check."""
         agent, notes = self._agent, self._agent.notebook.read()
-        restore.remove_leftovers(agent.config, notes["full"].at)
+        if (misdated := notes.misdated(now())) and agent.whose_turn() == agent.config.member:
+            say(f"a clock has been wrong: these records were dated in the future: {', '.join(misdated)}")
+            if "proof" in misdated:  # its true date is unknown, so the test is repeated
+                agent.notebook.delete("proof")
+            agent.notebook.redate(*misdated)
+            notes = agent.notebook.read()
+        restore.remove_leftovers(agent.config, min(notes["full"].at, now()))
         if self._is_backup_due(notes):
             if not self._is_own_turn(notes):
-                return (
-                    _CALM
-                    if notes.failures or is_claimed(notes, "job") or not may_retry(notes, now())
-                    else _EAGER
-                )
+                waits = notes.failures or is_claimed(notes, "job") or not may_retry(notes, now())
+                return _CALM if waits or agent.clock_skew() else _EAGER
             with suppress(TakenError):
                 take(agent)
             notes = agent.notebook.read()
@@ -185,6 +199,8 @@ class Scheduler:
 
     def _is_backup_due(self, notes: Notes) -> bool:
         config = self._agent.config
+        if clocks.is_future(notes["full"].at, now()):
+            return True
         due, line = latest_due(now(), config.schedule), timeline.noted_as(config, notes["line"].text)
         if not is_backup_due(notes, due=due, version=server_version(), line=line):
             return False
@@ -214,7 +230,7 @@ class Scheduler:
             return False
         if agent.whose_turn(notes.failures) != agent.config.member:
             return False
-        standings, uptime = agent.cluster.standings(), int(agent.cluster.own.status("Uptime"))
+        standings, uptime = agent.cluster.standings(), abs(int(agent.cluster.own.status("Uptime")))
         are_all_there = all(one.state == 4 for one in standings) and (len(standings) > 1 or uptime > 15)
         return are_all_there or uptime > _JOINER_SECONDS
 
@@ -227,7 +243,7 @@ def watch_room(agent: Agent) -> float:
     if percent >= config.free_percent:
         if noted.at:
             agent.notebook.delete("room")
-    elif noted.number != percent or noted.at < now() - 300:
+    elif noted.number != percent or abs(now() - noted.at) > 300:
         agent.notebook.write(
             "room",
             f"{percent} the disk of the backup repository, beside {config.member}, has only {percent} % free:"
@@ -246,8 +262,12 @@ def health_now(agent: Agent) -> list[health.Health]:
         if restoring:  # which may be why no member runs
             return restoring
         raise
-    lines = health.of_backups(notes, now(), schedule=config.schedule, verify=config.verify)
-    lines += [*restoring, *space.health(agent, notes)]
+    local, offsets = [*restoring, *space.health(agent, notes)], clock_offsets(agent.cluster.standings(2))
+    if skew := clocks.disagreement(offsets, config.member):
+        local.append(health.Health("clock", 0, "failed", skew))
+    if clocks.is_outvoted(0, offsets):  # this agent cannot tell what is late
+        return local
+    lines = health.of_backups(notes, now(), schedule=config.schedule, verify=config.verify) + local
     if (config.backup_dir / UNTIDY).exists() and (error := text_of(config.spool / _TIDY_ERROR)):
         lines.append(health.Health("cleanup", 0, "failed", error))
     if warning := text_of(config.spool / purge.WARNING):
@@ -263,7 +283,7 @@ def health_now(agent: Agent) -> list[health.Health]:
         if not trouble and now() - int(at) >= health.GRACE_LOG:  # restic is still trying
             trouble = last_retry(text_of(config.spool / ERRORS))
         lines.append(health.of_archive(notes, now(), int(at), trouble))
-    elif now() - int(text_of(config.spool / _STARTED) or now()) < health.GRACE_LOG:
+    elif abs(now() - int(text_of(config.spool / _STARTED) or now())) < health.GRACE_LOG:
         lines.append(health.Health("log", 0, "none"))
     return lines
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from services.agent_common.gtid import Gtid, without
 
@@ -86,7 +87,7 @@ def resumed_at(files: Sequence[LogFile]) -> int:
 def gaps(catalogue: Catalogue, line: str, now: int) -> list[Gap]:
     """The gaps after the last day's backups, or else after the newest backup; the latest last."""
     backups = [one for one in catalogue.backups if one.line == line]
-    recent = [one for one in backups if one.at >= now - _DAY] or backups[-1:]
+    recent = list(takewhile(lambda one: one.at >= now - _DAY, reversed(backups))) or backups[-1:]
     if not recent:
         return []
     covered = sorted((log.first, log.last) for log in catalogue.logs if log.line == line)

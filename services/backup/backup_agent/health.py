@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from .clocks import is_future
 from .schedule import MANY_FAILURES, Notes, latest_due
 
 #: Seconds after their due time at which a backup, a restore test and the archived log are late.
@@ -11,6 +12,7 @@ GRACE_BACKUP, GRACE_TEST, GRACE_LOG = 21600, 86400, 120
 _ROOM_HOLDS = 900
 #: Seconds after which the second copy counts as old.
 _GRACE_COPY = 2 * 86400
+_MISDATED = "it is dated in the future, so a clock is or was wrong; it is repeated automatically"
 _TOO_SLOW = {
     "job": "a backup is running; if it takes over 6 hours, choose a faster backup.to",
     "reading": "a test or a restore is running; if tests take over a day, raise backup.memoryMb",
@@ -18,7 +20,7 @@ _TOO_SLOW = {
 
 
 class Health(NamedTuple):
-    """what: backup, `proof` (restore test), log, binlog, cleanup, copy, index, restore or space.
+    """what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, restore or space.
 
     at: 0 for never. state: good, none, late or failed; or warning, which fails nothing.
     """
@@ -42,7 +44,8 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     """The lines that all agents share. Nothing that was due before backups were enabled is late."""
 
     def state(at: int, due: int) -> str:
-        return "late" if max(at, notes["born"].at) < due else "good" if at else "none"
+        born = 0 if is_future(notes["born"].at, now) else notes["born"].at
+        return "late" if max(at, born) < due else "good" if at else "none"
 
     full, passed, failed = notes["full"].at, notes["proof"].at, notes["unproven"]
     trouble = notes["failure"].reason or room_left(notes, now)[1]
@@ -55,6 +58,8 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     if notes.failures >= MANY_FAILURES and lines[0].state != "late":
         lines[0] = lines[0]._replace(state="failed")
     for index, (claim, advice) in enumerate(_TOO_SLOW.items()):
+        if is_future(lines[index].at, now):
+            lines[index] = lines[index]._replace(state="late", trouble=lines[index].trouble or _MISDATED)
         if lines[index].state == "late" and not lines[index].trouble and claim in notes.claims(now):
             lines[index] = lines[index]._replace(trouble=advice)
     if "copied" in notes:
@@ -66,6 +71,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
 
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
     """The archive's health. at: until when this agent has archived everything. trouble: why no further."""
+    at = 0 if is_future(at, now) else at  # `status` believes the agent with the latest date
     if notes.has_gap:
         return Health("log", at, "failed", trouble or notes["gap"].text)
     return Health("log", at, "good" if now - at < GRACE_LOG else "late", trouble or notes["apart"].text)

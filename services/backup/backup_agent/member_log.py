@@ -12,11 +12,11 @@ from services.agent_common.events import GTID
 
 from . import binlog, peers, skips, timeline
 from .agent import Agent
-from .catalogue import Marker, Skip, foreign_tags
+from .catalogue import Marker, Skip, foreign_tags, rank_tags
 from .ddl_count import DdlCount
 from .errors import BackupError
 from .gaps import LogFile, files_after, log_file, resumed_at
-from .system import remove, text_of
+from .system import now, remove, text_of
 from .timeline import Timeline
 
 #: A file in the spool: restic's errors.
@@ -152,8 +152,12 @@ class MemberLog:
         at: int | None = None,
         parent: str = "",
         marker: Marker | None = None,
+        follows: int = 0,
     ) -> str:
-        """Saves all files but the last, which only marks where they end. Returns the snapshot's ID."""
+        """Saves all files but the last, which only marks where they end. Returns the snapshot's ID.
+
+        follows: the repository's highest rank, unless the files only fill a gap.
+        """
         agent, checked = self._agent, [self._checked(one, checks) for one in files[:-1]]
         paths, first = (
             [one.path for one in checked],
@@ -171,6 +175,7 @@ class MemberLog:
             *([f"unknown={unknown}"] if unknown else []),
             *([f"marker={marker.gtid}+{marker.token}"] if marker else []),
             *foreign_tags(files[-1].foreign),
+            *rank_tags(follows, now()),
             f"at={at or int(paths[-1].stat().st_mtime) - 1}",
         ]
         return agent.repository.save_files(paths, tags, parent, agent.config.spool / ERRORS)

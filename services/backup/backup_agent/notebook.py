@@ -66,11 +66,12 @@ def deleting(*keys: str) -> str:
 
 
 def _creating(member: str) -> str:
+    at = now()
     return f"""CREATE TABLE IF NOT EXISTS {TABLE} (what VARCHAR(16) CHARACTER SET ascii PRIMARY KEY,
         member VARCHAR(80) NOT NULL, at BIGINT NOT NULL, note VARCHAR(400) NOT NULL) ENGINE = InnoDB
         CHARACTER SET utf8mb4 COMMENT = 'galera-swarm: backups';
-        INSERT IGNORE INTO {TABLE} VALUES ('born', {literal(member)}, UNIX_TIMESTAMP(), ''),
-            ('line', {literal(member)}, UNIX_TIMESTAMP(), '{new_id()}');\n"""
+        INSERT IGNORE INTO {TABLE} VALUES ('born', {literal(member)}, {at}, ''),
+            ('line', {literal(member)}, {at}, '{new_id()}');\n"""
 
 
 def after_restore(member: str, present: Mapping[str, Note]) -> str:
@@ -138,6 +139,11 @@ class Notebook:
         """Deletes the rows, if they exist."""
         self._cluster.anywhere(deleting(*keys))
 
+    def redate(self, *keys: str) -> None:
+        """Moves these rows from the future to the present."""
+        listed = ", ".join(repr(key) for key in keys)
+        self._cluster.anywhere(f"UPDATE {TABLE} SET at = LEAST(at, {now()}) WHERE what IN ({listed})")
+
     def release_all(self) -> None:
         """Releases this agent's claims, when its container starts or stops."""
         keys, ours = ", ".join(map(repr, LIFETIMES)), literal(f"{self._member}/%")
@@ -146,12 +152,12 @@ class Notebook:
 
     def _renew(self, what: str, holder: str) -> str:
         """Takes or renews a claim if possible, and returns its holder."""
-        lifetime = LIFETIMES[what.partition("-")[0]]
+        lifetime, at = LIFETIMES[what.partition("-")[0]], now()  # the member that answers has another clock
         return self._cluster.anywhere(
-            f"""INSERT INTO {TABLE} VALUES ('{what}', {literal(holder)}, UNIX_TIMESTAMP(), '')
+            f"""INSERT INTO {TABLE} VALUES ('{what}', {literal(holder)}, {at}, '')
             ON DUPLICATE KEY UPDATE
-                member = IF(at < UNIX_TIMESTAMP() - {lifetime}, VALUES(member), member),
-                at = IF(member = VALUES(member), UNIX_TIMESTAMP(), at);
+                member = IF(at < {at} - {lifetime}, VALUES(member), member),
+                at = IF(member = VALUES(member), {at}, at);
             SELECT member FROM {TABLE} WHERE what = '{what}'"""
         )[0][0]
 

@@ -20,7 +20,7 @@ def other_stacks(catalogue: Catalogue, switch: str) -> set[str]:
     """
     is_recorded = catalogue.owner and catalogue.owner.switch == switch
     own = [one for one in catalogue.backups if one.line.endswith(f".{switch}") and not is_recorded]
-    later = (one.line for one in [*catalogue.backups, *catalogue.logs] if own and one.at > own[0].at)
+    later = (one.line for one in [*catalogue.backups, *catalogue.logs] if own and one.rank > own[0].rank)
     identities = tuple(f"{one.line.partition('.')[0]}." for one in own)
     found = {line.rpartition(".")[2] for line in later if not line.startswith(identities)}
     return found.union(catalogue.owner.others.split("+") if catalogue.owner else ()) - {switch, ""}

@@ -11,6 +11,8 @@ from .owner import rivals
 
 #: A member logs a peer's transaction when it applies it, which may be up to this many seconds later.
 APPLY_LAG = 60
+#: Seconds by which the dates of snapshots may be out of order although the clocks were right.
+_DATE_SLACK = 300
 
 
 class PlanError(BackupError):
@@ -70,6 +72,11 @@ class Route:
         """The last GTID in the cluster's domain."""
         return self.position[self.backup.gtid.domain]
 
+    @property
+    def rank(self) -> tuple[int, int]:
+        """The rank of its newest entry."""
+        return max(one.rank for one in (self.backup, *self.logs, self.witness) if one)
+
     def unknown(self, target: Target = NEWEST) -> Skip | None:
         """The first transactions before the target that the logs may lack."""
         skips = (one for log in self.logs for one in log.unknown if one.until > self.backup.gtid.number)
@@ -101,17 +108,18 @@ def walk(catalogue: Catalogue, backup: Backup, target: Target = NEWEST) -> Route
     """Follows the logs from the backup towards the target, as far as they have no gap."""
     own = [log for log in catalogue.logs if log.line == backup.line]
     number, until, logs, witness = backup.gtid.number, backup.at, [], None
-    position = position_of([*backup.foreign, backup.gtid])
+    position, rank = position_of([*backup.foreign, backup.gtid]), backup.rank
     while not _is_there(target, position, until):
-        own = [log for log in own if log.last > number or (log.last == number and log.at > until)]
+        own = [log for log in own if log.last > number or (log.last == number and log.rank > rank)]
         following = max(
-            (log for log in own if log.first <= number), key=lambda log: (log.last, log.at), default=None
+            (log for log in own if log.first <= number), key=lambda log: (log.last, log.rank), default=None
         )
         if following is None:
             break
         if following.last > number or following.foreign:
             logs.append(following)
         number, until, witness = following.last, max(until, following.at), following
+        rank = max(rank, following.rank)
         position |= position_of([*following.foreign, backup.gtid._replace(number=number)])
     return Route(backup=backup, logs=tuple(logs), until=until, position=position, witness=witness)
 
@@ -144,7 +152,23 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
     if wanted == "-" and target == NEWEST and (gap := gap_after(catalogue, route)):
         message = f"{gap}. Restore --to {route.reached} --backup {route.backup.short}, or wait for a backup"
         raise PlanError(message)
+    if wanted == "-" and target.moment is not None and _is_misdated(catalogue, route):
+        message = (
+            f"a server's clock was set back, so the archive's dates cannot place {when(target.moment)}."
+            f" Restore --to a GTID, or add --backup {route.backup.short} and check which data you get"
+        )
+        raise PlanError(message)
     return route
+
+
+def _is_misdated(catalogue: Catalogue, route: Route) -> bool:
+    """Whether dates run backwards along the route, or other transactions are dated within its time."""
+    backup = route.backup
+    return any(one.at < backup.at - _DATE_SLACK and one.ranked for one in route.logs) or any(
+        backup.at + _DATE_SLACK < log.at < route.until - _DATE_SLACK
+        for log in catalogue.logs
+        if log.line == backup.line and not backup.gtid.number <= log.last <= route.reached.number
+    )
 
 
 def gap_after(catalogue: Catalogue, route: Route) -> str:
@@ -155,7 +179,8 @@ def gap_after(catalogue: Catalogue, route: Route) -> str:
     if later := [log.first for log in catalogue.logs if log.line == line and log.first > number]:
         lacking = f"transactions {number + 1} to {min(later)}"
         return f"the archive has a gap after {when(route.until)}: it lacks {lacking}"
-    lines = {shared(one.line) for one in [*catalogue.backups, *catalogue.logs] if one.at > route.until}
+    end = route.rank
+    lines = {shared(one.line) for one in [*catalogue.backups, *catalogue.logs] if one.rank > end}
     if lines and shared(line) not in lines:
         return f"the archive has a gap after {when(route.until)}: a new GTID timeline began"
     return ""
@@ -167,7 +192,7 @@ def _route(catalogue: Catalogue, wanted: str, target: Target) -> Route:
         _refuse_ambiguous(catalogue, backups, target, target.gtid)
     if wanted == "-" and target == NEWEST:  # while members' GTIDs differ, an older backup may lead further
         others = [one for one in backups[1:] if is_per_member(one.line)]
-        return max((walk(catalogue, one) for one in [backups[0], *others]), key=lambda route: route.until)
+        return max((walk(catalogue, one) for one in [backups[0], *others]), key=lambda route: route.rank)
     faults = []
     for backup in backups:
         route = walk(catalogue, backup, target)
@@ -208,7 +233,7 @@ def _candidates(catalogue: Catalogue, wanted: str, target: Target) -> list[Backu
     in_domain = named if target.gtid is None else _with_domain(catalogue, named, target.gtid.domain)
     early = [one for one in in_domain if _is_early(one, target)]
     if early:
-        return early[::-1]
+        return (early if target.moment is None else sorted(early, key=lambda one: one.at))[::-1]
     if not catalogue.backups:
         message = "there is no backup in the repository yet; `galera-swarm backup` takes one"
     elif not named:
@@ -269,7 +294,7 @@ def described(catalogue: Catalogue, route: Route, target: Target = NEWEST) -> li
     """The answer to `ask plan`, which operations/backup/target.py reads."""
     backup, entries = route.backup, [*catalogue.backups, *catalogue.logs]
     lines = [f"full {backup.short} {backup.at} {backup.gtid}", *(f"log {log.short}" for log in route.logs)]
-    if shared(max(entries, key=lambda one: one.at).line) != shared(backup.line):
+    if shared(max(entries, key=lambda one: one.rank).line) != shared(backup.line):
         lines.append(f"ended {max(one.at for one in entries if one.line == backup.line)}")
     if is_per_member(backup.line):
         lines.append(f"counted {backup.member}")

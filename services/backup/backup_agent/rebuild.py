@@ -7,12 +7,12 @@ from pathlib import Path
 
 from . import stream
 from .agent import Agent
-from .catalogue import Backup, Catalogue, series
+from .catalogue import Backup, Catalogue, rank_tags, series
 from .errors import BackupError, NoSpaceError, ReplayError, UnreadableError
 from .plan import Route, Target, space_needed, when
 from .replay import Replay
 from .server import Server
-from .system import output_of, remove, say, server_version
+from .system import now, output_of, remove, say, server_version
 from .windows import failure_tag
 
 #: mariadb-backup's metadata, and the binary log that it copies for an SST.
@@ -74,7 +74,9 @@ def roll_forward(agent: Agent, replay: Replay, route: Route, target: Target) -> 
         (gtid, until), backup = replay.applied, route.backup
         tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}", failure_tag(str(exc))]
         with suppress(BackupError):  # the repository may be another cluster's, or read-only
-            is_newest = [backup] == agent.repository.owned().backups[-1:]
+            catalogue = agent.repository.owned()
+            is_newest, previous = [backup] == catalogue.backups[-1:], catalogue.test_result_of(backup)
+            tags += rank_tags(previous.started if previous else 0, now())
             for what in ("unproven", "due") if is_newest else ():
                 agent.notebook.write(what, f"a restore from {backup.short}: {exc}")
             agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)

@@ -312,7 +312,7 @@ def _age(lock: dict[str, Any]) -> float:
 
 def _is_dead(lock: dict[str, Any]) -> bool:
     """Whether the lock is an agent's and stale. An operator's own restic is left alone."""
-    host, age = lock.get("hostname", ""), _age(lock)
+    host, age = lock.get("hostname", ""), abs(_age(lock))
     return host == socket.gethostname() or (bool(_AGENT_HOST.fullmatch(host)) and age > _UNCLAIMED_SECONDS)
 
 

@@ -15,7 +15,7 @@ from services.agent_common.waiting import wait_for
 
 from . import space, tables, windows
 from .agent import Agent
-from .catalogue import Backup, Catalogue, series
+from .catalogue import Backup, Catalogue, rank_tags, series
 from .errors import OMITTED, BackupError, BrokenError, NoSpaceError, UnreadableError
 from .gaps import gaps
 from .notebook import is_claimed
@@ -159,6 +159,8 @@ class _Test:
 
     def _store(self, backup: Backup, gtid: Gtid, until: int, *marks: str) -> None:
         tags = ["proof", f"of={backup.name}", f"until={until}", f"gtid={gtid}", *marks]
+        if previous := self._catalogue.test_result_of(backup):
+            tags += rank_tags(previous.started, now())
         try:
             self._agent.repository.owned()
             self._agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)

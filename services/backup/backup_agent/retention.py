@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import pairwise
 
 from .catalogue import Backup, Catalogue, Keep, Log, series
@@ -10,20 +11,36 @@ from .plan import Route, walk
 _DAY = 86400
 #: A backup's recorded time is a little after the moment of its data.
 _SLACK = 3600
+#: Even an idle cluster leaves a snapshot this often: 100 files (member_log.py) of 5 minutes (archive.py).
+_LONGEST_STEP = _DAY // 2
 
 
-def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_from: int) -> set[str]:
+def expired(
+    catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_from: int, doubts_clock: bool = False
+) -> set[str]:
     """The IDs of expired snapshots. Every restorable moment of the last `keep.daily` days stays restorable.
 
     since: when this stack began to take backups. Older snapshots are another stack's, such as the one that
     this stack was created to restore. They follow that stack's policy, or are kept forever if it is unknown.
     running_from: a backup that was started since then may still be running.
+    doubts_clock: count only the time that the archive bears out (`_aged`), as on a server.
     """
+    dated, jumps = _aged(catalogue, now) if doubts_clock else (catalogue, [])
+
+    def expired_by(policy: Keep) -> set[str]:
+        cutoff = now - max(policy.daily, 1) * _DAY
+        # Misdated backups take no other backup's place in the calendar.
+        views = [catalogue.backups, [one for one in catalogue.backups if one.at <= now]]
+        views += [
+            [one for one in catalogue.backups if one.rank <= rank] for at, rank in jumps if at >= cutoff
+        ]
+        return _outside(dated, cutoff, set().union(*(_by_calendar(view, policy) for view in views)))
+
     inherited = [one for one in catalogue.backups if one.at < since]
-    theirs = inherited[-1].keep if inherited else keep
-    gone = _expired_by(catalogue, keep, now)
-    older = {one.id for one in [*inherited, *catalogue.logs] if one.at < since}
-    gone -= older - (_expired_by(catalogue, theirs, now) if theirs else set())
+    gone, older = expired_by(keep), {one.id for one in [*inherited, *catalogue.logs] if one.at < since}
+    # The last of them may be this stack's, from a clock that was behind.
+    for theirs in {one.keep for one in inherited[-1:] + [one for one in inherited if not one.ranked][-1:]}:
+        gone -= older - (expired_by(theirs) if theirs else set())
     names = {one.name for one in catalogue.backups if one.id not in gone}
     latest = {result.id for one in catalogue.backups if (result := catalogue.test_result_of(one))}
     gone |= {part.id for part in catalogue.parts if part.kind == "proof"} - latest
@@ -34,9 +51,28 @@ def expired(catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_f
     }
 
 
-def _expired_by(catalogue: Catalogue, keep: Keep, now: int) -> set[str]:
-    cutoff = now - max(keep.daily, 1) * _DAY
-    kept = _by_calendar(catalogue.backups, keep)
+def _aged(catalogue: Catalogue, now: int) -> tuple[Catalogue, list[tuple[int, tuple[int, int]]]]:
+    """The catalogue with dates by which no entry is older than the entries after it bear out.
+
+    A step of the dates backwards, or too far forwards, is a clock's jump or an outage, and ages nothing. Also
+    returns the new date and the rank of the entry before each such step.
+    """
+    entries = sorted([*catalogue.backups, *catalogue.logs], key=lambda one: one.rank)
+    dates, jumps, later, counted = {}, [], now, now
+    for one in reversed(entries):
+        if -_SLACK <= later - one.at <= _LONGEST_STEP:
+            counted -= later - one.at
+        else:
+            jumps.append((counted, one.rank))
+        dates[one.id], later = counted if one.at > now else max(counted, one.at), one.at
+    ranks = {one.rank: index for index, one in enumerate(entries, start=1)}
+    backups = [replace(one, at=dates[one.id], ranked=ranks[one.rank]) for one in catalogue.backups]
+    logs = [replace(one, at=dates[one.id], ranked=ranks[one.rank]) for one in catalogue.logs]
+    return replace(catalogue, backups=backups, logs=logs), jumps
+
+
+def _outside(catalogue: Catalogue, cutoff: int, kept: set[str]) -> set[str]:
+    """The entries that are neither `kept`, nor needed to restore a moment since the cutoff."""
     # A failed window's result stays with its backup, and only the next backup leads past the fault.
     for one, following in pairwise(catalogue.backups):
         if following.at >= cutoff and (result := catalogue.test_result_of(one)) and result.failed:
@@ -53,7 +89,7 @@ def _by_calendar(backups: Sequence[Backup], keep: Keep) -> set[str]:
     kept = {one.id for one in backups[::-1][: keep.last]}
     for count, period in ((keep.daily, "%Y-%j"), (keep.weekly, "%G-%V"), (keep.monthly, "%Y-%m")):
         newest = {time.strftime(period, time.gmtime(one.at)): one.id for one in backups}
-        kept.update(list(newest.values())[::-1][:count])
+        kept.update(newest[name] for name in sorted(newest, reverse=True)[:count])
     return kept
 
 
@@ -88,5 +124,8 @@ def _covers(earlier: Route, later: Route) -> bool:
 
 def _supersedes(other: Log, log: Log) -> bool:
     return (
-        other.at > log.at and other.line == log.line and other.first <= log.first and other.last >= log.last
+        other.rank > log.rank
+        and other.line == log.line
+        and other.first <= log.first
+        and other.last >= log.last
     )

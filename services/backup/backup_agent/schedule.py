@@ -5,6 +5,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from .catalogue import series
+from .clocks import Offsets, is_future, is_outvoted
 from .gaps import Gap
 
 _DAY = 86400
@@ -20,6 +21,8 @@ _REPAIR, _PROMPT_REPAIRS = (60, 3600), 3
 _SPACE_RETRY = 3600
 #: Seconds without a renewal after which a claim expires.
 LIFETIMES = {"job": 180, "store": 180, "reading": 180, "tidy": 60}
+#: A claim may be dated this many seconds ahead. Beyond that it is redated, so that it can expire.
+_CLAIM_AHEAD = 7200
 
 
 class Note(NamedTuple):
@@ -64,6 +67,18 @@ class Notes(dict[str, Note]):
         ages = ((key.partition("-")[0], now - note.at) for key, note in self.items())
         return {kind for kind, age in ages if kind in LIFETIMES and age <= LIFETIMES[kind]}
 
+    def misdated(self, now: int) -> list[str]:
+        """The rows from the future, which would outrank every later row.
+
+        `full` keeps its date, which makes a backup due. So does `born`, which protects inherited backups.
+        """
+        return [
+            key
+            for key, note in self.items()
+            if key not in ("full", "born")
+            and is_future(note.at - _CLAIM_AHEAD * (key.partition("-")[0] in LIFETIMES), now)
+        ]
+
     @property
     def last_backup(self) -> LastBackup:
         """What is unknown about it is empty, or 0."""
@@ -93,16 +108,25 @@ class Notes(dict[str, Note]):
 
 
 class Standing(NamedTuple):
-    """A member's state. id: its Galera UUID, which contains the time at which it joined."""
+    """A member's state. id: its Galera UUID, which contains the time at which it joined.
+
+    ahead: the seconds by which its clock is ahead of this agent's.
+    """
 
     name: str
     id: str
     state: int
+    ahead: float = 0
 
     @property
     def serves(self) -> bool:
         """Whether the member can take writes."""
         return self.state in (_DONOR, _SYNCED)
+
+
+def clock_offsets(members: Iterable[Standing]) -> Offsets:
+    """The clocks of the members that answer."""
+    return {one.name: one.ahead for one in members if one.name}
 
 
 def latest_due(now: int, schedule: str) -> int:
@@ -154,7 +178,7 @@ def repairs(notes: Notes) -> int:
 def may_retry(notes: Notes, now: int) -> bool:
     """Whether the pause after a failed backup is over, and the one between backups for recurring gaps."""
     extra = repairs(notes) - _PROMPT_REPAIRS
-    if extra >= 0 and now - notes["full"].at < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
+    if extra >= 0 and abs(now - notes["full"].at) < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
         return False
     count = notes.failures
     # A backup that fails late has drained a member all that time. An unrestorable present is worse.
@@ -173,9 +197,11 @@ def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
     return bool(full) and (max(passed, failed) < max(due, 1) or passed < failed < full)
 
 
-def _oldest_first(members: Iterable[Standing], state: int) -> list[str]:
+def _oldest_first(members: Sequence[Standing], state: int) -> list[str]:
+    """The members in that state. A member whose clock is outvoted is left out, unless no other remains."""
     ordered = sorted(members, key=lambda one: (one.id[15:18], one.id[9:13], one.id[:8], one.id[19:]))
-    return [one.name for one in ordered if one.state == state]
+    names, offsets = [one.name for one in ordered if one.state == state], clock_offsets(members)
+    return [name for name in names if not is_outvoted(offsets[name], offsets)] or names
 
 
 def candidates(members: Sequence[Standing]) -> list[str]:

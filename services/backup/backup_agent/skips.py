@@ -111,7 +111,7 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path, *,
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         with tempfile.TemporaryFile(dir=directory) as spool:
             borrowed = Borrowed(agent, domain, list(skips), spool)
-            if borrowed.unknown and max(0, now() - path.stat().st_mtime) < borrowed.patience:
+            if borrowed.unknown and abs(now() - path.stat().st_mtime) < borrowed.patience:
                 message = "the log skips transactions, and not all members could be asked for them"
                 raise UndecidedError(message)
             if count := sum(map(len, borrowed.found.values())):

@@ -5,6 +5,7 @@ import re
 import socket
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -32,7 +33,8 @@ _SESSION = (
 _BATCH = ("--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB")
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
-_STANDING = """SELECT @@wsrep_node_name, MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
+_STANDING = """SELECT @@wsrep_node_name, @@timestamp,
+    MAX(IF(variable_name = 'WSREP_GCOMM_UUID', variable_value, '')),
     MAX(IF(variable_name = 'WSREP_LOCAL_STATE', variable_value, 0)) FROM information_schema.global_status
     WHERE variable_name IN ('WSREP_GCOMM_UUID', 'WSREP_LOCAL_STATE')"""
 
@@ -193,13 +195,14 @@ class Cluster:
         message = f"no member takes SQL: {'; '.join(reasons) or 'none is Synced'}"
         raise SqlError(message)
 
-    def standings(self) -> list[Standing]:
+    def standings(self, seconds: float = 10) -> list[Standing]:
         """The state of the member at each address; empty for one that does not answer."""
         found = []
         for member in self.everybody():
             try:
-                name, identity, state = member.query(_STANDING)[0]
-                found.append(Standing(name, identity, int(state) if state.isdecimal() else 0))
+                name, clock, identity, state = member.query(_STANDING, seconds)[0]
+                ahead = float(clock) - time.time()
+                found.append(Standing(name, identity, int(state) if state.isdecimal() else 0, ahead))
             except SqlError:
                 found.append(Standing("", "", 0))
         return found

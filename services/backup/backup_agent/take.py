@@ -13,7 +13,7 @@ from services.agent_common.waiting import wait_for
 from . import binlog, peers, skips, stream, tables, timeline
 from .agent import Agent
 from .archive import WAKE
-from .catalogue import foreign_tags, series
+from .catalogue import foreign_tags, rank_tags, series
 from .errors import OMITTED, BackupError
 from .health import room_left
 from .member_log import MemberLog, log_directory
@@ -58,7 +58,7 @@ def take(agent: Agent) -> None:
 
 def _back_up(agent: Agent) -> None:
     config, own, name = agent.config, agent.cluster.own, new_id()
-    agent.repository.open()
+    follows = agent.repository.open().highest_rank
     _make_room(agent)
     if not wait_for(own.is_synced, _DONOR_SECONDS, 1):
         message = f"{config.member} is not Synced"
@@ -84,7 +84,7 @@ def _back_up(agent: Agent) -> None:
         finally:
             _await_synced(agent)
         _require_exact(agent, line, position_of(state))
-        _complete(agent, name, line, taken, state)
+        _complete(agent, name, line, taken, state, follows)
         try:
             (config.backup_dir / UNTIDY).touch()
             position = tables.record(own, line.domain, path := config.spool / "rows")
@@ -149,10 +149,10 @@ def _state(file: Path, offset: int, known: Sequence[Gtid]) -> list[Gtid]:
 
 
 def _complete(
-    agent: Agent, name: str, line: timeline.Timeline, taken: stream.Taken, state: Sequence[Gtid]
+    agent: Agent, name: str, line: timeline.Timeline, taken: stream.Taken, state: Sequence[Gtid], follows: int
 ) -> None:
     """Saves the `end` snapshot. Adding tags instead would need the exclusive lock, which stale locks
-    block."""
+    block. follows: the repository's highest rank when the backup began."""
     gtid = position_of(state).get(line.domain, "")
     tags = [
         "end",
@@ -162,6 +162,7 @@ def _complete(
         f"version={taken.version}",
         f"size={taken.size}",
         *foreign_tags(without(state, line.domain, line.local)),
+        *rank_tags(follows, taken.at),
     ]
     with suppress(SqlError):  # the member may have stopped since
         tags += timeline.place_tags(agent)

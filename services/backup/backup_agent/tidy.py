@@ -25,9 +25,13 @@ def tidy(
     """
     repository, patience = agent.repository, 10 if before_backup else 30
     catalogue, since = repository.owned(), agent.notebook.read()["born"].at
-    running_from = now() if before_backup else max((one.at for one in catalogue.backups), default=0)
+    if agent.clock_skew():
+        return False
+    running_from = now() if before_backup else max((one.at for one in catalogue.backups[-1:]), default=0)
     keep = parse_keep(agent.config.keep)
-    gone = expired(catalogue, keep, now=now(), since=since, running_from=running_from)
+    gone = expired(
+        catalogue, keep, now=now(), since=since, running_from=min(running_from, now()), doubts_clock=True
+    )
     # A backup is forgotten before its parts, since without its `end` it would count as unfinished.
     ids = sorted(gone, key={part.id for part in catalogue.parts}.__contains__)
     for start in range(0, len(ids), _IDS_AT_ONCE):
@@ -44,7 +48,7 @@ def tidy(
         if before_backup or not has_more_to_prune(output):
             return True
         time.sleep(max(_PORTION_SECONDS, took))  # the archive has the repository for half of the time
-        if must_yield():
+        if must_yield() or agent.clock_skew():
             return False
         if fixed is None:
             fixed = prune(0)[1] if took > _PORTION_SECONDS / 3 else 0

@@ -52,6 +52,7 @@ class FakeMember:
     contents: dict[str, bytes] = field(default_factory=dict)
     seqno: int = 100
     ddl: int = 0
+    ahead: int = 0
     is_followed: bool = False
     purged: int = 0
     """How many of its files are gone."""
@@ -171,8 +172,11 @@ class FakeCluster:
         message = "no member takes SQL"
         raise SqlError(message)
 
-    def standings(self) -> list[Standing]:
-        return [Standing(one.name, f"{one.joined:08x}-c6f2-11f0-9d6e", one.state) for one in self.everybody()]
+    def standings(self, seconds: float = 0) -> list[Standing]:
+        return [
+            Standing(one.name, f"{one.joined:08x}-c6f2-11f0-9d6e", one.state, one.ahead - self.own.ahead)
+            for one in self.everybody()
+        ]
 
 
 @dataclass
@@ -188,6 +192,9 @@ class FakeNotebook:
     def write(self, what: str, text: str = "", *, instead_of: str = "") -> None:
         self.rows[what] = Note(self.member, system.now(), text)
         self.delete(instead_of)
+
+    def redate(self, *keys: str) -> None:
+        self.rows.update({key: self.rows[key]._replace(at=system.now()) for key in keys if key in self.rows})
 
     def cluster_uuid(self) -> str:
         return "ours"

@@ -50,7 +50,7 @@ def agent(tmp_path: Path) -> Agent:
     own, notebook = config(tmp_path, restic=tmp_path / "restic"), cast("Any", FakeNotebook(Notes()))
     return Agent(
         config=own,
-        cluster=cast("Any", SimpleNamespace(own=Client("fake", ()))),
+        cluster=cast("Any", SimpleNamespace(own=Client("fake", ()), standings=list)),
         notebook=notebook,
         repository=Repository(own, notebook, Restic(own)),
     )
