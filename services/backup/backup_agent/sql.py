@@ -17,6 +17,7 @@ from services.agent_common.login import AGENT_USER, EXTRA_PORT, REFUSED, SESSION
 
 from .config import Config
 from .errors import BackupError, last_errors
+from .outdated_tls import OutdatedTls
 from .schedule import Standing
 from .system import as_member, output_of, text_of
 
@@ -31,6 +32,8 @@ _SESSION = (
     "DELIMITER ;\nSET SESSION wsrep_dirty_reads = OFF;\n"
 )
 _BATCH = ("--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB")
+#: Without "at line", so no statement has run.
+_TLS_REFUSED = re.compile(r"^ERROR 2026 \(HY000\):", re.MULTILINE)
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
 _STANDING = """SELECT @@wsrep_node_name, @@timestamp,
@@ -69,6 +72,7 @@ class Client:
     name: str
     options: Sequence[str]
     user: str = ""
+    tls: OutdatedTls | None = None
 
     def query(self, statements: str, seconds: float | None = 10, *, force: bool = False) -> Rows:
         """The rows of all statements. force: errors only leave rows out."""
@@ -79,13 +83,21 @@ class Client:
 
     def login(self) -> list[str]:
         """The options for another client program, with a user that the server accepts now."""
+        if self.tls and self.tls.is_excused:  # or that could end between the query and the next line
+            self.tls.examine()
         user = self.user and self.value("SET wsrep_sync_wait = 0; SELECT USER()").partition("@")[0]
-        return [*self.options, *_as(user)]
+        return [*self._options(), *_as(user)]
+
+    def _options(self) -> Sequence[str]:
+        if self.tls and self.tls.is_excused:
+            return [f"--defaults-file={self.tls.login}", *self.options[1:]]
+        return self.options
 
     def _query(self, statements: str, seconds: float | None, force: bool, user: str) -> Rows:
+        options = self._options()
         try:
             done = subprocess.run(
-                ["mariadb", *self.options, *_as(user), *_BATCH, *["--force"] * force],
+                ["mariadb", *options, *_as(user), *_BATCH, *["--force"] * force],
                 input=(_SESSION + statements).encode(errors="surrogateescape"),
                 # The system's CAs verify no member, and loading them nearly doubles the cost of a call.
                 env={**os.environ, "SSL_CERT_FILE": os.devnull},
@@ -97,6 +109,8 @@ class Client:
             message = f"{self.name} did not answer within {seconds} s"
             raise SqlError(message) from exc
         errors = done.stderr.decode(errors="replace")
+        if self.tls and options == self.options and _TLS_REFUSED.search(errors) and self.tls.examine():
+            return self._query(statements, seconds, force, user)
         # Errors of statements name their line. An expired password (1820) lets none of them run.
         is_refused = (found := REFUSED.search(errors)) and (found[1] == "1820" or " at line " not in errors)
         if is_refused or (done.returncode and not force):
@@ -157,20 +171,25 @@ class Cluster:
     """Clients for the members, from the agent beside one of them."""
 
     def __init__(self, config: Config) -> None:
-        self._config = config
+        self._config, self._unverified = config, config.login.with_suffix(".unverified.cnf")
+        self._tls: dict[str, OutdatedTls] = {}
         self.own = self._client(config.member_host, config.member)
 
     def _client(self, host: str, name: str = "") -> Client:
         where = (f"--host={host}", f"--port={EXTRA_PORT}", "--protocol=tcp")
-        return Client(name or host, (f"--defaults-file={self._config.login}", *where), AGENT_USER)
+        tls = OutdatedTls(host, EXTRA_PORT, self._config.secret("authority"), self._unverified)
+        options = (f"--defaults-file={self._config.login}", *where)
+        return Client(name or host, options, AGENT_USER, self._tls.setdefault(host, tls))
 
     def write_login(self) -> None:
-        """Writes the option file. Clients verify certificates by default from 11.4 on; older skip TLS."""
+        """Writes the option files. Clients verify certificates by default from 11.4 on; older skip TLS."""
         config, authority = self._config, self._config.secret("authority")
-        as_member("client_config", config.login, AGENT_USER, config.secrets_dir / "galera_root_password")
-        lines = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else []
-        with config.login.open("a") as file:
-            file.write("\n".join(["ssl", *(lines or ["disable-ssl-verify-server-cert"]), ""]))
+        unverified = ["disable-ssl-verify-server-cert"]
+        usual = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else unverified
+        for path, lines in ((self._unverified, unverified), (config.login, usual)):
+            as_member("client_config", path, AGENT_USER, config.secrets_dir / "galera_root_password")
+            with path.open("a") as file:
+                file.write("\n".join(["ssl", *lines, ""]))
 
     def others(self) -> list[Client]:
         """All members but ours. Certificates name their services, so with a CA they are reached by name."""
