@@ -7,6 +7,8 @@ import subprocess
 import sys
 
 MINIMUM = (3, 11)
+#: The newest Python for which the pinned packages are known to have wheels.
+NEWEST_KNOWN = (3, 14)
 _NEWEST_MINOR = 40
 
 
@@ -14,7 +16,18 @@ def suitable() -> str:
     """The path of a Python that is new enough; empty when there is none."""
     if sys.version_info[:2] >= MINIMUM:
         return sys.executable
-    for minor in range(_NEWEST_MINOR, MINIMUM[1] - 1, -1):
+    return _on_path(_NEWEST_MINOR)
+
+
+def for_packages() -> str:
+    """The Python for a new environment: this one, unless it is newer than the pins and PATH has an older."""
+    if sys.version_info[:2] <= NEWEST_KNOWN:
+        return sys.executable
+    return _on_path(NEWEST_KNOWN[1]) or sys.executable
+
+
+def _on_path(newest_minor: int) -> str:
+    for minor in range(newest_minor, MINIMUM[1] - 1, -1):
         found = shutil.which("python3." + str(minor))
         if found and _works(found):
             return found

@@ -13,6 +13,7 @@ from tools.errors import ToolError
 from tools.install.packages import can_install
 from tools.install.steps import Step, fingerprint, logged, perform
 from tools.progress import say
+from tools.suitable_python import MINIMUM, NEWEST_KNOWN, for_packages
 
 
 def step() -> Step:
@@ -71,7 +72,17 @@ def _install() -> str:
     # Upgrade pip first: the one that comes with Python 3.11 takes twice as long.
     logged("venv", *install, "--constraint", str(REQUIREMENTS[0]), "pip")
     # The program's file includes the constraints. A pin is a path relative to the project.
-    logged("venv", *install, *(f"--requirement={file}" for file in REQUIREMENTS), cwd=ROOT)
+    try:
+        logged("venv", *install, *(f"--requirement={file}" for file in REQUIREMENTS), cwd=ROOT)
+    except ToolError as exc:
+        known = range(MINIMUM[1], NEWEST_KNOWN[1] + 1)
+        if any((VENV / "lib" / f"python3.{minor}").exists() for minor in known):
+            raise
+        message = (
+            f"{exc.problem}\nThis release's packages were pinned for Python 3.{known[0]} to 3.{known[-1]}"
+        )
+        remedy = f"install python3.{known[-1]} on PATH, remove {VENV}, and run the command again"
+        raise ToolError(message, remedy) from exc
     if (ROOT / "pyvenv.cfg").exists():
         say("`pulumi new` left an unused virtual environment: rm -r bin include lib lib64 pyvenv.cfg")
     return f"{VENV.name} follows {' and '.join(dict.fromkeys(path.name for path in REQUIREMENTS))}"
@@ -88,7 +99,8 @@ def _usable() -> bool:
 
 def _create() -> None:
     _clear()
-    if find_spec("ensurepip") is None:
+    python = for_packages()
+    if python == sys.executable and find_spec("ensurepip") is None:
         package = f"python{sys.version_info.major}.{sys.version_info.minor}-venv"
         if not can_install():
             message = "Python's venv module is not complete on this machine"
@@ -96,7 +108,7 @@ def _create() -> None:
         quiet = {"DEBIAN_FRONTEND": "noninteractive"}
         logged("venv", "apt-get", "update", "-q", env=quiet)
         logged("venv", "apt-get", "install", "-y", "-q", package, env=quiet)
-    logged("venv", sys.executable, "-m", "venv", str(VENV))
+    logged("venv", python, "-m", "venv", str(VENV))
 
 
 def _clear() -> None:

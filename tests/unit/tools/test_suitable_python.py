@@ -9,6 +9,8 @@ import pytest
 
 from tools import suitable_python
 from tools.checkout import ROOT
+from tools.errors import ToolError
+from tools.install import python_packages
 
 STARTERS = ("setup", "run", "env")
 #: Runs a program as an old Python would that can read it.
@@ -99,3 +101,29 @@ def test_make_uses_the_newer_one(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", [*STARTERS, "suitable_python.py", "__init__.py"])
 def test_an_old_python_can_read_what_runs_before_the_choice(name: str) -> None:
     ast.parse((ROOT / "tools" / name).read_text(), feature_version=(3, 5))
+
+
+@pytest.mark.parametrize("minors", [(30, 12), (30,)])
+def test_a_future_python_leaves_the_packages_to_a_known_one_or_names_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, minors: tuple[int, ...]
+) -> None:
+    def fake_logged(_log: str, program: str, *words: str, cwd: Path | None = None) -> None:
+        if words[1] == "venv":
+            (tmp_path / ".venv/lib" / Path(program).name).mkdir(parents=True)
+        elif cwd and (tmp_path / ".venv/lib/python3.30").exists():
+            message = "no wheel"
+            raise ToolError(message, "")
+
+    for minor in minors:
+        python(tmp_path, f"python3.{minor}", "exit 0")
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(sys, "version_info", (3, 30, 0, "final", 0))
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "python3.30"))
+    monkeypatch.setattr(python_packages, "VENV", tmp_path / ".venv")
+    monkeypatch.setattr(python_packages, "logged", fake_logged)
+    if 12 in minors:
+        python_packages.step().run()
+        assert (tmp_path / ".venv/lib/python3.12").exists()
+    else:
+        with pytest.raises(ToolError, match=r"pinned for Python 3\.11 to 3\."):
+            python_packages.step().run()
