@@ -50,7 +50,11 @@ default_options() { # defaults that the user's files may override
 server_options() { printf '%s\n' ignore_db_dirs=.galera-swarm ignore_db_dirs=lost+found "extra_port=$extra_port"; }
 cluster_options() { printf '%s\n' wsrep_on=ON; }
 transfer_options() { printf '%s\n' wsrep_sst_method=galera_swarm wsrep_sst_auth=mysql:; }
-transfer_script_options() { printf '%s\n' sst-syslog=-1 sockopt=,pf=ip4,retry=120,interval=0.25; }
+# From 11.4 on, the donor's mariadb-backup would refuse its own server once the certificate has expired.
+transfer_script_options() {
+    printf '%s\n' '[mariabackup]' loose-ssl-verify-server-cert=0 \
+        '[sst]' sst-syslog=-1 sockopt=,pf=ip4,retry=120,interval=0.25
+}
 
 # For the client that polls the server. From 11.4 on, it would negotiate TLS even on the socket, which would be most
 # of a poll's cost. The socket satisfies require_secure_transport without TLS.
