@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from client.alertmanager import server_time
-from operations.backup.agents import Agent, say, whose_turn
+from operations.backup.agents import Agent, ask_any, say, whose_turn
 from operations.backup.listing import listed, moment, shown, stored
 from operations.errors import OperationError
 from providers.ssh import SshError
@@ -21,13 +21,22 @@ _ATTEMPTS, _PAUSE_SECONDS = 3, 3.0
 def request_archiving(agents: list[Agent]) -> str:
     """Returns the error, if one is known. A cluster that is down archives nothing, and must be restorable."""
     try:
-        return "" if agents[0].reads_source else whose_turn(agents).ask("archive")
+        return "" if agents[0].reads_source else _archiver(agents).ask("archive")
     except (OperationError, SshError) as exc:
         return str(exc)
 
 
+def _archiver(agents: list[Agent]) -> Agent:
+    """The agent that archives, whose member need not be Synced. Raises OperationError."""
+    name = ""
+    with suppress(OperationError):  # agents of earlier releases do not know the question
+        name = ask_any(agents, "archiver")
+    return next((agent for agent in agents if agent.member == name), None) or whose_turn(agents)
+
+
 def _end_of_archive(agents: list[Agent]) -> int:
-    return max((int(one.archived.timestamp()) for one in stored(listed(agents), "")), default=0)
+    ends = (int(one.archived.timestamp()) for one in stored(listed(agents), ""))
+    return max((end for end in ends if end < time.time() + 3600), default=0)  # later ones are misdated
 
 
 def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _end_of_archive) -> str:
@@ -52,7 +61,9 @@ def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _e
 
 
 def _now(agents: list[Agent]) -> int:
-    """By a server's clock, which dates the archive. The workstation's clock may differ."""
+    """By the clock that dates the archive. The workstation's and other servers' clocks may differ."""
+    with suppress(OperationError, SshError):
+        return server_time(_archiver(agents).session)
     for agent in agents:
         with suppress(SshError):
             return server_time(agent.session)

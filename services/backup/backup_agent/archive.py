@@ -42,6 +42,13 @@ _SUPERSEDED = 10
 _FREE_PERCENT = 5
 
 
+def archiving_member(notes: Notes, members: list[Standing]) -> str:
+    """The member whose turn it is; empty if none takes writes."""
+    names = archivers(members)
+    excused = notes["nologs"].member if notes["nologs"].at > now() - _EXCUSED_SECONDS else ""
+    return next((name for name in names if name != excused), names[0] if names else "")
+
+
 class Archiver:
     """Archives when it is this member's turn. Every agent calls `poll` every few seconds."""
 
@@ -71,7 +78,7 @@ class Archiver:
         self._at = 0 if is_urgent else self._at
         agent, began, state = self._agent, now(), self._agent.config.spool / ARCHIVED
         notes, members = agent.notebook.read(), agent.cluster.standings()
-        if self._whose_turn(notes, members) != agent.config.member:
+        if archiving_member(notes, members) != agent.config.member:
             self._files, self._ddl = [], DdlCount()
             remove(self._checks.directory)
             self._help_out(notes)
@@ -92,13 +99,9 @@ class Archiver:
         note(state, str(began))
         self._forget_superseded(notes)
 
-    def _whose_turn(self, notes: Notes, members: list[Standing]) -> str:
-        names = archivers(members)
-        excused = notes["nologs"].member if notes["nologs"].at > now() - _EXCUSED_SECONDS else ""
-        return next((name for name in names if name != excused), names[0] if names else "")
-
     def _archive(self, notes: Notes, members: list[Standing]) -> None:
-        agent, at, occasion = self._agent, now() - 1, (members, now() // _CHECK_SECONDS)
+        agent, at = self._agent, now() - 1
+        occasion = ([(one.id, one.state) for one in members], now() // _CHECK_SECONDS)
         is_idle = int(agent.cluster.own.status("wsrep_last_committed")) == self._seqno
         is_idle &= bool(candidates(members))  # a desynced member may just have stopped applying
         compares = not is_idle and (not self._files or occasion != self._compared)
@@ -125,6 +128,9 @@ class Archiver:
         if not files:  # the member's files have expired or been replaced, or a timeline has begun
             self._files = []
             self._archive(agent.notebook.read(), members)
+        elif len(log.names) == 1:
+            message = "the binary log expires before it is archived: raise binlog_expire_logs_seconds"
+            raise BackupError(message)
         elif len(files) > 1 and files[0].before is not None:
             is_behind = elsewhere > (files[-1].before or 0)
             is_complete = self._marker or (not is_behind and sum(bool(one.state) for one in members) > 1)
@@ -227,7 +233,9 @@ class Archiver:
 
     def _fill_gaps(self, catalogue: Catalogue, notes: Notes, *, is_overdue: bool) -> str:
         """Fills gaps, or asks the other agents to. Returns one that is given up and needs a backup."""
-        for gap in reversed(gaps(catalogue, self._line, now())):
+        newest_first = reversed(gaps(catalogue, self._line, now()))
+        # The pending gap comes first, or it would never be reported while new gaps keep arising.
+        for gap in sorted(newest_first, key=lambda one: one != notes.missing):
             if gap == notes.missing and is_overdue:
                 say(f"{gap} are in no member's binary log any more")
                 self._lost = gap

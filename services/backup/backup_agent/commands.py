@@ -22,7 +22,7 @@ from services.agent_common.waiting import wait_for
 
 from . import daemon, jobs, keys, prover, restore, space, tables, windows
 from .agent import Agent, connect
-from .archive import ARCHIVED, WAKE
+from .archive import ARCHIVED, WAKE, archiving_member
 from .config import read_config
 from .errors import BackupError
 from .extract import extract, request_extract
@@ -140,6 +140,7 @@ _JOBS: Mapping[str, Callable[..., object]] = {
 }
 _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     "turn": lambda agent: [agent.whose_turn() or _nobody()],
+    "archiver": lambda agent: [archiving_member(agent.notebook.read(), agent.cluster.standings())],
     "members": lambda agent: [one.value("SELECT @@wsrep_node_name") for one in agent.cluster.everybody()],
     "health": daemon.health_now,
     "notebook": lambda agent: [

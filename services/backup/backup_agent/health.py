@@ -44,8 +44,8 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
     """The lines that all agents share. Nothing that was due before backups were enabled is late."""
 
     def state(at: int, due: int) -> str:
-        born = 0 if is_future(notes["born"].at, now) else notes["born"].at
-        return "late" if max(at, born) < due else "good" if at else "none"
+        began = 0 if is_future(notes["born"].at, now) else notes["born"].at
+        return "late" if max(at, began) < due else "good" if at else "none"
 
     full, passed, failed = notes["full"].at, notes["proof"].at, notes["unproven"]
     trouble = notes["failure"].reason or room_left(notes, now)[1]

@@ -28,7 +28,13 @@ class World:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.done: list[str] = []
         self.states = dict.fromkeys(("galera-1", "galera-2", "galera-3"), "from=\nswapped=\nreached=1-1-90\n")
-        self.answers = {"plan": PLANNED, "turn": "galera-3", "archive": "", "unreplicated": "[]"}
+        self.answers = {
+            "plan": PLANNED,
+            "turn": "galera-3",
+            "archiver": "",
+            "archive": "",
+            "unreplicated": "[]",
+        }
         self.broken = ""
         self.now = 1798000600
         """The servers' clock; by default, the end of the archive."""

@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.backup.backup_agent import peers, timeline
+from services.backup.backup_agent import daemon, peers, timeline
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.archive import Archiver
 from services.backup.backup_agent.catalogue import Marker
@@ -110,3 +110,24 @@ def test_the_writers_ddl_is_counted_while_gtids_differ(
         skip(world, 3)
     rounds(world, clock, 2, archivers)
     assert state(world, clock) == expected
+
+
+@pytest.mark.parametrize("kept", [1, 2])
+def test_a_log_that_keeps_expiring_before_it_is_archived_is_reported(
+    world: World, clock: FakeClock, monkeypatch: pytest.MonkeyPatch, kept: int
+) -> None:
+    archivers, member = degraded(world, clock, (4, 0, 0))[2:], world.members[0]
+    rotate = member.rotate
+
+    def rotate_and_expire() -> None:
+        rotate()
+        member.purged = len(member.files) - kept
+
+    monkeypatch.setattr(member, "rotate", rotate_and_expire)
+    for _ in range(6):
+        world.commit()
+        rounds(world, clock, 1, archivers)
+    assert [one.state for one in daemon.health_now(world.agent(1)) if one.what == "log"] in (
+        ["late"],
+        ["failed"],
+    )
