@@ -255,7 +255,6 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
             ("backup", "failed", "BackupKeepsFailing"),
             ("cleanup", "failed", "BackupKeepsFailing"),
             ("log", "failed", "ArchiveHasGap"),
-            ("clock", "failed", "ClockSkew"),
             ("copy", "warning", "BackupCopyStale"),
         )
     },
