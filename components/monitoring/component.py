@@ -105,9 +105,9 @@ class Monitoring(pulumi.ComponentResource):
         )
         for host in args.hosts:
             self._node_exporter(f"{SERVER}-{host.number}", host)
-        self.asks_members = self._mysqld_exporter()
         page = pulumi.Output.all(self.password, self._salt).apply(lambda both: config.page_access(*both))
         self._access = self._secret_file("page-access", config.PAGE_ACCESS, page)
+        self.asks_members = self._mysqld_exporter()
         self._alertmanager()
         self._prometheus()
         if args.grafana_image is not None:
@@ -191,7 +191,11 @@ class Monitoring(pulumi.ComponentResource):
             self._args.place,
             self._args.member_image,
             [*config.MEMBERS_ARGUMENTS, *(config.QUERY_ARGUMENTS if self._args.queries else ())],
-            files=[self._secret_file("members-access", config.MEMBERS_ACCESS, access), *trusted],
+            files=[
+                self._secret_file("members-access", config.MEMBERS_ACCESS, access),
+                self._access,
+                *trusted,
+            ],
             memory_mb=64,
         )
 

@@ -40,7 +40,8 @@ RECEIVERS = "/run/secrets/monitoring_receivers"
 
 #: mysqld_exporter's database login.
 MEMBERS_ACCESS = "/run/secrets/monitoring_members.cnf"
-MEMBERS_ARGUMENTS = (f"--config.my-cnf={MEMBERS_ACCESS}",)
+#: It needs the pages' password, since it shows queries and logs in to whichever address a request names.
+MEMBERS_ARGUMENTS = (f"--config.my-cnf={MEMBERS_ACCESS}", f"--web.config.file={PAGE_ACCESS}")
 #: With `database.queryStatistics`, each member's slowest queries of those that ran in the last day.
 _QUERIES = "perf_schema.eventsstatements"
 QUERY_ARGUMENTS = (
@@ -136,7 +137,7 @@ def configuration(targets: Targets, alertmanager: str) -> str:
     manager = Target(name="alertmanager", server=targets.place, address=alertmanager)
     checks = {"targets": [f"{targets.checks}:{METRICS_PORT}"], "labels": {"instance": targets.checks}}
     jobs: list[dict[str, Any]] = [
-        _members(targets),
+        {**_members(targets), "basic_auth": login},
         _consistency(targets),
         {"job_name": "checks", "static_configs": [checks] if targets.checks else []},
         {"job_name": "server", "static_configs": _static(targets.servers)},

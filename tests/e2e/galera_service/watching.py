@@ -60,11 +60,11 @@ class Watching:
             build_image(image)
         self.let_in(numbers[0])
         self.balancers.start(2)
-        access = {config.MEMBERS_ACCESS: config.members_access(_ACCOUNT_WORD)}
+        page = {config.PAGE_ACCESS: config.page_access(PASSWORD, "salt")}
+        access = {**page, config.MEMBERS_ACCESS: config.members_access(_ACCOUNT_WORD)}
         self._run("members", SECTION.member_image, config.MEMBERS_ARGUMENTS, access)
         disk = f"--tmpfs={config.DISKS}/data:size=10m"
         self._run("server", SECTION.server_image, config.SERVER_ARGUMENTS, {}, disk, *self.metrics)
-        page = {config.PAGE_ACCESS: config.page_access(PASSWORD, "salt")}
         receivers = {**page, **self._letterbox()}
         self._run(
             "alerts",
