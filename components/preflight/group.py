@@ -203,6 +203,7 @@ class Group:
         if thorough:
             yield from rules.free_space(server)
             yield from rules.firewall(server, settings)
+            yield from rules.shared_users(server)
 
     def _reach(self, source: Contact, usable: Sequence[Contact], *, thorough: bool) -> list[Finding]:
         is_new = source.name in self._new

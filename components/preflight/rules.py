@@ -249,5 +249,15 @@ def firewall(server: Contact, settings: Settings) -> Iterator[Finding]:
         yield Finding(server.name, "firewall", problem, fix)
 
 
+def shared_users(server: Contact) -> Iterator[Finding]:
+    """A process can read the files of a container through /proc if both have the same uid and gid."""
+    in_containers = {line.partition(" ")[0] for line in server.facts.all("container-user")}
+    for kind in ("account", "process"):
+        for ids, _, name in (line.partition(" ") for line in server.facts.all(f"host-{kind}")):
+            if ids in in_containers:
+                problem = f"the {kind} {name} has a container's uid and gid ({ids}), and can read its secrets"
+                yield Finding(server.name, "users", problem, f"give {name} another uid", is_warning=True)
+
+
 def _swarm_state(server: Contact) -> str:
     return str((server.facts.info.get("Swarm") or {}).get("LocalNodeState") or "inactive")

@@ -24,6 +24,19 @@ tell_system() {
   for tool in ip ss flock ping; do command -v "$tool" >/dev/null || echo "$tool" | tell lacks; done
 }
 
+# UID:GID NAME of the host's processes and login accounts, and of the containers' processes that have secrets.
+# NSpid lists a process's id in each namespace, so a container's process has several.
+tell_users() {
+  local key pid user
+  cat /proc/[0-9]*/status | awk '
+    $1 == "Name:" { name = $2 } $1 == "Uid:" { uid = $2 } $1 == "Gid:" { gid = $2 }
+    $1 == "NSpid:" && uid { print (NF > 2 ? "container-user" : "host-process"), $2, uid ":" gid, name }' |
+    while read -r key pid user; do
+      if [ "$key" = host-process ] || [ -d "/proc/$pid/root/run/secrets" ]; then echo "$key $user"; fi
+    done | tr -cd '[:print:]\n' | sort -u
+  awk -F : '$3 && $7 ~ /sh$/ { print "host-account", $3 ":" $4, $1 }' /etc/passwd
+}
+
 tell_network() {
   local interface address
   ip -o -4 addr show scope global | while read -r _ interface _ address _; do
@@ -150,6 +163,7 @@ tell_obstacles() {
 
 tell_facts() {
   tell_system
+  tell_users
   tell_network
   tell_engine
   tell_disk
