@@ -16,11 +16,13 @@ def doors(plan: FirewallPlan) -> list[dict[str, Any]]:
     IPv4 only: no server is ordered with an IPv6 address.
     """
     ports = dict.fromkeys((*plan.ssh_ports, *plan.public_ports))
-    tcp = [
-        {"direction": "ingress", "protocol": "tcp", "portRangeMin": port, "portRangeMax": port}
-        for port in ports
-    ]
+    tcp = [_ingress(port) for port in ports]
+    tcp += [_ingress(port) | {"remoteIp": source} for port, source in plan.public_sources]
     return [*tcp, {"direction": "ingress", "protocol": "icmp"}, {"direction": "egress"}]
+
+
+def _ingress(port: int) -> dict[str, Any]:
+    return {"direction": "ingress", "protocol": "tcp", "portRangeMin": port, "portRangeMax": port}
 
 
 def security_group(settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.Output[int] | None:

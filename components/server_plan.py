@@ -78,6 +78,8 @@ def keyless_order(settings: Settings, server: Server) -> GuestInputs:
 def host_plan(settings: Settings, server: Server) -> HostPlan:
     """The preparation plan, which is the same for all servers with the same operating system."""
     host = settings.host
+    public = [port for one in settings.services.values() for port in one.public_ports]
+    public += [one.port for one in host.public_ports if one.port not in public]
     return HostPlan(
         system_update=host.update_packages,
         time=TimePlan(servers=host.ntp_servers or ((IBM_TIME_SERVER,) if server.private_only else ())),
@@ -92,7 +94,8 @@ def host_plan(settings: Settings, server: Server) -> HostPlan:
         ),
         firewall=FirewallPlan(
             enabled=host.firewall,
-            public_ports=tuple(port for one in settings.services.values() for port in one.public_ports),
+            public_ports=tuple(port for port in public if not host.has_sources(port)),
+            public_sources=tuple((one.port, source) for one in host.public_ports for source in one.sources),
             restrict_private=bool(host.trusted_subnets),
             trusted_subnets=host.trusted_subnets,
         ),

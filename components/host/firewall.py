@@ -68,6 +68,7 @@ def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPla
         "private_address": private,
         "ssh_ports": " ".join(str(port) for port in plan.ssh_ports),
         "public_ports": " ".join(str(port) for port in plan.public_ports),
+        "public_sources": " ".join(f"{port}:{source}" for port, source in plan.public_sources),
         "trusted_subnets": " ".join(trusted),
         **(_own_ports_only(plan, facts, existing) if existing else {}),
     }
@@ -89,6 +90,7 @@ def firewall_program(plan: FirewallPlan, facts: HostFacts, existing: ExistingPla
 
 def _own_ports_only(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan) -> dict[str, str]:
     public = {f"{port}/tcp" for port in plan.public_ports}
+    filtered = dict.fromkeys((*existing.client_ports, *(f"{port}/tcp" for port, _ in plan.public_sources)))
     return {
         "container_bridges": "docker_gwbridge",
         "local_bridges": " ".join(CONTAINER_BRIDGES),
@@ -96,7 +98,7 @@ def _own_ports_only(plan: FirewallPlan, facts: HostFacts, existing: ExistingPlan
         "private_address": facts.private_ip if plan.enabled else "",
         "trusted_subnets": " ".join(sorted(set(plan.trusted_subnets)) or PRIVATE_NETWORKS),
         "peer_ports": " ".join(existing.peer_ports),
-        "client_ports": " ".join(port for port in existing.client_ports if port not in public),
+        "client_ports": " ".join(port for port in filtered if port not in public),
     }
 
 

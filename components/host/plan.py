@@ -69,6 +69,7 @@ class EnginePlan:
 class FirewallPlan:
     """On the public interface only SSH answers, and the `public_ports` (TCP) that a stack asks for.
 
+    Each pair in `public_sources` opens a further port to one IPv4 network.
     The private interface stays open, unless `restrict_private`: then only `trusted_subnets` reach it, apart
     from SSH. The ports that sshd listens on are always added to `ssh_ports` on the host itself.
     """
@@ -76,6 +77,7 @@ class FirewallPlan:
     enabled: bool = True
     ssh_ports: tuple[int, ...] = (22,)
     public_ports: tuple[int, ...] = ()
+    public_sources: tuple[tuple[int, str], ...] = ()
     restrict_private: bool = False
     trusted_subnets: tuple[str, ...] = ()
 

@@ -8,6 +8,7 @@ from settings.checks import names
 from settings.checks.check import Check, Context
 from settings.checks.existing import for_ordered_servers
 from settings.model.host import has_btrfs
+from settings.ports import ports_of
 from settings.problems import Problem, join, show
 
 _DEVICE = re.compile(r"/dev/[A-Za-z0-9][A-Za-z0-9/_.-]*")
@@ -164,6 +165,47 @@ def trusted_subnets(context: Context) -> Iterator[Problem]:
         yield Problem(key="host.trustedSubnets", value=show(host.trusted_subnets), text=text)
 
 
+def public_ports(context: Context) -> Iterator[Problem]:
+    """Keep SSH open and the swarm closed, and warn of a port of the stack that is opened to everybody."""
+    config = context.config
+    if not (entries := config.host.public_ports):
+        return
+    opened = [port for name in config.servers.names for port in ports_of(config, name)]
+    own = {port.number: port for port in opened if port.protocol == "tcp"}
+    ssh = {22, *(server.port for server in context.listed)}
+    for index, entry in enumerate(entries):
+        key, value = f"host.publicPorts[{index}].port", show(entry.port)
+        if entry.port and entry.port in [one.port for one in entries[:index]]:
+            yield Problem(key=key, value=value, text="is named twice; put its sources into one list")
+        elif entry.port in ssh:
+            yield Problem(key=key, value=value, text="is SSH's, which always stays open; remove the entry")
+        elif entry.port in own and not own[entry.port].for_clients:
+            yield Problem(key=key, value=value, text="is only for the swarm's servers; remove the entry")
+        elif config.servers.private_only:
+            text = "has no effect: the servers have no public interface (servers.privateOnly)"
+            yield Problem(key=key, value=value, text=text, severity="warning")
+        elif entry.port in own and not entry.sources:
+            text = (
+                "opens a service of the stack to the whole internet; list your clients' networks in sources"
+            )
+            yield Problem(key=key, value=value, text=text, severity="warning")
+
+
+def public_sources(context: Context) -> Iterator[Problem]:
+    """Require CIDR networks, and something that enforces them."""
+    config = context.config
+    for index, entry in enumerate(config.host.public_ports):
+        key = f"host.publicPorts[{index}].sources"
+        for number, source in enumerate(entry.sources):
+            network = names.ipv4_network(source)
+            if network is None or str(network) != source:  # nft takes no netmask
+                text = "must be an IPv4 network in CIDR form without host bits, such as 198.51.100.7/32"
+                yield Problem(key=f"{key}[{number}]", value=show(source), text=text)
+        if entry.sources and not (config.host.firewall or config.servers.security_group):
+            text = "needs host.firewall or servers.securityGroup: without them nothing is filtered"
+            yield Problem(key=key, value=show(entry.sources), text=text)
+
+
 CHECKS = (
     Check(reads=("host.dataDisk.device",), find=data_disk),
     Check(reads=("host.dataDisk.filesystem", "servers.os"), find=btrfs),
@@ -175,4 +217,6 @@ CHECKS = (
     Check(reads=(), find=labels),
     Check(reads=("host.firewall", "servers.privateOnly"), find=firewall),
     Check(reads=("host.firewall",), find=trusted_subnets),
+    Check(reads=("host.publicPorts", "servers", "database.groups"), find=public_ports),
+    Check(reads=("host.firewall", "servers.securityGroup"), find=public_sources),
 )

@@ -23,6 +23,7 @@ _HINTS = {
     "database.replicateFrom.password": "set it with `galera-swarm config set KEY --secret`",
     "on": "what the privileges are for, such as shop.*",
     "name": "a name",
+    "port": "a port number, such as 443",
     "host": "the IP address or DNS name at which SSH answers",
 }
 

@@ -56,7 +56,8 @@ def public(context: Context) -> Iterator[Problem]:
     config = context.config
     if not config.wordpress.public_ports:
         return
-    text = "opens the site to the whole internet without TLS, which exposes its users' passwords"
+    whom = "the listed sources" if config.host.has_sources(config.wordpress.port) else "the whole internet"
+    text = f"opens the site to {whom} without TLS, which exposes its users' passwords"
     if config.servers.private_only:
         text = "has no effect: the servers have no public interface (servers.privateOnly)"
     yield Problem(key="wordpress.public", value=show(True), text=text, severity="warning")

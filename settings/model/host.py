@@ -45,6 +45,17 @@ class RegistryAuth(Section):
     """Password or access token that may pull."""
 
 
+class PublicPort(Section):
+    """A TCP port that answers on the servers' public addresses."""
+
+    port: Annotated[int, Field(ge=1, le=65535, json_schema_extra={"required": True})] = 0
+    """Port number, as published on the servers."""
+
+    sources: Annotated[tuple[str, ...], Field(min_length=1)] = ()
+    """IPv4 networks (CIDR) that may connect; by default the whole internet. They also restrict a port that
+    `loadBalancer.public` or `wordpress.public` opens."""
+
+
 class Host(Section):
     """Preparation of the servers over SSH."""
 
@@ -83,10 +94,17 @@ class Host(Section):
 
     trusted_subnets: tuple[str, ...] = ()
     """Networks (CIDR) that may reach the private addresses, including the servers' own. By default the whole
-    private network may."""
+    private network may. Public ports ignore this list."""
+
+    public_ports: tuple[PublicPort, ...] = ()
+    """TCP ports to open on the public interface, in the firewall and the security group."""
 
     labels: Mapping[str, str] = Field(default_factory=dict)
     """Docker daemon labels, besides `dc` and `instance_type`."""
+
+    def has_sources(self, port: int) -> bool:
+        """Whether `publicPorts` restricts a port to some networks."""
+        return any(one.port == port and one.sources for one in self.public_ports)
 
     @property
     def engine_search_domains(self) -> tuple[str, ...]:

@@ -31,7 +31,7 @@ class LoadBalancer(Service):
     """Port that leads to the writer."""
 
     reader_port: _Port = 6447
-    """Port that balances over all Synced members."""
+    """Port that balances over all Synced members. It accepts writes too."""
 
     stats_port: _Port = 8404
     """Port of the statistics page."""

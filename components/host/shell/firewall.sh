@@ -53,6 +53,11 @@ container_rules() {
 # The networks are IPv4's: over IPv6 nobody on the private side is trusted.
 trusted_sources() { [ "$command" != iptables ] || for subnet in $trusted_subnets; do echo "-s $subnet"; done; }
 
+# The ports that are open to listed IPv4 networks only, written as PORT:NETWORK. $1 matches the port.
+source_rules() {
+  [ "$command" != iptables ] || for pair in $public_sources; do echo "-s ${pair#*:} -p tcp $1 ${pair%:*}"; done
+}
+
 # Old jumps go and the new one comes first, within the transaction.
 jump_first() {
   "$1" -w 10 -S "$2" | grep -xF -e "-A $2 -j $3" | sed 's/^-A /-D /' || true
@@ -69,9 +74,11 @@ rules_for() {
   [ "$closes" = no ] || container_rules
   if [ -n "$public" ]; then
     { input_rules "$stateless"
+      source_rules '-m tcp --dport'
       for port in $public_ports; do echo "-p tcp -m tcp --dport $port"; done; } | let_pass GALERA-SWARM-INPUT "$public"
     echo "-A GALERA-SWARM-INPUT -i $public -j DROP"
     { echo '-m conntrack --ctstate RELATED,ESTABLISHED'
+      source_rules '-m conntrack --ctstate DNAT --ctorigdstport'
       for port in $public_ports; do echo "-p tcp -m conntrack --ctstate DNAT --ctorigdstport $port"; done; } | let_pass GALERA-SWARM-DOCKER "$public"
     echo "-A GALERA-SWARM-DOCKER -i $public -j DROP"
   fi

@@ -11,13 +11,15 @@ pass_own() {
   peer_sources | let_pass "$1" "$private"
 }
 
-# Ports are written as 3306/tcp.
+# Ports are written as 3306/tcp. The interface + stands for every interface.
 port_rules() {
   pass_own GALERA-SWARM-INPUT
   for port in $peer_ports; do echo "-A GALERA-SWARM-INPUT -p ${port#*/} --dport ${port%/*} -j DROP"; done
+  source_rules '-m tcp --dport' | let_pass GALERA-SWARM-INPUT +
   trusted_sources | let_pass GALERA-SWARM-INPUT "$private"
   for port in $client_ports; do echo "-A GALERA-SWARM-INPUT -p ${port#*/} --dport ${port%/*} -j DROP"; done
   pass_own GALERA-SWARM-DOCKER
+  source_rules '-m conntrack --ctstate DNAT --ctorigdstport' | let_pass GALERA-SWARM-DOCKER +
   trusted_sources | let_pass GALERA-SWARM-DOCKER "$private"
   for port in $client_ports; do
     echo "-A GALERA-SWARM-DOCKER -o docker_gwbridge -p ${port#*/} -m conntrack --ctstate DNAT --ctorigdstport ${port%/*} -j DROP"
@@ -32,6 +34,9 @@ table_rules() {
   cat "$state"/peers/* 2>/dev/null | sed "s/.*/iifname \"$private\" ip saddr & accept/"
   echo '}'
   echo 'chain trusted {'
+  for pair in $public_sources; do
+    echo "ip saddr ${pair#*:} meta l4proto tcp ct original proto-dst ${pair%:*} accept"
+  done
   for subnet in $trusted_subnets; do echo "iifname \"$private\" ip saddr $subnet accept"; done
   echo '}'
   echo 'chain input { type filter hook input priority -1; jump own'

@@ -28,6 +28,16 @@ def test_ssh_is_the_only_port_until_a_setting_opens_another(stacks: Stacks) -> N
     assert open_ports(stacks, **balancer, **{"host.firewall": False}) == [22, 6446]
 
 
+def test_listed_sources_restrict_a_port_whichever_key_opens_it(stacks: Stacks) -> None:
+    sources = ["192.0.2.0/24", "198.51.100.7/32"]
+    keys = {"loadBalancer.enabled": True, "loadBalancer.public": ["reader"]}
+    keys["host.publicPorts"] = [{"port": 443}, {"port": 6447, "sources": sources}]
+    (group,) = stacks.deployed(ASKED | keys).of_type(GROUP)
+    tcp = [rule for rule in group.plain["rules"] if rule.get("protocol") == "tcp"]
+    opened = {(rule["portRangeMin"], rule.get("remoteIp")) for rule in tcp}
+    assert opened == {(22, None), (443, None), (6447, sources[0]), (6447, sources[1])}
+
+
 @pytest.mark.parametrize("preview", [False, True])
 def test_nothing_is_changed_the_next_time(stacks: Stacks, preview: bool) -> None:
     again = stacks.deployed(ASKED, previous=stacks.deployed(ASKED), preview=preview)

@@ -82,6 +82,7 @@ ELSEWHERE: tuple[Mapping[str, Any], ...] = (
             "logMaxSize": "5m",
             "logMaxFiles": 3,
             "trustedSubnets": ["10.0.0.0/8"],
+            "publicPorts": [{"port": 443, "sources": ["192.0.2.0/24"]}],
             "labels": {"rack": "a"},
         },
         "swarm": {

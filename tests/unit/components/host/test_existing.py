@@ -85,9 +85,15 @@ def apply_only(host: FakeHost, plan: FirewallPlan, tool: str) -> None:
         (FirewallPlan(), CLIENTS, set(), set()),
         (FirewallPlan(restrict_private=True, trusted_subnets=("198.51.100.0/24",)), set(), CLIENTS, set()),
         (FirewallPlan(public_ports=(3307,)), CLIENTS, {3307}, {3307}),
+        (
+            FirewallPlan(public_sources=((3307, "198.51.100.7/32"), (8500, "203.0.113.0/24"))),
+            CLIENTS,
+            {3307},
+            {8500},
+        ),
         (FirewallPlan(enabled=False), CLIENTS | SWARM, CLIENTS | SWARM, CLIENTS | SWARM),
     ],
-    ids=["default", "trusted subnets", "public port", "off"],
+    ids=["default", "trusted subnets", "public port", "listed sources", "off"],
 )
 @pytest.mark.parametrize("alone", ["iptables", "nft"])
 def test_only_the_stacks_own_ports_are_closed(

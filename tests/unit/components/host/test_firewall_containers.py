@@ -76,6 +76,9 @@ class Case(NamedTuple):
 CASES = {
     "as a stack has it": Case(FirewallPlan()),
     "with public ports": Case(FirewallPlan(public_ports=(443, 8443)), internet=[443]),
+    "with listed sources": Case(
+        FirewallPlan(public_sources=((443, "203.0.113.99/32"), (3307, "198.51.100.0/24"))), internet=[443]
+    ),
     "with trusted networks": Case(
         FirewallPlan(restrict_private=True, trusted_subnets=("10.0.0.0/26", "10.9.0.0/16")), stranger=()
     ),
