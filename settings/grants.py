@@ -53,6 +53,15 @@ PRIVILEGES: Final = frozenset(_TABLE | _DATABASE | _GLOBAL | {"ALL", "ALL PRIVIL
 #: The privileges of both flavors.
 COMMON: Final = frozenset(_TABLE | _DATABASE | _GLOBAL) - _OF_MARIADB
 
+#: MariaDB replicates some statements before it has checked them, and the other members run them unchecked.
+#: With these privileges, an account can thereby act as another account or put code into another database.
+ESCALATING: Final = ("CREATE VIEW", "TRIGGER", "EVENT")
+#: What ALL gives on a database in both flavors, without those.
+OF_APPLICATION: Final = (
+    *("SELECT", "INSERT", "UPDATE", "DELETE", "CREATE", "ALTER", "DROP", "INDEX", "REFERENCES"),
+    *("LOCK TABLES", "CREATE TEMPORARY TABLES", "SHOW VIEW", "CREATE ROUTINE", "ALTER ROUTINE", "EXECUTE"),
+)
+
 _NAME = r"[A-Za-z0-9_$\-]{1,64}"
 _PATTERN = r"[A-Za-z0-9_$%\-]{1,64}"
 _DATABASE_NAME = re.compile(_NAME)

@@ -10,13 +10,22 @@ from client.consistency import Findings, Incident
 from services.agent_common.masking import printable
 
 _SHOWN = 10
+#: The kinds of object that carry privileges, and that a refused statement can leave on the other members.
+_PRIVILEGED = ("view ", "trigger ", "event ", "account ")
+
+
+def suspects(found: Mapping[str, Findings]) -> list[str]:
+    """The differing objects through which an account may have gained privileges."""
+    differing = [difference.object for one in found.values() for difference in one.differences]
+    return [name for name in differing if name.startswith(_PRIVILEGED)]
 
 
 def problems(found: Mapping[str, Findings]) -> list[str]:
     """For the first line of the screen. `found` is by member."""
     differ = ["the members differ"] if any(one.differences for one in found.values()) else []
     voted = [f"{name} {new.summary}" for name, one in found.items() for new in one.incidents if new.is_new]
-    return [*differ, *dict.fromkeys(voted)]
+    security = ["an account may have gained privileges"] if suspects(found) else []
+    return [*differ, *security, *dict.fromkeys(voted)]
 
 
 def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
@@ -37,6 +46,17 @@ def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
                 yield Text(
                     f"\n{member} still keeps old data in {incident.path}. To delete it: {delete}", "yellow"
                 )
+    if names := suspects(found):
+        yield Text("\n".join(_security(names)), style="red")
+
+
+def _security(names: list[str]) -> Iterator[str]:
+    yield "\nSecurity problem: these objects carry privileges, and are not the same on all members:"
+    yield from (f"  {printable(name)}" for name in names[:_SHOWN])
+    if len(names) > _SHOWN:
+        yield f"  and {len(names) - _SHOWN} more"
+    yield "  One member may have refused a statement that the others ran. Do not copy the majority's version."
+    yield "  See docs/runbooks/cluster.md#an-account-may-have-gained-privileges"
 
 
 def _differences(findings: Findings, stack: str) -> Iterator[str]:

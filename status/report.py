@@ -22,6 +22,8 @@ from tools.errors import ToolError
 MEMBERS = "members"
 #: The members differ, or one was voted out and nobody has acknowledged it.
 CONSISTENCY = "consistency"
+#: The members differ in an object that carries privileges.
+SECURITY = "security"
 #: The swarm has no leader.
 SWARM = "swarm"
 #: A DDL statement blocks the writes.
@@ -57,6 +59,8 @@ class Report:
             failing.insert(0, SCHEMA_CHANGE)
         if self.now.lacks_leader:
             failing.insert(0, SWARM)
+        if consistency.suspects(self.now.findings):
+            failing.insert(0, SECURITY)
         if consistency.problems(self.now.findings):
             failing.insert(0, CONSISTENCY)
         are_synced = is_whole(self.outputs.get("database", {}), self.now.members)

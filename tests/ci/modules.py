@@ -144,6 +144,7 @@ MODULES = (
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/resync", 4, 23, "services/galera/voted_out.sh operations/consistency/repair.py"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
+    Module("galera_service/refused", 2, 8, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
     Module("galera_service/connections", 3, 21, _members("writer", "server", "wsrep_sst")),
     Module(

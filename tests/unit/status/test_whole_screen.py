@@ -170,6 +170,17 @@ def test_differences_and_lost_votes(
     assert status_of(["--members"]) == 0
 
 
+@pytest.mark.parametrize("kind", ["view", "trigger", "event", "account"])
+def test_a_differing_object_with_privileges_is_a_security_problem(servers: dict[str, Any], kind: str) -> None:
+    differs = DIFFERS.replace("table", kind)
+    servers |= {"10.0.0.1": ok(SYNCED + differs), "10.0.0.2": ok(SYNCED), "10.0.0.3": ok(SYNCED)}
+    now = ask_stack(outputs())
+    assert Report(stack="dev", outputs=outputs(), now=now).problems == ["consistency", "security"]
+    lines = shown(outputs(), now)
+    assert "an account may have gained privileges" in lines[0]
+    assert lines[lines.index(f"{kind} `a`.`[t]`") - 1].startswith("Security problem")
+
+
 def test_one_synced_one_parked_one_silent(servers: dict[str, Any], tmp_path: Path) -> None:
     servers["10.0.0.1"], servers["10.0.0.2"] = ok(SYNCED), ok(PARKED)
     servers["10.0.0.3"] = UnreachableError("no SSH session to 10.0.0.3")
