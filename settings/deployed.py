@@ -9,7 +9,7 @@ from pulumi.runtime.proto import resource_pb2
 from pulumi.runtime.rpc import deserialize_properties_unwrap_secrets
 from pulumi.runtime.settings import get_monitor
 
-from settings import changes, default_tls, existing, running, stored
+from settings import changes, default_tls, existing, running, site_privileges, stored
 
 _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 _GUEST = "pulumi-python:dynamic/softlayer:VirtualGuest"
@@ -41,7 +41,7 @@ def deployed_resources() -> list[dict[str, Any]]:
         outputs: Any = {}
         # Each TELLING is the set of resource types that its module reads.
         is_read = kind in running.TELLING | default_tls.TELLING | existing.TELLING | _TELLING
-        if is_read or stored.TELLING.search(urn):
+        if is_read or kind in site_privileges.TELLING or stored.TELLING.search(urn):
             outputs, _ = deserialize_properties_unwrap_secrets(
                 resource.struct_value.fields["outputs"].struct_value
             )

@@ -59,6 +59,7 @@ _LIVE = (
         "Changed in place. A security group is effective after each server's next reboot.",
         "servers: tags notes userData nicSpeed securityGroup",
         "host: updatePackages labels registryMirrors ntpServers firewall trustedSubnets",
+        "host.publicPorts[]: port sources",
         "loadBalancer: public",
         "consul: resolver",
     ),
@@ -69,6 +70,7 @@ _LIVE = (
         "database.databases[]: charset collation",
         "database.users[]: password previousPassword requireTls maxConnections",
         "database.users[].grants[]: on privileges grantOption",
+        "wordpress: privileges",
     ),
 )
 

@@ -9,7 +9,7 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
-from settings import binary_log, datacenters, default_tls, running, sizing
+from settings import binary_log, datacenters, default_tls, running, site_privileges, sizing
 from settings.checks import Check
 from settings.checks.backup import UNSEEN_PASSWORD
 from settings.deployed import deployed_resources, first_name
@@ -59,6 +59,7 @@ def load(
         prometheus=running.prometheus_server(deployed),
         records=records(deployed),
         unaware=datacenters.runs_unaware(deployed),
+        privileges=site_privileges.deployed(deployed),
         fixed=sizing.runs_fixed(deployed),
     )
     if isinstance(outcome, list):

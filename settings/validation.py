@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import IO
 
-from settings import datacenters, default_tls, existing, running, sizing, stack_file
+from settings import datacenters, default_tls, existing, running, site_privileges, sizing, stack_file
 from settings.backup_scope import outside_backups
 from settings.model import Settings
 from settings.parse import parse
@@ -63,6 +63,7 @@ def checked(
         prometheus=running.prometheus_server(deployed or ()),
         records=existing.records(deployed or ()),
         unaware=datacenters.runs_unaware(deployed or ()),
+        privileges=site_privileges.deployed(deployed or ()),
         fixed=sizing.runs_fixed(deployed or ()),
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)

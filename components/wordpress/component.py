@@ -248,7 +248,7 @@ def declare_wordpress(infra: Infrastructure, galera: Cluster, balancer: LoadBala
 
 
 def _database_of(infra: Infrastructure, galera: Cluster) -> SqlObjects:
-    """The site's own database, and the one user that may do anything in it."""
+    """The site's own database, and its user."""
     settings, site = infra.settings, infra.settings.wordpress
     return SqlObjects(
         "wordpress-sql",
@@ -257,7 +257,7 @@ def _database_of(infra: Infrastructure, galera: Cluster) -> SqlObjects:
             databases=[DatabaseSchema(name=site.database)],
             users=[
                 DatabaseUser(
-                    name=site.database, grants=(Grant(on=f"{site.database}.*", privileges=("ALL",)),)
+                    name=site.database, grants=(Grant(on=f"{site.database}.*", privileges=site.privileges),)
                 )
             ],
             servers=[server.ssh for server in infra.servers[: len(settings.members)]],

@@ -121,10 +121,34 @@ def granted(context: Context) -> Iterator[Problem]:
                 text = "appears in two grants; put the privileges into one list"
                 yield Problem(key=f"{key}.on", value=show(grant.on), text=text)
             seen.add(grant.on)
-            yield from _privileges(key, grant, context.config.database.of_flavor)
+            yield from privileges(key, grant, context.config.database)
 
 
-def _privileges(key: str, grant: Grant, flavor: Flavor) -> Iterator[Problem]:
+def privileges(key: str, grant: Grant, database: Database) -> list[Problem]:
+    """The errors of a grant, or else its risks. key: of the section that lists the privileges."""
+    errors = list(_invalid(key, grant, database.of_flavor))
+    if errors or database.flavor != "mariadb" or not grants.is_object(grant.on):
+        return errors
+    return list(_escalating(key, grant))
+
+
+def _escalating(key: str, grant: Grant) -> Iterator[Problem]:
+    given = {grants.normal(privilege) for privilege in grant.privileges}
+    has_all = bool(given & {"ALL", "ALL PRIVILEGES"})
+    if has_all and grant.on == "*.*":
+        return  # an administrator has nothing to gain
+    risk = "lets the account exceed its privileges on Galera (docs/explanation/security.md#ordinary-accounts)"
+    if risky := [one for one in grants.ESCALATING if has_all or one in given]:
+        usual = [one for one in grants.OF_APPLICATION if not grants.misplaced(one, grant.on)]
+        fix = f"write [{', '.join(usual)}]" if has_all else f"remove {', '.join(risky)}"
+        text = f"{risk}; unless you trust it like root, {fix}"
+        yield Problem(key=f"{key}.privileges", value=show(grant.privileges), text=text, severity="warning")
+    if grant.grant_option:
+        text = f"{risk}; unless you trust it like root, remove the key"
+        yield Problem(key=f"{key}.grantOption", value="true", text=text, severity="warning")
+
+
+def _invalid(key: str, grant: Grant, flavor: Flavor) -> Iterator[Problem]:
     given = [grants.normal(privilege) for privilege in grant.privileges]
     for index, privilege in enumerate(given):
         here, value = f"{key}.privileges[{index}]", show(grant.privileges[index])

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from settings import grants
 from settings.checks import accounts, names
 from settings.checks.check import Check, Context
+from settings.model.database import Grant
 from settings.problems import Problem, show
 
 _EMAIL = re.compile(r"[^@\s]+@[^@\s]+\.[^@\s]+")
@@ -61,6 +62,14 @@ def public(context: Context) -> Iterator[Problem]:
     if config.servers.private_only:
         text = "has no effect: the servers have no public interface (servers.privateOnly)"
     yield Problem(key="wordpress.public", value=show(True), text=text, severity="warning")
+
+
+def privileges(context: Context) -> Iterator[Problem]:
+    """Check the site's privileges like those of a declared user."""
+    site = context.config.wordpress
+    if site.enabled:
+        grant = Grant(on=f"{site.database}.*", privileges=site.privileges)
+        yield from accounts.privileges("wordpress", grant, context.config.database)
 
 
 def administrator(context: Context) -> Iterator[Problem]:
@@ -201,6 +210,7 @@ CHECKS = (
     Check(reads=(_ON, "wordpress.public"), find=public),
     Check(reads=(_ON, "wordpress.adminEmail", "wordpress.adminUser"), find=administrator),
     Check(reads=(_ON, "wordpress.database", "database.flavor"), find=database),
+    Check(reads=(_ON, "wordpress.privileges", "database.flavor"), find=privileges),
     Check(reads=("wordpress.tablePrefix",), find=table_prefix),
     Check(reads=("wordpress.extraConfig",), find=extra_config),
     Check(reads=(_ON, "wordpress.uploads", "wordpress.replicas"), find=idle_replicas),

@@ -100,6 +100,10 @@ class WordPress(Service):
     database: str = "wordpress"
     """Name of the site's database and user."""
 
+    privileges: Annotated[tuple[str, ...], Field(min_length=1)] = ()
+    """SQL privileges of that user on that database. A running site keeps its own; a new site may not create
+    views, triggers or events."""
+
     table_prefix: str = "wp_"
     """Prefix of the site's tables. Set it for an imported site; it renames no table."""
 

@@ -86,6 +86,8 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
             galera_swarm("config", "set", key, image)
         galera_swarm("config", "set", "loadBalancer.enabled", "true")
         galera_swarm("config", "set", "backup.enabled", "true")
+        # The application's migration creates a trigger.
+        galera_swarm("config", "set", "database.users[0].grants[0].privileges", "[ALL]")
         galera_swarm("config", "set", "database.rootPassword", "--secret", stdin=f"{PASSWORD}\n")
         yield
     finally:

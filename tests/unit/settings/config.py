@@ -27,7 +27,7 @@ SOUND: Mapping[str, Any] = {
     "database": {
         "databases": [{"name": "shop"}, {"name": "blog", "charset": "latin1"}],
         "users": [
-            {"name": "shop", "grants": [{"on": "shop.*", "privileges": ["ALL"]}]},
+            {"name": "shop", "grants": [{"on": "shop.*", "privileges": ["SELECT"]}]},
             {"name": "reader", "host": "10.%", "grants": [{"on": "blog.posts", "privileges": ["SELECT"]}]},
         ],
     },

@@ -112,6 +112,7 @@ ELSEWHERE: tuple[Mapping[str, Any], ...] = (
         "wordpress": {
             "title": "Another",
             "adminUser": "another",
+            "privileges": ["ALL"],
             "adminEmail": "another@example.com",
             "adminPassword": "another-password",
             "uploads": {"startEmpty": True},

@@ -1,0 +1,35 @@
+"""The default of `wordpress.privileges`: a running site keeps its own, since a plugin may need them."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from settings import grants
+from settings.model import StackConfig
+
+_COMPONENT: Final = "galera-swarm:galera:SqlObjects"
+_USER: Final = "pulumi-python:dynamic/galera:DatabaseUser"
+#: The resource types that show the site's privileges.
+TELLING: Final = frozenset({_COMPONENT, _USER})
+
+
+def deployed(resources: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
+    """The privileges of the site's account, from a state's resources; empty without a site.
+
+    The component's outputs come first, because a refresh rewrites the account's. Early releases lack them.
+    """
+    declared, found = [], []
+    for one in resources:
+        name, outputs = str(one.get("urn")).rpartition("::")[2], one.get("outputs") or {}
+        if one["type"] == _COMPONENT and name == "wordpress-sql":
+            declared += [grant for user in outputs.get("declaredUsers", {}).values() for grant in user]
+        elif one["type"] == _USER and name.startswith("wordpress-sql-"):
+            found += [grant for grant in outputs.get("grants") or () if grant["on"] == f"{outputs['user']}.*"]
+    privileges = next((grant["privileges"] for grant in declared + found), ())
+    return tuple(one for one in privileges if one in grants.PRIVILEGES)
+
+
+def kept(config: StackConfig, running: Sequence[str]) -> StackConfig:
+    """The configuration with the site's privileges filled in."""
+    privileges = config.wordpress.privileges or tuple(running) or grants.OF_APPLICATION
+    site = config.wordpress.model_copy(update={"privileges": privileges})
+    return config.model_copy(update={"wordpress": site})
