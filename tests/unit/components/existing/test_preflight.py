@@ -276,3 +276,17 @@ def test_the_release_that_up_would_install_counts_for_an_encrypted_network(serve
 def test_mode_homogeneous_needs_the_real_host_name(servers: FakeServers) -> None:
     found = surveyed({"servers.existing": listed(1), "database.mode": "homogeneous"})
     assert "after the host name, which is somebodys-1" in str(found.problems[0])
+
+
+def test_doctor_warns_of_users_with_the_ids_of_a_container(
+    servers: FakeServers, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    servers[FIRST].facts = {
+        "container-user": ["999:999 mariadbd", "65534:65534 prometheus"],
+        "host-process": ["65534:65534 dnsmasq", "999:65534 sshd"],
+        "host-account": ["999:999 git", "1000:1000 ada"],
+    }
+    monkeypatch.setattr(Dialer, "with_any_key", lambda _self, login, _keys: (login, servers[login.address]))
+    found = survey_ordered(sound(), {"db-1": Login(address=FIRST)}, {"db-1": "10.0.0.1"})
+    fixes = [one.fix for one in found.warnings if one.check == "users"]
+    assert fixes == ["give git another uid", "give dnsmasq another uid"]
