@@ -286,7 +286,9 @@ def test_doctor_warns_of_users_with_the_ids_of_a_container(
         "host-process": ["65534:65534 dnsmasq", "999:65534 sshd"],
         "host-account": ["999:999 git", "1000:1000 ada"],
     }
-    monkeypatch.setattr(Dialer, "with_any_key", lambda _self, login, _keys: (login, servers[login.address]))
+    monkeypatch.setattr(Dialer, "with_any_key", lambda _self, login, _keys: (login, None))
+    contact = servers.enter(sound(), ExistingServer(name="db-1", host=FIRST), None)
+    monkeypatch.setattr(survey, "examine", lambda *_: contact)
     found = survey_ordered(sound(), {"db-1": Login(address=FIRST)}, {"db-1": "10.0.0.1"})
     fixes = [one.fix for one in found.warnings if one.check == "users"]
     assert fixes == ["give git another uid", "give dnsmasq another uid"]
