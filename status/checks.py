@@ -33,7 +33,9 @@ def ask_checks(session: Session, service: str) -> Report | None:
     now, _, text = done.stdout.partition("\n")
     report = parse_report(text)
     if int(now) - report.time > _FRESH_SECONDS:
-        return replace(report, blockage=None, blind="the service cluster-checks has stopped reporting")
+        return replace(
+            report, blockage=None, used_up=[], blind="the service cluster-checks has stopped reporting"
+        )
     return report
 
 
@@ -66,6 +68,12 @@ def lapse(report: Report | None) -> str:
     return "the members are not being compared" if has_lapsed else ""
 
 
+def shortage(report: Report | None) -> str:
+    """For the first line too: the server-wide limits at which new work fails."""
+    limits = {one.limit for one in report.used_up} if report else set()
+    return ", ".join(f"{limit} is used up" for limit in sorted(limits))
+
+
 def paragraphs(report: Report) -> Iterator[Text]:
     """The last comparison of rows, then what needs the operator."""
     rows = report.rows
@@ -81,6 +89,13 @@ def paragraphs(report: Report) -> Iterator[Text]:
         yield Text(f"\nThe comparison of {what} is overdue: {_OVERDUE[what]}. See {runbook}", style="yellow")
     if report.blind:
         yield Text(f"\nWrites cannot be checked: {printable(report.blind)}. See {runbook}", style="red")
+    for full in report.used_up:
+        yield Text(
+            f"\n{full.limit} = {full.value} is used up on {full.member}, so new work fails. The account"
+            f" {printable(full.account)} seems to use most of it.\n"
+            "  See docs/runbooks/cluster.md#a-limit-is-used-up",
+            style="red",
+        )
     if blocked := report.blockage:
         lines = [
             f"Writes have not committed for {blocked.seconds} s on {', '.join(blocked.members)}.",
@@ -103,4 +118,5 @@ def checks_json(report: Report | None) -> dict[str, Any] | None:
         "rowsEqual": iso_time(report.rows.whole),
         "rowsNotCompared": report.rows.skipped,
         "overdue": report.overdue,
+        "limitsUsedUp": [asdict(one) for one in report.used_up],
     }

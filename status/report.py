@@ -32,6 +32,8 @@ SCHEMA_CHANGE = "schemaChange"
 WRITES = "writes"
 #: The members cannot be compared, or have not been for too long.
 CHECKS = "checks"
+#: A member has used up a server-wide limit.
+LIMITS = "limits"
 #: A certificate of the stack has expired.
 CERTIFICATES = "certificates"
 
@@ -53,6 +55,8 @@ class Report:
         issued = certificates(self.outputs, self.now.certificates)
         if any(one.state(datetime.now(UTC)) == "expired" for one in issued):
             failing.append(CERTIFICATES)
+        if checks.shortage(self.now.checked):
+            failing.insert(0, LIMITS)
         if checks.problem(self.now.checked):
             failing.insert(0, WRITES)
         if self.now.schema_change:

@@ -62,7 +62,7 @@ def screen(report: Report) -> Iterator[RenderableType]:
 def _verdict(database: Database, now: StackNow, problems: list[str]) -> str:
     synced = sum(member.state == "Synced" for member in now.members)
     blocked = "a schema change blocks writes" if now.schema_change else checks.problem(now.checked)
-    further = [blocked]
+    further = [blocked, checks.shortage(now.checked)]
     if synced == len(now.members):  # otherwise these are mostly consequences
         further += [checks.lapse(now.checked), *(HEADLINES[name] for name in stack_faults(now))]
     wrong = ", ".join(

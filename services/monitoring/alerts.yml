@@ -96,6 +96,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections"
           help: docs/runbooks/cluster.md#connections-run-out
+      # From the service cluster-checks. Use hovers around a limit, so one sample counts for a minute.
+      - alert: LimitUsedUp
+        expr: max by (member, limit, account) (max_over_time(galera_swarm_limit_used_up[1m]))
+        for: 0m
+        annotations:
+          summary: "{{ $labels.limit }} is used up on {{ $labels.member }}; the account {{ $labels.account }} seems to use most of it"
+          help: docs/runbooks/cluster.md#a-limit-is-used-up
       - alert: DonorForLong
         expr: mysql_global_status_wsrep_local_state == 2
         for: 4h

@@ -30,6 +30,16 @@ class Blockage:
 
 
 @dataclass(frozen=True, kw_only=True)
+class UsedUp:
+    """A server-wide limit that a member has reached. account: the user name that uses most of it."""
+
+    member: str
+    limit: str
+    value: int
+    account: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class Compared:
     """The last complete comparison, and the differences known now: the minority for each object.
 
@@ -64,6 +74,7 @@ class Report:
     is_failing: bool = False
     failures: int = 0
     addresses_down: list[Mapping[str, str]] = field(default_factory=list)
+    used_up: list[UsedUp] = field(default_factory=list)
 
     @property
     def overdue(self) -> list[str]:
@@ -88,7 +99,8 @@ def parse_report(text: str) -> Report:
     found = json.loads(text)
     parts = {what: known(Compared, found[what]) for what in _LIMITS}
     blockage = found["blockage"] and known(Blockage, found["blockage"])
-    return known(Report, {**found, **parts, "blockage": blockage})
+    used_up = [known(UsedUp, one) for one in found.get("used_up", ())]
+    return known(Report, {**found, **parts, "blockage": blockage, "used_up": used_up})
 
 
 def metrics(report: Report) -> Iterator[str]:
@@ -101,6 +113,8 @@ def metrics(report: Report) -> Iterator[str]:
             yield _metric(f"{prefix}_compared_seconds", int(one.time))
         for name, members in list(one.differences.items())[:_NAMED]:
             yield _metric("schema_differs", 1, object=name, members=",".join(members))
+    for full in report.used_up:
+        yield _metric("limit_used_up", full.value, member=full.member, limit=full.limit, account=full.account)
     for address in report.addresses_down:
         yield _metric("address_down", 1, **address)
     failing = {"members": report.failures >= REPORTED_FAILURES, "rows": bool(report.rows.skipped)}

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 
 from pymysql import MySQLError
 
+from . import limits
+from .report import UsedUp
 from .sql import Connection, Login, on_each, rows
 
 _ANSWER_SECONDS = 4
@@ -16,10 +18,11 @@ _ANSWER_SECONDS = 4
 FEW_COMMITS = 5
 _DDL = re.compile("com_(alter|create|drop|grant|optimize|rename|repair|revoke|truncate)")
 _DML = re.compile("com_(delete|insert|load|replace|update)")
-_STATUS = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^(wsrep_|Com_[acdgilortu]|Handler_rollback)'"
-_VARIABLES = """SELECT @@wsrep_node_name, VERSION(), CASE
+_STATUS = f"""SHOW GLOBAL STATUS
+    WHERE Variable_name REGEXP '^(wsrep_|Com_[acdgilortu]|Handler_rollback|{limits.COUNTERS})'"""
+_VARIABLES = f"""SELECT @@wsrep_node_name, VERSION(), CASE
     WHEN @@wsrep_reject_queries <> 'NONE' THEN 'wsrep_reject_queries'
-    WHEN @@read_only NOT IN ('0', 'OFF') THEN 'read_only' ELSE '' END"""
+    WHEN @@read_only NOT IN ('0', 'OFF') THEN 'read_only' ELSE '' END, {limits.VARIABLES}"""
 _SESSIONS = """SELECT id, user = 'system user', COALESCE(db, ''), time, COALESCE(state, ''),
     CAST(LEFT(info, 4000) AS BINARY) FROM information_schema.processlist
     WHERE info IS NOT NULL AND time >= 3 ORDER BY time DESC LIMIT 200"""
@@ -63,6 +66,7 @@ class Sample:
     writes: int = 0
     rollbacks: int = 0
     sessions: tuple[Session, ...] = ()
+    used_up: tuple[UsedUp, ...] = ()
 
 
 class Sampler:
@@ -103,7 +107,7 @@ class Sampler:
         if status.get("wsrep_cluster_status") != "Primary" or status.get("wsrep_ready") != "ON":
             return None
         self._peers.update(re.findall(r"\d+\.\d+\.\d+\.\d+", status["wsrep_incoming_addresses"]))
-        ((name, version, refuses),) = rows(session, _VARIABLES)
+        ((name, version, refuses, *allowed),) = rows(session, _VARIABLES)
         position = int(status["wsrep_last_committed"])
         is_slow = position - self._positions.get(name, position) <= FEW_COMMITS
         self._positions[name] = position
@@ -123,6 +127,7 @@ class Sampler:
             writes=_total(status, _DML),
             rollbacks=int(status["handler_rollback"]),
             sessions=_sessions(session) if is_slow else (),
+            used_up=tuple(limits.used_up(session, name, status, allowed)),
         )
 
 

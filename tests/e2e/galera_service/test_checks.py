@@ -3,12 +3,12 @@
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 
 import pymysql
 import pytest
 
-from services.checks.checks_agent.report import Blockage
+from services.checks.checks_agent.report import Blockage, UsedUp
 from services.checks.checks_agent.rows import Job, _next_range
 from services.checks.checks_agent.sql import TABLE, rows
 from services.checks.checks_agent.writes import BLOCKED_SECONDS
@@ -201,6 +201,35 @@ def test_the_manual_adds_a_primary_key_under_writes(cluster: Members, checks: Ch
     counts = "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*), COUNT(DISTINCT row_id) FROM shop.hits"
     assert {cluster.sql(n, counts) for n in (1, 2, 3)} == {((100_000 + written,) * 2,)}
     assert written > 0
+
+
+def test_a_used_up_limit_is_named_with_its_account(cluster: Members, checks: Checks, diary: Diary) -> None:
+    """One account has the most sessions, and another has the prepared statements."""
+    diary.caused("an account uses up a limit", "LimitUsedUp", "ConnectionsRunningOut")
+    limits = "SET GLOBAL max_connections = {}, GLOBAL max_prepared_stmt_count = {}"
+    cluster.sql(3, "CREATE USER pool, leak")
+    cluster.sql(3, limits.format(30, 300))
+    address = cluster.address(3)
+    with ExitStack() as held:
+        leak = held.enter_context(pymysql.connect(host=address, user="leak", ssl_disabled=True))
+        for n in range(300):
+            rows(leak, f"PREPARE s{n} FROM 'SELECT ?'")
+        with pytest.raises(pymysql.MySQLError, match="max_prepared_stmt_count"):
+            rows(leak, "PREPARE more FROM 'SELECT ?'")
+
+        def are_both_named() -> bool:
+            with suppress(pymysql.OperationalError):
+                for _ in range(30):
+                    held.enter_context(pymysql.connect(host=address, user="pool", ssl_disabled=True))
+            return checks.report().used_up == [
+                UsedUp(member="galera-3", limit="max_connections", value=30, account="pool"),
+                UsedUp(member="galera-3", limit="max_prepared_stmt_count", value=300, account="leak"),
+            ]
+
+        eventually("both limits", are_both_named)
+        diary.await_came("LimitUsedUp")
+    eventually("no limit", lambda: not checks.report().used_up)
+    cluster.sql(3, limits.format(200, "DEFAULT"))
 
 
 def test_a_stopped_agent_is_no_good_news(checks: Checks, diary: Diary) -> None:

@@ -286,6 +286,7 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"galera_swarm_writes_blocked_seconds{member='galera-2',cause='a lock'}": "_x599 40x1"},
         {"WritesBlocked"},
     ),
+    "a limit used up": ({"galera_swarm_limit_used_up{member='galera-1'}": "20x600"}, {"LimitUsedUp"}),
     "cluster-checks gone": ({"up{job='checks'}": "1x580 0x20"}, {"ClusterUnchecked"}),
     "rows not compared for a week": (
         {"galera_swarm_check_overdue{what='rows'}": "1x600"},

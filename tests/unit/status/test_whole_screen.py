@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -14,6 +15,7 @@ from client.stack import DeployedStack
 from commands.main import main
 from providers.existing.mounts import AWAITED_MOUNTS
 from providers.ssh import Completed, Session, Target, UnreachableError
+from services.checks.checks_agent import report as agent
 from status import alerts, live, show
 from status.live import StackNow, ask_stack
 from status.report import Report
@@ -419,3 +421,13 @@ def test_a_stack_that_is_not_there_is_not_healthy(
     monkeypatch.setattr(DeployedStack, "all_outputs", lambda _stack, **_: {})
     assert status_of([]) == 1
     assert "nothing is deployed" in capsys.readouterr().err
+
+
+def test_a_used_up_limit_is_a_problem_with_its_account(servers: dict[str, Any]) -> None:
+    servers |= {f"10.0.0.{n}": ok(SYNCED) for n in (1, 2, 3)}
+    full = agent.UsedUp(member="galera-2", limit="max_connections", value=200, account="shop")
+    now = replace(ask_stack(outputs()), checked=agent.parse_report(agent.Report(used_up=[full]).as_json()))
+    assert Report(stack="dev", outputs=outputs(), now=now).problems == ["limits"]
+    first, *lines = shown(outputs(), now)
+    assert "max_connections is used up" in first
+    assert any("200 is used up on galera-2" in line and "account shop" in line for line in lines)
