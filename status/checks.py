@@ -89,6 +89,12 @@ def paragraphs(report: Report) -> Iterator[Text]:
         yield Text(f"\nThe comparison of {what} is overdue: {_OVERDUE[what]}. See {runbook}", style="yellow")
     if report.blind:
         yield Text(f"\nWrites cannot be checked: {printable(report.blind)}. See {runbook}", style="red")
+    if report.roles:
+        yield Text(
+            f"\nWhile SQL roles exist ({printable(', '.join(report.roles))}), any account can take over other"
+            " accounts.\n  For how to drop them, see docs/explanation/security.md#ordinary-accounts",
+            style="yellow",
+        )
     for full in report.used_up:
         yield Text(
             f"\n{full.limit} = {full.value} is used up on {full.member}, so new work fails. The account"
@@ -118,5 +124,6 @@ def checks_json(report: Report | None) -> dict[str, Any] | None:
         "rowsEqual": iso_time(report.rows.whole),
         "rowsNotCompared": report.rows.skipped,
         "overdue": report.overdue,
+        "roles": report.roles,
         "limitsUsedUp": [asdict(one) for one in report.used_up],
     }

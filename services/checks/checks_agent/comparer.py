@@ -52,6 +52,11 @@ class Comparer:
         """Why the members are not being compared."""
         return _MIXED if self._is_mixed else self._error
 
+    @property
+    def roles(self) -> list[str]:
+        """The SQL roles that the last comparison of schemas saw."""
+        return self._schemas.roles
+
     def resume(self, samples: Mapping[str, Sample]) -> None:
         """Learns, before the first turn, how many agents in a row have not survived theirs."""
         if self._starts is not None or len(samples) < 2:

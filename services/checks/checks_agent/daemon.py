@@ -60,6 +60,7 @@ class Agent:
                 is_failing=is_failing,
                 failures=self._comparer.failures,
                 addresses_down=self._addresses_down,
+                roles=self._comparer.roles,
                 used_up=[full for one in samples.values() for full in one.used_up],
             )
             for line in sorted(_news(report) - _news(self.report)):

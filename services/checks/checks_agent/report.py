@@ -61,6 +61,7 @@ class Report:
 
     started: since when the agent has had members to compare. size: the members in the cluster.
     is_failing: `failure` has lasted too long to be a busy moment. failures: how many came in a row.
+    roles: some of the SQL roles, as of the last comparison of schemas.
     """
 
     time: float = 0
@@ -74,6 +75,7 @@ class Report:
     is_failing: bool = False
     failures: int = 0
     addresses_down: list[Mapping[str, str]] = field(default_factory=list)
+    roles: list[str] = field(default_factory=list)
     used_up: list[UsedUp] = field(default_factory=list)
 
     @property

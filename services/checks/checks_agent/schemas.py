@@ -25,6 +25,8 @@ _DECODED = "CONVERT(CONVERT(CAST({} AS BINARY) USING filename) USING utf8mb4)"
 _IDS = f"""SELECT {_DECODED.format("SUBSTRING_INDEX(name, '/', 1)")},
     {_DECODED.format("SUBSTRING_INDEX(SUBSTRING_INDEX(name, '/', -1), CHAR(35), 1)")}, table_id
     FROM information_schema.innodb_sys_tables"""
+_ROLES = """SELECT User FROM mysql.global_priv
+    WHERE JSON_CONTAINS(Priv, 'true', '$.is_role') AND User <> 'PUBLIC' ORDER BY User LIMIT 10"""
 
 
 class SchemaCheck:
@@ -35,6 +37,7 @@ class SchemaCheck:
         self.result = Compared()
         self.waited, self.objects = 0.0, 0
         self.tables: list[str] = []
+        self.roles: list[str] = []
         self._different: dict[Item, Observation] = {}
         self._versions: dict[str, Sequence[int]] = {}
 
@@ -46,6 +49,7 @@ class SchemaCheck:
         catalogs = _catalogs(members)
         self.objects = sum(1 for _ in next(iter(catalogs.values())))
         self._different = self._confirmed(members, _differences(catalogs))
+        self.roles = [name for (name,) in rows(next(iter(members.values())), _ROLES)]
         listed = checksums.replicated_tables(next(iter(members.values())))
         self.tables = tables = [name for name in listed if Item("table", name) not in self._different]
         versions = on_each(members, lambda name, session: _versions(session, catalogs[name], tables))

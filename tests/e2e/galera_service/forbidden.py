@@ -20,6 +20,7 @@ SETUP = (
     "CREATE OR REPLACE DATABASE own",
     "CREATE OR REPLACE DATABASE other",
     *(one.format(database) for database in ("own", "other") for one in _OBJECTS),
+    "CREATE TABLE other.plain LIKE other.t",
     "DROP USER IF EXISTS fresh",
     "CREATE OR REPLACE USER neighbour",
     "CREATE OR REPLACE ROLE held",
@@ -48,7 +49,6 @@ NOT_SENT = (
     "ALTER TABLE other.parts TRUNCATE PARTITION a",
     "ALTER TABLE other.parts OPTIMIZE PARTITION a",
     "ALTER TABLE parts EXCHANGE PARTITION a WITH TABLE other.t",
-    "ALTER TABLE parts CONVERT TABLE other.t TO PARTITION c VALUES LESS THAN (9)",
     "RENAME TABLE t TO other.fresh",
     "RENAME TABLE other.t TO fresh",
     "TRUNCATE other.t",
@@ -112,9 +112,9 @@ NOT_SENT = (
 
 #: The server refuses these after it has sent them to the other members, where they change nothing.
 SENT_IN_VAIN = (
+    "GRANT absent TO neighbour IDENTIFIED BY 'x'",
     "GRANT PROXY ON app TO fresh IDENTIFIED BY 'x'",
     "GRANT PROXY ON app TO neighbour IDENTIFIED BY 'x'",
-    "GRANT held TO neighbour IDENTIFIED BY 'x'",
 )
 
 #: The server refuses these too, but the other members run them. Each has the privilege that it needs.
@@ -132,6 +132,9 @@ RUN_BY_THE_OTHERS = {
     "ALTER TABLE parts CONVERT PARTITION a TO TABLE other.fresh": "ALTER",
     "ALTER TABLE parts RENAME TO other.fresh": "ALTER",
     "GRANT spare TO neighbour": "USAGE",
+    "GRANT held TO neighbour IDENTIFIED BY 'x'": "USAGE",
     "REVOKE held FROM neighbour": "USAGE",
     "GRANT spare TO fresh IDENTIFIED BY 'x'": "USAGE",
 }
+#: MariaDB 11.8 checks this statement in time.
+ONLY_ON_10_11 = {"ALTER TABLE parts CONVERT TABLE other.plain TO PARTITION c VALUES LESS THAN (9)": "ALTER"}

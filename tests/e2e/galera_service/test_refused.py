@@ -16,7 +16,7 @@ from status import checks, consistency
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.checks import checked
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.forbidden import NOT_SENT, RUN_BY_THE_OTHERS, SENT_IN_VAIN, SETUP
+from tests.e2e.galera_service.forbidden import NOT_SENT, ONLY_ON_10_11, RUN_BY_THE_OTHERS, SENT_IN_VAIN, SETUP
 from tests.e2e.galera_service.members import Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -59,10 +59,13 @@ def test_most_refused_statements_change_nothing_and_reach_no_other_member(pair: 
     sent = "SHOW GLOBAL STATUS LIKE 'wsrep_replicated'"
     with pair.connection(1, 120) as root:
         set_up(root, EVERYTHING)
-        count, before = rows(root, sent), set(checksums.catalog(root))
+        replicated, before = [], set(checksums.catalog(root))
         for statement in NOT_SENT:
+            count = rows(root, sent)
             assert_refused(pair, statement)
-            assert rows(root, sent) == count, statement
+            if rows(root, sent) != count:
+                replicated.append(statement)
+        assert replicated == []
         assert set(checksums.catalog(root)) == before
 
 
@@ -83,14 +86,15 @@ def test_the_exceptions_are_those_of_the_manual(
         rows(second, "SET wsrep_sync_wait = 1")
         set_up(first, privileges)
         before = set(checksums.catalog(second))
-        for statement in (*SENT_IN_VAIN, *RUN_BY_THE_OTHERS):
+        for statement in (*SENT_IN_VAIN, *RUN_BY_THE_OTHERS, *ONLY_ON_10_11):
             assert_refused(pair, statement)
             assert set(checksums.catalog(first)) == before, statement
             if set(checksums.catalog(second)) != before:
                 effective.add(statement)
                 set_up(first, privileges)
                 before = set(checksums.catalog(second))
-    assert effective == {statement for statement, needs in RUN_BY_THE_OTHERS.items() if needs in exceptions}
+    known = RUN_BY_THE_OTHERS | (ONLY_ON_10_11 if pair.image == "mariadb:10.11" else {})
+    assert effective == {statement for statement, needs in known.items() if needs in exceptions}
 
 
 def test_status_reports_what_they_leave_as_a_security_problem(pair: Members) -> None:
@@ -107,3 +111,7 @@ def test_status_reports_what_they_leave_as_a_security_problem(pair: Members) -> 
         eventually("the report", lambda: suspects() >= left, 300)
         set_up(root, EVERYTHING)
         eventually("an empty report", lambda: not suspects(), 300)
+        eventually("the roles", lambda: agent.report().roles == ["held", "spare"], 300)
+        assert any("held, spare" in text.plain for text in checks.paragraphs(agent.report()))
+        rows(root, "DROP ROLE held, spare")
+        eventually("no role", lambda: not agent.report().roles, 300)
