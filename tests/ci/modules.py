@@ -144,7 +144,7 @@ MODULES = (
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/resync", 4, 23, "services/galera/voted_out.sh operations/consistency/repair.py"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
-    Module("galera_service/refused", 2, 8, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
+    Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
     Module("galera_service/connections", 3, 21, _members("writer", "server", "wsrep_sst")),
     Module(
@@ -241,6 +241,7 @@ MODULES = (
     Module("services/running_service", 1, 7, "providers/swarm/running_service.py", "services"),
     Module("services/standby", 18, 21, _STANDBY),
     Module("services/three_to_five_to_three", 9, 8, f"{_ETCD} {_CONSUL}", "services"),
+    Module("services/access", 6, 33, "settings/ports.py settings/site_privileges.py tests/manual_ports.py"),
     Module("services/tls_for_all", 12, 3, "components/galera/tls.py settings/default_tls.py"),
     # Clients that must not notice a change.
     Module("front/equal_members", 5, 14, f"{_BALANCER} {_HOMOGENEOUS}", alone=True),

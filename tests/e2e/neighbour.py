@@ -28,6 +28,23 @@ ss -Hltn | ports | sed 's/^/listening /'
 """
 
 
+def listening_ports(hostname: str) -> tuple[set[int], set[int]]:
+    """The TCP and UDP ports of a server and of its containers.
+
+    Left out are Docker's resolver, and the ephemeral UDP ports at which clients of DNS and NTP get answers.
+    """
+    pids = "$(docker inspect -f '{{.State.Pid}}' $(docker ps -q))"
+
+    def ports(command: str) -> set[int]:
+        lines = [
+            line.split() for line in on_node(hostname, command).splitlines() if "127.0.0.11:" not in line
+        ]
+        found = {(line[0], int(line[4].rpartition(":")[2])) for line in lines}
+        return {port for protocol, port in found if protocol == "tcp" or port < 32768}
+
+    return ports("ss -Hltun"), ports(f"for pid in {pids}; do nsenter -t $pid -n ss -Hltun; done")
+
+
 @contextmanager
 def _neighbour() -> Iterator[Namespaces]:
     """It has the last address of each network, which no server is given."""

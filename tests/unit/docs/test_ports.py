@@ -9,4 +9,4 @@ from tests.unit.settings.config import sound, spoil
 def test_the_manual_lists_the_ports_that_the_firewall_knows() -> None:
     config = sound(spoil(EVERYTHING)).config
     opened = {port.number for server in config.servers.names for port in ports_of(config, server)}
-    assert documented_ports("On the servers") == {22, *opened}
+    assert documented_ports("On the servers", without=("SSH", "chrony")) == opened
