@@ -139,7 +139,7 @@ MODULES = (
     ),
     Module("galera_service/backup_faults", 12, 3, f"{_AGENT} providers/galera/backup_first.py"),
     Module("galera_service/backup_history", 9, 29, _AGENT),
-    Module("galera_service/backup_proof", 4, 11, f"{_AGENT} operations/backup/restore.py"),
+    Module("galera_service/backup_proof", 6, 31, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
     Module("galera_service/resync", 4, 23, "services/galera/voted_out.sh operations/consistency/repair.py"),
@@ -199,7 +199,7 @@ MODULES = (
     ),
     # Stacks with the database alone.
     Module("galera_stack/all_expired", 6, 12, f"{_HOMOGENEOUS} providers/pki/expired.py"),
-    Module("galera_stack/alone", 3, 1, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
+    Module("galera_stack/alone", 5, 31, f"{_HOMOGENEOUS} components/data_guard.py settings/stored.py"),
     Module(
         "galera_stack/birth", 4, 0, f"{_HOSTS} providers/galera/birth operations/deploy/recovery", "spine"
     ),
@@ -228,7 +228,7 @@ MODULES = (
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.
-    Module("services/aerospike", 10, 10, "components/aerospike/ providers/aerospike/ services/aerospike/"),
+    Module("services/aerospike", 12, 32, "components/aerospike/ providers/aerospike/ services/aerospike/"),
     Module("services/alerts", 14, 11, _MONITORING),
     Module("services/backup_copy", 6, 20, "operations/backup/copy providers/backup/password.py"),
     Module("services/clone", 5, 18, "components/backup/ commands/backups.py"),
