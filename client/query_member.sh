@@ -5,9 +5,32 @@
 # The notes are stale while mariadbd hangs, so mariadbd is queried too.
 set -uo pipefail
 : "${program_dir:=/opt/galera-swarm}"
-for part in member view lineage state vote exchange donor; do
+for part in member view lineage state vote exchange donor server; do
     . "$program_dir/$part.sh"
 done
+
+read_state() { # LOGIN; sets sql to the rows or the error
+    sql=$(timeout 4 "$client" --defaults-file="$1" -NBe "SET SESSION sql_select_limit = 100;
+        SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_last_committed',
+            'wsrep_local_state_comment', 'wsrep_cluster_size', 'wsrep_cluster_state_uuid');
+        SELECT 'version', VERSION(); SHOW GLOBAL VARIABLES LIKE 'wsrep_desync'" --connect-timeout=2 2>&1)
+}
+
+# An error may concern only one account. A slow failure is the server's, and is not waited for again.
+read_state_as_any_account() { # sets sql to the rows or the first error
+    local user first_error status login=$run_dir/query.$$.cnf begun=${EPOCHREALTIME/[.,]/}
+    if read_state "$run_dir/monitor.cnf"; then return 0; fi
+    if ((${EPOCHREALTIME/[.,]/} - begun >= 2000000)) || [[ ! -S $socket ]]; then return 1; fi
+    first_error=$sql
+    for user in root galera_swarm_agent; do
+        client_config "$login" "$user" "$secrets_dir/galera_root_password" && read_state "$login"
+        status=$?
+        rm -f "$login"
+        if ((status == 0)); then return 0; fi
+    done
+    sql=$first_error
+    return 1
+}
 
 client=$(program mariadb mysql) || exit 1
 own_answer
@@ -17,10 +40,10 @@ printf 'incident=%s\nworked=%s\n' "$(noted "$run_dir/incident")" "$(noted "$run_
 [[ ! -e ${read_only_table-} ]] || echo read_only=yes
 [[ ! -e $run_dir/writer ]] || echo writer=yes
 while :; do
-    sql=$(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe "SHOW GLOBAL STATUS WHERE
-        Variable_name IN ('wsrep_cluster_status', 'wsrep_last_committed', 'wsrep_local_state_comment', 'wsrep_cluster_size',
-        'wsrep_cluster_state_uuid'); SELECT 'version', VERSION(); SHOW GLOBAL VARIABLES LIKE 'wsrep_desync'" 2>&1) ||
-        { printf 'mute=%s\n' "${sql//$'\n'/ }" && exit 0; }
+    if ! read_state_as_any_account; then
+        printf 'mute=%s\n' "${sql//$'\n'/ }"
+        exit 0
+    fi
     # The end of a backup desyncs its member for a moment, which is no fault.
     { [[ $sql != *Synced* && -e $keep_dir/backup/aside ]] && ((SECONDS < 7)); } || break
     sleep 0.3

@@ -15,7 +15,7 @@ SESSION = (
     "SET SESSION sql_mode = '', time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1,"
     " sql_select_limit = 18446744073709551615, completion_type = 0"
 )
-#: A client's message for a refused login. As login_refused in services/galera/writer.sh.
+#: A client's message for a refused login.
 REFUSED = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
 T = TypeVar("T")
 

@@ -13,7 +13,7 @@
 : "${program_dir:=/opt/galera-swarm}"
 readonly exchange_port=4569 peers_dir=$keep_dir/peers
 readonly read_only_table=$data_dir/mysql/galera_swarm_read_only.frm read_only_file=$run_dir/read-only # read_only.sh
-readonly crowded_file=$run_dir/crowded.cnf # writer.sh
+readonly crowded_file=$run_dir/crowded.cnf # poll.sh
 readonly failed_transfers=$keep_dir/sst-failures # COUNT TIME of consecutive failures (donor.sh)
 readonly mark_file=$data_dir/galera-swarm-mark # state.sh
 readonly health_port=9200 null_uuid=00000000-0000-0000-0000-000000000000

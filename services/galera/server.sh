@@ -211,6 +211,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     [[ $demand == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$demand"
     rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes,trusted}
+    rm -f "$run_dir/serves" # the last poll was of the previous server
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"
     [[ $result == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$result" || return 1

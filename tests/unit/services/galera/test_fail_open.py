@@ -11,10 +11,17 @@ DESYNCED = f"{DONOR} [wsrep_desync]=ON"
 EXPIRED = "['ERROR 1820 (HY000) at line 2: You must SET PASSWORD']="
 
 
+def listen(shell: Shell) -> None:
+    """Shows port 3306 as open in a fake /proc."""
+    (shell.run_dir / "net").mkdir()
+    (shell.run_dir / "net/tcp").write_text("   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000\n")
+
+
 def polled(shell: Shell, before: str, polls: list[str], others: str = "200", ticks: int = 0) -> list[str]:
     """The result of each poll. others: their HTTP statuses. ticks: the server's CPU time in each poll."""
     (shell.run_dir / "serves").write_text(f"{time.time_ns() // 1000} {before} earlier\n")
     (shell.run_dir / "server_pid").write_text(".\n")
+    listen(shell)
     fakes = f"others() {{ printf 'm %s\\n' {others}; }}; status_of() {{ echo $1; }}; note_progress() {{ :; }}"
     steps = [
         f"look_at_service() {{ is=({poll}); }}; echo {'0 ' * 14}{ticks * n} >$run_dir/stat; "
@@ -39,6 +46,7 @@ def polled(shell: Shell, before: str, polls: list[str], others: str = "200", tic
         ("yes", DESYNCED.replace("Primary", "non-Primary"), "503", "no"),
         ("yes", EXPIRED, "200", "spare"),
         ("no", EXPIRED, "503", "no"),
+        ("no no answer over SQL", EXPIRED, "503", "spare"),
     ],
 )
 def test_one_poll(shell: Shell, before: str, poll: str, others: str, result: str) -> None:
@@ -68,3 +76,30 @@ def test_a_member_without_a_login_yields_to_one_that_has_one(shell: Shell, other
 def test_it_returns_when_that_member_goes(shell: Shell) -> None:
     others = "$((refused < 22 ? 200 : 503))"
     assert polled(shell, "yes", [EXPIRED] * 22, others)[-2:] == ["no", "spare"]
+
+
+_FAKE_CLIENT = r"""
+grep -qx "user=$WORKS" "${1#*=}" || { echo "$ERROR"; exit 1; }
+printf '%s\t%s\n' wsrep_cluster_status Primary wsrep_ready ON wsrep_local_state 4 answered ''
+"""
+
+
+@pytest.mark.parametrize(
+    "error", ["ERROR 1184 (08S01): Aborted", "ERROR 2013 (HY000): Lost", "ERROR 2002 (HY000): No socket", "?"]
+)
+@pytest.mark.parametrize("works", ["galera_swarm_monitor", "root", "galera_swarm_agent", "nobody"])
+def test_no_error_closes_the_port_of_a_server_that_listens(shell: Shell, error: str, works: str) -> None:
+    listen(shell)
+    shell.peers.program("mariadb", _FAKE_CLIENT)
+    (shell.run_dir / "monitor.cnf").write_text("user=unchanged\n")
+    script = "trap '' PIPE; note_service; cut -d ' ' -f 2 $serves_file; grep user= $run_dir/monitor.cnf"
+    found = shell.run(script, proc_dir=str(shell.run_dir), ERROR=error, WORKS=works).split()
+    assert found == (["spare", "user=unchanged"] if works == "nobody" else ["yes", f"user={works}"])
+
+
+@pytest.mark.parametrize(("last", "status"), [("yes Synced", "200"), ("no read only", "503")])
+def test_a_late_check_after_a_late_poll_changes_nothing(shell: Shell, last: str, status: str) -> None:
+    for name, text in {"phase": "joining", "status": "synced yes u", "serves": f"1 {last}"}.items():
+        (shell.run_dir / name).write_text(f"{text}\n")
+    shell.peers.program("mariadb", "exit 124")
+    assert shell.run('"$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\n\r\n").split()[1] == status

@@ -182,7 +182,9 @@ def test_the_health_check_response(shell: Shell, lines: list[str], expected: tup
     (shell.run_dir / "status").write_text("synced yes u\n")
     text = "\n".join(lines)
     shell.peers.program("mariadb", f"cat <<'END'\n{text}\nEND")
-    answer = shell.run('"$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\nHost: x\r\n\r\n")
+    answer = shell.run(
+        'proc_dir=$run_dir "$program_dir/lb-health"', stdin="GET / HTTP/1.1\r\nHost: x\r\n\r\n"
+    )
     head, _, body = answer.partition("\n\n") if "\n\n" in answer else answer.partition("\r\n\r\n")
     assert ("200 OK" in head) == (expected[0] == 0)
     assert "Member: galera-1" in head

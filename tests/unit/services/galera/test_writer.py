@@ -130,7 +130,7 @@ def test_one_late_poll_is_tolerated_and_a_full_member_is_healthy(
     found = []
     for look in looks:
         (shell.run_dir / "sql-output").write_text(output[look])
-        shell.run("trap '' PIPE; note_service")  # as keep_noting has it
+        shell.run("trap '' PIPE; note_service", proc_dir=str(shell.run_dir))  # as keep_noting has it
         found.append((shell.run_dir / "serves").read_text().split()[1])
     assert found == words
 
