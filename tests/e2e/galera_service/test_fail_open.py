@@ -2,13 +2,16 @@
 
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import replace
 
+import pymysql
 import pytest
 
+from client.members import query
 from operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
+from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import Members, docker, eventually
 from tests.e2e.ledger import ask, connect
 from tests.unit.settings.config import WAN_ENVIRONMENT
@@ -21,11 +24,13 @@ NOTES = "/dev/shm/galera-swarm"
 
 @pytest.fixture(scope="module")
 def balancers(lasting: Members) -> Iterator[Balancers]:
-    lasting.settings = [f"{name}={value}" for name, value in WAN_ENVIRONMENT.items()]
+    # A CPU quota can stop all of a member's threads for longer than Galera's 1.5 s, so Galera's timeouts are
+    # tolerant. Our own checks, in the members and in the load balancer, have their default settings.
+    lasting.settings = [f"GALERA_PROVIDER_OPTIONS={WAN_ENVIRONMENT['GALERA_PROVIDER_OPTIONS']}"]
     lasting.bootstrap(*ALL)
     lasting.sql(1, "CREATE DATABASE app")
     lasting.sql(1, "CREATE TABLE app.t (id SERIAL)")
-    with closing(Balancers(lasting, lasting.scratch, tolerant=True)) as made:
+    with closing(Balancers(lasting, lasting.scratch)) as made:
         made.start(1)
         yield made
 
@@ -87,6 +92,53 @@ def test_a_reader_that_is_far_behind_leaves_the_pool(balancers: Balancers) -> No
         balancers.await_checks(3, "far behind")
         eventually("galera-3 out of the pool", lambda: "galera-3" not in readers())
     eventually("galera-3 back in the pool", lambda: "galera-3" in readers())
+
+
+def poller_sessions(members: Members) -> set[object]:
+    local = "SELECT id FROM information_schema.processlist WHERE host = 'localhost' LIMIT 100"
+    return {row[0] for row in members.sql(1, local)}
+
+
+def end_poller_session(members: Members) -> None:
+    """The poller then logs in again, beginning with the monitor account."""
+    for session in poller_sessions(members):
+        with suppress(pymysql.OperationalError):  # it has ended by itself
+            members.sql(1, f"KILL {session}")
+
+
+@pytest.mark.parametrize(("name", "value"), [("init_connect", "'CALL app.audit()'"), ("sql_select_limit", 1)])
+def test_a_setting_that_breaks_our_poll_closes_no_session(
+    balancers: Balancers, name: str, value: object
+) -> None:
+    members = balancers.members
+    await_writer(balancers, 1)
+    members.sql(1, "CREATE OR REPLACE PROCEDURE app.audit() DO 0")
+    members.sql(1, "GRANT ALL ON app.* TO shop IDENTIFIED BY 'word'")
+    with closing(connect(balancers.endpoints[0], "word", user="shop", seconds=30)) as held:
+        members.sql(1, f"SET GLOBAL {name} = {value}")
+        try:
+            assert query(FakeServer(members, 1), members.name(1)).serves, "as `status` asks"
+            end_poller_session(members)
+            for _ in range(2):  # the first result may be older than the setting
+                balancers.await_checks(1, "yes Synced")
+            assert is_alive(held)
+            assert ask(balancers.endpoints[0], "word", "SELECT @@wsrep_node_name", user="shop") == [
+                ("galera-1",)
+            ]
+        finally:
+            members.sql(1, f"SET GLOBAL {name} = DEFAULT")
+            end_poller_session(members)
+
+
+@pytest.mark.parametrize("mode", ["ALL", "ALL_KILL"])
+def test_a_member_that_rejects_queries_still_leaves(balancers: Balancers, mode: str) -> None:
+    balancers.members.root_client(1, f"SET GLOBAL wsrep_reject_queries = {mode}", check=False)
+    try:
+        balancers.await_checks(1, "no rejects queries")
+        await_writer(balancers, 2)
+    finally:
+        balancers.members.root_client(1, "SET GLOBAL wsrep_reject_queries = NONE")
+    await_writer(balancers, 1)
 
 
 def test_refused_logins_of_our_own_accounts_close_no_session(balancers: Balancers) -> None:

@@ -31,11 +31,16 @@ class Listener:
     port: int
 
     def get(self, path: str) -> str:
-        """The last line of the response."""
+        """The last line of the first response that is up to date."""
+        while "Repeated: yes" in (lines := self.response(path)):
+            time.sleep(0.02)
+        return lines[-1]
+
+    def response(self, path: str) -> list[str]:
         with socket.create_connection(("127.0.0.1", self.port), timeout=20) as client:
             client.sendall(f"GET {path} HTTP/1.1\r\nhost: x\r\n\r\n".encode())
             with client.makefile() as output:
-                return output.read().splitlines()[-1]
+                return output.read().splitlines()
 
 
 @pytest.fixture
@@ -45,22 +50,15 @@ def listener(shell: Shell, tmp_path: Path) -> Iterator[Listener]:
 
 
 @contextmanager
-def opened(shell: Shell, health: Path, *, again_seconds: int, is_patient: bool = True) -> Iterator[Listener]:
-    """Starts the listener.
-
-    again_seconds: how long an answer is cached. is_patient: extend the 50 ms after which a request bypasses
-    the cache, since a busy machine can delay the test between connecting and sending.
-    """
-    script, source = health.with_name("listener"), (SERVICE / "lb-door").read_text()
-    assert source.count("undef, 0.05)") == 1
-    script.write_text(source.replace("undef, 0.05)", "undef, 20)") if is_patient else source)
+def opened(shell: Shell, health: Path, *, again_seconds: int) -> Iterator[Listener]:
+    """Starts the listener. again_seconds: how long an answer is cached."""
     health.write_text(_COUNTS)
     health.chmod(0o755)
     (shell.run_dir / "asked").mkdir()
     notes(shell, phase="joining", status="synced yes u", was_primary="yes")
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    program = ["perl", str(script), str(port), str(shell.run_dir), str(health)]
+    program = ["perl", str(SERVICE / "lb-door"), str(port), str(shell.run_dir), str(health)]
     program.append(str(again_seconds))
     with subprocess.Popen(program, env=os.environ | shell.environment()) as running:
         try:
@@ -134,7 +132,7 @@ def test_a_confirmed_answer_is_cached_longer(shell: Shell, tmp_path: Path) -> No
 def test_every_poll_is_recorded(shell: Shell, listener: Listener) -> None:
     notes(shell)
     listener.get("/writer")
-    assert not (shell.run_dir / "asked/127.0.0.1-writer").exists(), "lb-health does it by itself"
+    (shell.run_dir / "asked/127.0.0.1-writer").unlink()
     listener.get("/writer")
     when, status = (shell.run_dir / "asked/127.0.0.1-writer").read_text().split()
     assert abs(int(when) - time.time()) < 20
@@ -165,18 +163,32 @@ def test_stale_state_and_other_paths_are_not_cached(shell: Shell, listener: List
     assert listener.get("/") == "/ 7"
 
 
+@pytest.mark.parametrize("age", [0, 20], ids=["a new state", "the poll is late too"])
+def test_the_previous_answer_is_repeated_while_the_next_is_late(
+    shell: Shell, listener: Listener, tmp_path: Path, age: int
+) -> None:
+    assert listener.get("/") == "/ 1"
+    starved = "until [[ -e $run_dir/go ]]; do sleep 0.05; done\ntext="
+    (tmp_path / "slow").write_text(_COUNTS.replace("text=", starved))
+    (tmp_path / "slow").chmod(0o755)
+    (tmp_path / "slow").replace(tmp_path / "health")
+    notes(shell, serves=f"{stamp(-age or 60)} yes no answer over SQL")
+    assert [listener.response("/")[-1] for _ in range(3)] == ["/ 1"] * 3
+    (shell.run_dir / "go").touch()
+    assert listener.get("/") == "/ 2"
+
+
 @pytest.mark.parametrize("cut", [0, 8, 16])
-def test_a_fragmented_request_blocks_no_other(shell: Shell, tmp_path: Path, cut: int) -> None:
+def test_a_late_or_fragmented_request_blocks_no_other(listener: Listener, cut: int) -> None:
     request = b"GET / HTTP/1.1\r\n\r\n"
     with (
-        opened(shell, tmp_path / "health", again_seconds=600, is_patient=False) as listener,
         socket.create_connection(("127.0.0.1", listener.port), timeout=20) as slow,
         slow.makefile() as response,
     ):
         slow.sendall(request[:cut])
         assert listener.get("/") == "/ 1"
         slow.sendall(request[cut:])
-        assert response.read().splitlines()[-1] == "/ 2"
+        assert response.read().splitlines()[-1] == ("/ 2" if cut else "/ 1"), "a whole request is cached"
 
 
 @pytest.mark.parametrize("missing", ["", "Socket", "POSIX"])
