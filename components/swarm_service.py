@@ -77,6 +77,7 @@ class SwarmServiceArgs:
     remounts: replace it when its volumes with options change; an update leaves an empty, invalid mount.
     binds: files of the server, each with its path in the container, which cannot change them.
     memory_mb: limit for the container in MiB; None for no limit.
+    sysctls: kernel settings. Only a new service gets them, since the provider would replace a running one.
     health: how the swarm finds out whether a container is well; None for the image's own check.
     stop_grace: how long a stop may take before the kill, in the provider's form ("1m", never "1m0s"). A
         container that needs all of it makes `destroy` fail, so the process inside must end well before.
@@ -107,6 +108,7 @@ class SwarmServiceArgs:
     labels: Mapping[str, str] = field(default_factory=dict)
     health: Health | None = None
     memory_mb: int | None = None
+    sysctls: Mapping[str, str] = field(default_factory=dict)
     stop_grace: str = "1m"
     proof: ReadinessCheck | None = None
 
@@ -166,7 +168,7 @@ class SwarmService(pulumi.ComponentResource):
                 depends_on=[revisions],
                 replacement_trigger=f"volumes: {mounted}" if args.remounts else None,
                 delete_before_replace=args.remounts or None,
-                ignore_changes=["taskSpec.placement.platforms"],
+                ignore_changes=["taskSpec.placement.platforms", "taskSpec.containerSpec.sysctl"],
                 hooks=pulumi.ResourceHookBinding(before_update=[self._change_hook(name)]),
             ),
         )
@@ -252,6 +254,7 @@ def _container_spec(args: SwarmServiceArgs) -> docker.ServiceTaskSpecContainerSp
         mounts=[*map(mount, args.volumes), *(bind(*paths) for paths in args.binds.items())],
         healthcheck=healthcheck(args.health) if args.health else None,
         stop_grace_period=args.stop_grace,
+        sysctl=dict(args.sysctls) or None,
     )
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 import pulumi
 
 from components.data_guard import RestartWatch
+from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.cluster_args import ClusterArgs
 from components.galera.member_files import (
     INSIDE,
@@ -217,6 +218,7 @@ class HomogeneousGalera(pulumi.ComponentResource):
             image=args.cluster.image,
             command=[PROGRAM],
             stop_grace=STOP_GRACE,
+            sysctls=MEMBER_SYSCTLS,
             user=container_user(args.cluster.flavor),
             env={
                 "GALERA_CLUSTER_NAME": args.cluster.name,

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 import pulumi
 
+from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.cluster_args import ClusterArgs
 from components.galera.datacenters import segment_variable
 from components.galera.member_files import PROGRAM, STOP_GRACE, container_user, member_files
@@ -139,6 +140,7 @@ class Galera(pulumi.ComponentResource):
                 image=args.cluster.image,
                 command=[PROGRAM],
                 stop_grace=STOP_GRACE,
+                sysctls=MEMBER_SYSCTLS,
                 user=container_user(args.cluster.flavor),
                 env={
                     "GALERA_CLUSTER_NAME": args.cluster.name,

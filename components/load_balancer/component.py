@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pulumi
 
+from components.dead_peers import BALANCER_SYSCTLS
 from components.galera import Cluster
 from components.galera.datacenters import segment_variable, segments_of_servers
 from components.galera.tls import trusted_by_own_clients
@@ -177,6 +178,7 @@ class LoadBalancer(pulumi.ComponentResource):
                 aliases=[ALIAS],
                 files=self._files,
                 ports=ports,
+                sysctls=BALANCER_SYSCTLS,
                 health=Health(command=[f"{_INSIDE}/health"], interval="5s", retries=3),
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, *before]),

@@ -128,7 +128,10 @@ frontend statistics
 
 
 def _common(plan: BalancerPlan) -> str:
-    """Idle connections live as long as in MariaDB (`wait_timeout`); a stop lets busy ones finish."""
+    """Idle connections live as long as in MariaDB (`wait_timeout`); a stop lets busy ones finish.
+
+    TCP keepalive closes the connections of a dead client after 45 s. A live client's kernel answers it.
+    """
     # A connection to a member that has just died is tried again elsewhere, half a second later.
     nearby = f"\n    lua-load {NEARBY}" if plan.wan else ""
     trust = f"\n    lua-load {client_address.AWAIT_TRUST}" if plan.client_address else ""
@@ -157,6 +160,9 @@ defaults
     retries 6
     option redispatch 1
     option clitcpka
+    clitcpka-idle 20s
+    clitcpka-intvl 5s
+    clitcpka-cnt 5
     option srvtcpka
 """
 
@@ -192,8 +198,8 @@ backend member-names
 
 def _writer(plan: BalancerPlan) -> str:
     """The writer port. Members choose the writer themselves (services/galera/writer.sh): it answers 200, and
-    the others 404, which keeps their open connections. A member that cannot serve answers 503 or not at all,
-    and its connections are closed. While there is no writer, new clients wait
+    the others 404, which keeps their open connections for 20 s. A member that cannot serve answers 503 or not
+    at all, and its connections are closed. While there is no writer, new clients wait
     (services/load_balancer/writer.lua). Without Lua they wait only in HAProxy's first seconds, when every
     member counts as up until its first check.
 

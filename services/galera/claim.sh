@@ -63,7 +63,7 @@ contend() { # ADDRESSES of the older members; claims the writer role while none 
 }
 
 # Returns the writer role to an older member that serves again, for example after a partition. Load balancers cannot
-# identify the writing connections and keep them open, so this member closes them.
+# see where a transaction ends, so this member closes the sessions. They cut what is left (writer.lua).
 hand_back() {
     local file
     say "An older member is the writer of the load balancers again"

@@ -35,6 +35,8 @@ default_options() { # defaults that the user's files may override
 		innodb_strict_mode=OFF
 		automatic_sp_privileges=OFF
 	OPTIONS
+    # Frees the sessions and locks of a dead client after 20 s; the kernel's default is over two hours.
+    printf '%s\n' tcp_keepalive_time=10 tcp_keepalive_interval=2 tcp_keepalive_probes=5
     # Otherwise a session that first writes with wsrep_on=OFF, as that of events.sh does, puts checksums into its later write
     # sets. The other members cannot apply those, and vote this one out.
     [[ $(server_line) == - ]] || (($(server_line) < 1104)) || printf '%s\n' binlog_legacy_event_pos=ON

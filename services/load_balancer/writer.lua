@@ -15,3 +15,36 @@ core.register_action("await_writer", { "tcp-req" }, function(txn)
         core.msleep(PAUSE_MS)
     end
 end)
+
+-- Locks are local to a member, so no session of the writer port may stay on a former writer. That member closes
+-- sessions between their transactions for 15 s. The rest are cut here, because only the load balancer can tell
+-- them from the sessions of the reader port.
+local GRACE_SECONDS = 20
+
+-- By slot: for how many seconds it has had sessions while another member was the writer.
+local overdue = {}
+
+local function has_stranded_sessions(server)
+    if server:get_addr():find("^0%.0%.0%.0") then return false end
+    local stats = server:get_stats()
+    return stats.scur > 0 and stats.status:find("^NOLB") and core.backends.writer:get_stats().act > 0
+end
+
+local function review(slot, server)
+    overdue[slot] = has_stranded_sessions(server) and (overdue[slot] or 0) + 1 or 0
+    if overdue[slot] >= GRACE_SECONDS then
+        core.Warning("Closing the writer port's sessions on the former writer at " .. server:get_addr())
+        server:shut_sess()
+    end
+end
+
+core.register_task(function()
+    while true do
+        for slot, server in pairs(core.backends.writer.servers) do
+            -- HAProxy would end the task for good at its first error.
+            local ok, problem = pcall(review, slot, server)
+            if not ok then core.Alert("Checking for a former writer failed: " .. tostring(problem)) end
+        end
+        core.sleep(1)
+    end
+end)

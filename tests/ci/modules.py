@@ -146,7 +146,7 @@ MODULES = (
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
-    Module("galera_service/connections", 3, 21, _members("writer", "server", "wsrep_sst")),
+    Module("galera_service/connections", 3, 21, _members("poll", "server", "wsrep_sst")),
     Module(
         "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
@@ -193,7 +193,8 @@ MODULES = (
     Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
     Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
     Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
-    Module("galera_service/fail_open", 3, 24, _members("writer", "claim", "lb-")),
+    Module("galera_service/fail_open", 3, 24, _members("writer", "poll", "claim", "lb-")),
+    Module("galera_service/sessions", 3, 36, "components/dead_peers.py services/load_balancer/writer.lua"),
     Module(
         "galera_service/own_accounts", 3, 24, "client/accounts operations/repair/ operations/consistency/"
     ),

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from components.dead_peers import BALANCER_SYSCTLS
 from components.load_balancer.client_address import NUMBER_VARIABLE, secret_section
 from components.load_balancer.component import programs
 from components.load_balancer.config import (
@@ -34,7 +35,6 @@ class Balancers:
     members: Members
     scratch: Path
     endpoints: list[Endpoint] = field(default_factory=list)
-    tolerant: bool = False
 
     def start(self, count: int, segments: Sequence[int] = (), *, client_address: bool = False) -> None:
         """segments: of each one, for members in several datacenters."""
@@ -50,7 +50,6 @@ class Balancers:
             members=3,
             image=IMAGE,
             wan=segment is not None,
-            tolerant=self.tolerant,
             client_address=client_address,
         )
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
@@ -66,6 +65,7 @@ class Balancers:
         docker(
             *("run", "--detach", "--name", name, "--network", self.members.prefix),
             *("--volume", f"{place}:{INSIDE}:ro", f"--env={NUMBER_VARIABLE}={number}"),
+            *(f"--sysctl={key}={value}" for key, value in BALANCER_SYSCTLS.items()),
             *([] if segment is None else [f"--env=GALERA_SEGMENT={segment}"]),
             *(IMAGE, f"{INSIDE}/serve", "haproxy", "-W", "-db", "-f", f"{INSIDE}/haproxy.cfg"),
         )

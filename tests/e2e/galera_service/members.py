@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pymysql
 
+from components.dead_peers import MEMBER_SYSCTLS
 from tests.e2e.ledger import Connection
 
 SERVICE = Path(__file__).parents[3] / "services" / "galera"
@@ -43,6 +44,24 @@ def eventually(what: str, ask: Callable[[], bool], seconds: float = LIMIT_SECOND
         assert time.monotonic() - start < seconds, f"not within {seconds} s: {what}"
         time.sleep(0.25)
     return time.monotonic() - start
+
+
+@contextlib.contextmanager
+def cut_off(container: str, match: str = "") -> Iterator[None]:
+    """Silently drops the packets of a container: all, or those that the iptables options match."""
+    process = docker("inspect", "--format", "{{.State.Pid}}", container)
+
+    def drop(action: str) -> None:
+        for chain in ("INPUT", "OUTPUT"):
+            rule = f"nsenter --net=/proc/{process}/ns/net iptables -w {action} {chain} {match} -j DROP"
+            subprocess.run(rule.split(), check=True, timeout=30)
+
+    drop("-A")
+    try:
+        yield
+    finally:
+        with contextlib.suppress(subprocess.CalledProcessError):  # a restarted container has lost the rules
+            drop("-D")
 
 
 @dataclass
@@ -100,6 +119,7 @@ class Members:
                     f"{self.scripts.get(n, SERVICE)}:/opt/galera-swarm:ro",
                 ),
                 *self._of_flavor(),
+                *(f"--sysctl={key}={value}" for key, value in MEMBER_SYSCTLS.items()),
                 *(f"--volume={mount}" for mount in self.mounts),
                 *("--volume", f"{self.scratch / 'secrets'}:/run/secrets:ro"),
                 *("--volume", f"{self.scratch / 'user.cnf'}:/etc/mysql/conf.d/50-user.cnf:ro"),

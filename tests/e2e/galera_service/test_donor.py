@@ -1,16 +1,15 @@
 """A donor serves a joiner for as long as it takes, and stops when the joiner has left."""
 
-import subprocess
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 import pytest
 
 from providers.swarm.leaving import SHUTTING_DOWN
-from tests.e2e.galera_service.members import NOTES, Members, docker, eventually
+from tests.e2e.galera_service.members import NOTES, Members, cut_off, docker, eventually
 from tests.e2e.stack import await_condition
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -92,30 +91,12 @@ def writes_pass(members: Members) -> None:
         assert members.status(n)["wsrep_desync_count"] == "0"
 
 
-@contextmanager
-def cut(members: Members, n: int, match: str = "") -> Iterator[None]:
-    """Silently drops the packets to and from the member: all, or those that the iptables options match."""
-    process = docker("inspect", "--format", "{{.State.Pid}}", members.name(n))
-
-    def drop(action: str) -> None:
-        for chain in ("INPUT", "OUTPUT"):
-            rule = f"nsenter --net=/proc/{process}/ns/net iptables -w {action} {chain} {match} -j DROP"
-            subprocess.run(rule.split(), check=True, timeout=30)
-
-    drop("-A")
-    try:
-        yield
-    finally:
-        with suppress(subprocess.CalledProcessError):  # a restarted container has lost the rules
-            drop("-D")
-
-
 def test_a_joiner_that_is_cut_off(slow: Members) -> None:
     with Donors(slow, (1, 2)).watched() as donors:
         slow.start(3)
         slow.restart_on_failure(3)
         in_the_middle(slow, donors)
-        with cut(slow, 3):
+        with cut_off(slow.name(3)):
             took = free_again(slow, donors)
             assert took < LIMIT_SECONDS
             writes_pass(slow)
@@ -170,7 +151,7 @@ def test_a_donor_that_cannot_report_the_end_of_its_transfer(lasting: Members) ->
     lasting.root_client(3, "SET GLOBAL wsrep_desync = ON")
     docker("exec", "--detach", lasting.name(3), "bash", "-c", LOCK)
     eventually("the lock", lambda: lasting.inside(3, "cat /tmp/lock", check=False) == "locked")
-    with cut(lasting, 2), cut(lasting, 3):
+    with cut_off(lasting.name(2)), cut_off(lasting.name(3)):
         eventually("no quorum", lambda: "Shifting DONOR/DESYNCED -> OPEN" in lasting.log(3), 30)
         lasting.root_client(3, "SET GLOBAL wsrep_desync = OFF")
         lasting.inside(3, "touch /tmp/unlock")
@@ -189,8 +170,8 @@ def test_a_transfer_that_is_cancelled_while_no_member_has_a_quorum(slow: Members
     def donor_says(text: str) -> bool:
         return (slow.log(1) + slow.log(2)).count(text) > before.count(text)
 
-    with cut(slow, 3, "-p tcp --dport 4444"):
-        with cut(slow, 2), cut(slow, 3):
+    with cut_off(slow.name(3), "-p tcp --dport 4444"):
+        with cut_off(slow.name(2)), cut_off(slow.name(3)):
             eventually("the cancellation", lambda: donor_says("sst sent called when not SST donor"))
         eventually("the joiner's return", lambda: "Restored state OPEN -> JOINER" in slow.log(3))
         eventually("the donor's restart", lambda: donor_says("still a donor although it has no joiner"))

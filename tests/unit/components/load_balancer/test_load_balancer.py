@@ -159,3 +159,10 @@ def test_new_ones_start_together_and_their_next_change_rolls(stacks: Stacks) -> 
         services = numbered(engine, SERVICE, "load-balancer-#")
         assert [len(checks & engine.before(one)) for one in services] == expected
         assert all(engine[SYNCED, "galera-3-synced"].urn in engine.before(one) for one in services)
+
+
+@pytest.mark.parametrize("name", ["galera-1", "load-balancer-1"])
+def test_retransmissions_are_limited_without_replacing_a_running_service(on: FakeEngine, name: str) -> None:
+    service = on[SERVICE, name]
+    assert "net.ipv4.tcp_retries2" in service.plain["taskSpec"]["containerSpec"]["sysctl"]
+    assert "taskSpec.containerSpec.sysctl" in service.ignore_changes

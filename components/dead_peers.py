@@ -1,0 +1,16 @@
+"""Kernel settings with which a container gives up on a dead client, and so frees its sessions and locks.
+
+TCP keepalive probes only idle connections. If the client dies before it has acknowledged a reply, the kernel
+retransmits instead, by default for 15 minutes. `tcp_retries2` = N limits that to 0.2 s * (2^(N+1) - 1).
+HAProxy's `tcp-ut` is no substitute, because it also cuts a live client that pauses while it reads a result.
+"""
+
+#: 25 s, and 20 s if idle. The keepalive is for Percona's server; MariaDB has options for it (flavor.sh).
+MEMBER_SYSCTLS = {
+    "net.ipv4.tcp_retries2": "6",
+    "net.ipv4.tcp_keepalive_time": "10",
+    "net.ipv4.tcp_keepalive_intvl": "2",
+    "net.ipv4.tcp_keepalive_probes": "5",
+}
+#: 51 s.
+BALANCER_SYSCTLS = {"net.ipv4.tcp_retries2": "7"}
