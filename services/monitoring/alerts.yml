@@ -194,6 +194,15 @@ groups:
         annotations:
           summary: The second copy of the backups is more than two days old
           help: docs/runbooks/backup.md#a-backup-is-overdue
+      # The metrics' age is measured with a clock too, but an agent that agrees with Prometheus also reports the skew.
+      - alert: ClockSkew
+        expr: >-
+          max(galera_swarm_backup_failed{what="clock"}
+          unless on (instance) abs(time() - node_textfile_mtime_seconds{file=~".*/backup.prom"}) > 900) > 0
+        for: 5m
+        annotations:
+          summary: The members' clocks differ by more than a minute, so old backups are not removed
+          help: docs/runbooks/backup.md#a-clock-is-wrong
   - name: replication
     rules:
       # Every agent reports that it exists; the one whose member replicates also reports whether that has failed.

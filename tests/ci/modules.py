@@ -130,7 +130,7 @@ MODULES = (
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
-    Module("galera_service/backup_degraded", 8, 34, "services/backup/"),
+    Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
     Module(
         "galera_service/backup_exact",
         12,

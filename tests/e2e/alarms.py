@@ -75,6 +75,11 @@ FIRED = {
     "ArchiveHasGap": ("a lone member takes a write with sql_log_bin=0", *_GAP),
     "BackupKeepsFailing": ("three failed backups are noted", *_GAP),
     "BackupCopyStale": ("an old copy is noted", *_GAP),
+    "ClockSkew": (
+        "a member's clock is a year ahead",
+        "galera_service/test_backup_degraded.py",
+        "test_a_member_with_a_wrong_clock_is_reported_and_dates_nothing",
+    ),
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ServerSilent": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),

@@ -1,4 +1,4 @@
-"""Backups continue with expired certificates, desynced members and parked peers.
+"""Backups continue with expired certificates, a wrong clock, desynced members and parked peers.
 
 The tests share one cluster and run in order.
 """
@@ -6,34 +6,46 @@ The tests share one cluster and run in order.
 import time
 from collections.abc import Iterator
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
+from bench.database import sysbench
 from operations.backup.target import planned
 from settings.model.backup import Backup
 from settings.model.database import Database
+from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.members import NOTES, Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.galera_service.test_backup_proof import run
+from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]
 
-ALL, SETTINGS = (1, 2, 3), ["BACKUP_ARCHIVE_SECONDS=8"]
+ALL, SETTINGS, FAKETIME = (1, 2, 3), ["BACKUP_ARCHIVE_SECONDS=8"], "galera-swarm-faketime"
 CREATE, INSERT = "CREATE TABLE IF NOT EXISTS d.t (id SERIAL PRIMARY KEY)", "INSERT INTO d.t VALUES ()"
-OPTIONS = """[sst]
+OPTIONS = """[mysqld]
+# libfaketime does not shift the files' times, so each log file would expire as soon as it is closed.
+binlog_expire_logs_seconds=0
+[sst]
 # A joiner unpacks nothing while the file `hold` exists.
 compressor=cat
 decompressor='sh /run/secrets/held'
+[mariadb-client]
+# For the test's own client.
+disable-ssl-verify-server-cert
 """
+YEAR_AHEAD = ["LD_PRELOAD=/run/secrets/libfaketimeMT.so.1", "FAKETIME=+365d", "DONT_FAKE_MONOTONIC=1"]
 
 
 @pytest.fixture(scope="module")
 def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
     """The members' certificate expired a year ago."""
     build_image(image := Database().effective_image)
+    sysbench.build(FAKETIME, Path(__file__).with_name("faketime"))
     scratch, authority = tmp_path_factory.mktemp("degraded"), Authority(tmp_path_factory.mktemp("tls"))
     members = Members(
         scratch, image=image, entrypoint="/opt/beside", settings=["GALERA_TLS_CLIENTS=optional"]
@@ -43,6 +55,9 @@ def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
     (scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
     (scratch / "secrets/held").write_text("while [ -e /run/secrets/hold ]; do sleep 1; done; exec cat\n")
     with closing(members), closing(Agents(members)) as made:
+        # Version 0.9.10 makes Python's sleep fail with EINVAL, so the copy leaves that function alone.
+        copy = "sed s/clock_nanosleep/clock_unchanged/g /usr/lib/*/faketime/*MT.so.1 >/to/libfaketimeMT.so.1"
+        docker("run", "--rm", f"--volume={scratch}/secrets:/to", FAKETIME, "sh", "-c", copy)
         made.secret("authority", authority.certificate)
         try:
             members.bootstrap(*ALL)
@@ -72,6 +87,15 @@ def newest_is_the_present(agents: Agents) -> None:
         assert tuple(rows(data, "SELECT id FROM d.t")) == agents.members.sql(1, "SELECT id FROM d.t")
 
 
+def restart(agents: Agents, n: int, clock: list[str]) -> None:
+    docker("stop", agents.name(n), agents.prover(n))
+    agents.members.stop(n)
+    agents.members.start(n, more=clock)
+    agents.members.restart_on_failure(n)
+    agents.until("Synced", lambda: agents.members.status(n).get("wsrep_local_state") == "4", 300)
+    agents.start(n, more=[*SETTINGS, *clock])
+
+
 def test_desynced_members_archive(agents: Agents) -> None:
     for n in ALL:
         agents.members.sql(n, "SET GLOBAL wsrep_desync = ON")
@@ -79,6 +103,25 @@ def test_desynced_members_archive(agents: Agents) -> None:
     assert not planned(agents.named(*ALL), "-", "-").unarchived
     for n in ALL:
         agents.members.sql(n, "SET GLOBAL wsrep_desync = OFF")
+
+
+def test_a_member_with_a_wrong_clock_is_reported_and_dates_nothing(agents: Agents, tmp_path: Path) -> None:
+    members, metrics = agents.members, agents.members.scratch / "store/metrics"
+    restart(agents, 3, YEAR_AHEAD)
+    metrics.mkdir()
+    agents.start(1, more=[*SETTINGS, "BACKUP_METRICS_DIR=/store/metrics"])
+    agents.until(
+        "the report", lambda: "failed\tthe clock of galera-3 is 36" in agents.do(3, "ask", "health"), 120
+    )
+    writes_are_archived(agents)
+    assert agents.reach().timestamp() <= time.time()
+    mount = f"--volume={metrics}:/run/backup-figures:ro"
+    with closing(Watching(members, tmp_path, metrics=[mount], runs_etcd=False)) as seen:
+        seen.start(1)
+        agents.until("monitoring", lambda: 1.0 in seen.up(), 300)
+        diary = Diary(seen.alarms)
+        diary.caused("a member's clock is a year ahead", "ClockSkew")
+        diary.await_came("ClockSkew")
 
 
 def test_a_member_with_parked_peers_archives(agents: Agents) -> None:
@@ -109,4 +152,23 @@ def test_a_lone_donor_archives_during_the_sst(agents: Agents) -> None:
     members.synced(1, 2)
     members.stop(2)
     writes_are_archived(agents)
+    newest_is_the_present(agents)
+
+
+def backs_up_and_tidies(agents: Agents, clock: list[str]) -> None:
+    last, tidied = agents.noted()["full"], f"test -e {NOTES}/backup/untidy || echo yes"
+    restart(agents, 1, clock)
+    agents.until("a backup", lambda: (at := agents.noted())["full"] != last and "job" not in at, 300)
+    agents.until("the cleanup", lambda: bool(agents.members.inside(1, tidied)), 300)
+
+
+def test_a_lone_members_wrong_clock_deletes_nothing_and_stops_nothing(agents: Agents) -> None:
+    members, first = agents.members, agents.backups(1)[0].id
+    before = agents.archived()
+    for clock in (YEAR_AHEAD, []):
+        backs_up_and_tidies(agents, clock)
+        members.sql(1, INSERT)
+        agents.archived()
+        assert agents.do(1, "ask", "plan", first, before).startswith("full")
+        assert (agents.reach().timestamp() > time.time()) == bool(clock)
     newest_is_the_present(agents)

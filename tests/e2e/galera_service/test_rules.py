@@ -255,6 +255,7 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
             ("backup", "failed", "BackupKeepsFailing"),
             ("cleanup", "failed", "BackupKeepsFailing"),
             ("log", "failed", "ArchiveHasGap"),
+            ("clock", "failed", "ClockSkew"),
             ("copy", "warning", "BackupCopyStale"),
         )
     },

@@ -51,6 +51,7 @@ class Watching:
     """Options of `docker run` that give node_exporter the agents' metrics."""
     checks: str = ""
     """The container of `cluster-checks`, if there is one."""
+    runs_etcd: bool = True
 
     def __post_init__(self) -> None:
         self.balancers = Balancers(self.members, self.scratch)
@@ -166,8 +167,9 @@ class Watching:
             f"--quota-backend-bytes={ETCD_BYTES}",
         )
         files = {"/authority": keys.authority, "/certificate": keys.server, "/key": keys.server_key}
-        build_image(Etcd().image)
-        self._run("etcd", Etcd().image, arguments, files)
+        if self.runs_etcd:
+            build_image(Etcd().image)
+            self._run("etcd", Etcd().image, arguments, files)
         return {
             config.AUTHORITY: keys.authority,
             config.CERTIFICATE: keys.client,
