@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from components.wordpress.files import PHP_SETTINGS
 from providers.galera.tls_files import VERIFIED_BY
 from tests.unit.components.fake_engine import FakeEngine
 from tests.unit.components.stacks import CONFIG, NETWORK, SECRET, SERVICE, SETTLED, TRIED, Stacks, touched
@@ -174,4 +175,5 @@ def test_the_stacks_own_clients_verify_where_no_next_step_can_shut_them_out(
     assert ("/run/secrets/backup_authority" in of_agent) is verified
     assert ("ssl-ca" in text(engine, SECRET, "monitoring-members-access")) is verified
     assert json.loads(text(engine, CONFIG, "wordpress-site-json")).get("verifiesDatabase") is site
-    assert bool(container(engine, "wordpress").get("env")) is bool(site)
+    mounted = [one["fileName"] for one in container(engine, "wordpress")["configs"]]
+    assert any(name.startswith(f"{PHP_SETTINGS}/") for name in mounted) is bool(site)
