@@ -114,3 +114,19 @@ def test_only_a_refresh_leads_to_a_reset_and_both_say_so(site: Site) -> None:
     after = snapshot(site)
     assert "cluster-checks" in after
     assert not re.search(f"{re.escape(ROTATED)}|`other`", "".join(after.values()))
+
+
+def test_up_names_a_repository_that_another_cluster_has_taken_over(site: Site) -> None:
+    site.stack.set("backup", {"enabled": True, "passwordStored": True})
+    run(site, "up")
+    run(site, "backup")
+    claim = f"--host {site.outputs['database']['clusterName']} --tag owner,turn=9,uuid=other,switch=other"
+    restic = "/opt/restic/restic -r /store -p /run/secrets/backup_password --retry-lock 2m"
+    site.servers()[0].run(f"docker exec $(docker ps -qf name=backup-1) {restic} backup {claim} /etc/hostname")
+    run(site, "backup", status=1)
+    assert "the backup repository belongs to another cluster" in run(site, "up", status=5)
+
+
+def test_refresh_names_what_it_could_not_read(site: Site) -> None:
+    sql(site, "ALTER USER root@'%' ACCOUNT LOCK")
+    assert "demo@% could not be read" in run(site, "refresh", status=5)
