@@ -257,7 +257,7 @@ MODULES = (
     ),
     Module("forced_replacement", 1, 26, "providers/forced_replacement.py providers/stateless.py"),
     Module("hardening", 16, 25, "status/addresses.py status/faults.py client/declared.py operations/repair/"),
-    Module("preview", 6, 36, "operations/repair/ operations/lifecycle/up.py status/after_up.py"),
+    Module("preview", 8, 36, "operations/repair/ operations/lifecycle/up.py status/after_up.py"),
     Module("drill", 14, 24, "operations/drill/ commands/drill.py"),
     # The commands of the README.
     Module(

@@ -121,7 +121,8 @@ def test_up_names_a_repository_that_another_cluster_has_taken_over(site: Site) -
     run(site, "up")
     run(site, "backup")
     claim = f"--host {site.outputs['database']['clusterName']} --tag owner,turn=9,uuid=other,switch=other"
-    restic = "/opt/restic/restic -r /store -p /run/secrets/backup_password --retry-lock 2m"
+    login = "--repository-file /run/secrets/backup_repository -p /run/secrets/backup_password"
+    restic = f"/opt/restic/restic {login} --retry-lock 2m"
     site.servers()[0].run(f"docker exec $(docker ps -qf name=backup-1) {restic} backup {claim} /etc/hostname")
     run(site, "backup", status=1)
     assert "the backup repository belongs to another cluster" in run(site, "up", status=5)
