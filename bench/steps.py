@@ -112,7 +112,7 @@ def load_balancer(stage: Stage) -> None:
         "balancer",
         "writer killed: no write acknowledged",
         witness.longest_pause_seconds,
-        target=3.0,
+        target=10.0,
         note=paused,
     )
     with Ledger(entrances, cluster.password, name="rolled", pings=True) as ledger:

@@ -9,7 +9,7 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
-from settings import binary_log, datacenters, default_tls, running, site_privileges, sizing
+from settings import binary_log, datacenters, default_tls, failure_detection, running, site_privileges, sizing
 from settings.checks import Check
 from settings.checks.backup import UNSEEN_PASSWORD
 from settings.deployed import deployed_resources, first_name
@@ -61,6 +61,7 @@ def load(
         unaware=datacenters.runs_unaware(deployed),
         privileges=site_privileges.deployed(deployed),
         fixed=sizing.runs_fixed(deployed),
+        fast=failure_detection.runs_fast(deployed),
     )
     if isinstance(outcome, list):
         raise pulumi.RunError(report(stack, [problem for problem in outcome if problem.severity == "error"]))

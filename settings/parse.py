@@ -5,7 +5,17 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
-from settings import changes, checks, datacenters, default_tls, existing, running, site_privileges, sizing
+from settings import (
+    changes,
+    checks,
+    datacenters,
+    default_tls,
+    existing,
+    failure_detection,
+    running,
+    site_privileges,
+    sizing,
+)
 from settings.model import Settings, StackConfig
 from settings.model.cloud import API_KEY_VARIABLE, USERNAME_VARIABLE
 from settings.problems import Problem, covers, join
@@ -28,6 +38,7 @@ def parse(
     records: existing.Records | None = None,
     unaware: bool = False,
     fixed: bool = False,
+    fast: bool = False,
     privileges: Sequence[str] = (),
     today: date | None = None,
 ) -> Settings | list[Problem]:
@@ -40,7 +51,7 @@ def parse(
     The rest describes the deployed stack, whose values apply where the configuration sets none: its `images`
     (`running.py`), its members' `tls` (`default_tls.py`), the server of `prometheus`, the `records` of
     existing servers, WordPress's `privileges`, and whether members run without segments (`unaware`) or
-    derived sizes (`fixed`).
+    derived sizes (`fixed`), or with `fast` failure detection.
     """
     given, encrypted = _plain_values(raw)
     from_environment = _take_credentials(given, environ or {}, encrypted)
@@ -48,6 +59,7 @@ def parse(
     config, kept = running.kept(existing.in_order(shape.config, records or {}), images or {})
     config, without_tls = default_tls.settled(running.kept_in_place(config, prometheus), tls)
     config = sizing.kept(datacenters.kept(config, unaware=unaware), fixed=fixed)
+    config = failure_detection.kept(config, fast=fast)
     config = site_privileges.kept(config, privileges)
     context = checks.Context(
         config=config,

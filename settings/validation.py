@@ -6,7 +6,16 @@ import sys
 from pathlib import Path
 from typing import IO
 
-from settings import datacenters, default_tls, existing, running, site_privileges, sizing, stack_file
+from settings import (
+    datacenters,
+    default_tls,
+    existing,
+    failure_detection,
+    running,
+    site_privileges,
+    sizing,
+    stack_file,
+)
 from settings.backup_scope import outside_backups
 from settings.model import Settings
 from settings.parse import parse
@@ -65,6 +74,7 @@ def checked(
         unaware=datacenters.runs_unaware(deployed or ()),
         privileges=site_privileges.deployed(deployed or ()),
         fixed=sizing.runs_fixed(deployed or ()),
+        fast=failure_detection.runs_fast(deployed or ()),
     )
     problems = outcome if isinstance(outcome, list) else list(outcome.warnings)
     for problem in problems:

@@ -1,6 +1,7 @@
 """Galera's provider options beyond those of services/galera/server.sh, and the watchdogs that follow them."""
 
 from settings import provider_options
+from settings.failure_detection import SILENCE_VARIABLE
 from settings.model.database import Database
 
 #: Galera's own defaults, which `failureDetection: fast` shortens. Across datacenters one member relays the
@@ -22,7 +23,7 @@ _PATIENT_WATCHDOGS = {
     # For a peer to connect and answer: enough to resend a lost SYN, which takes a second.
     "GALERA_EXTRA_ANSWER_SECONDS": "2",
     # Until a writer that does not answer counts as gone.
-    "GALERA_EXTRA_SILENCE_SECONDS": "4",
+    SILENCE_VARIABLE: "4",
     # Samples of 0.6 s before each step against a stall: all members stall until a dead one is evicted.
     "GALERA_EXTRA_STALL_SAMPLES": "6",
 }
@@ -30,7 +31,7 @@ _PATIENT_WATCHDOGS = {
 
 def galera_environment(database: Database, *, wan: bool) -> dict[str, str]:
     """wan: whether the cluster uses segments. The user's provider options win."""
-    is_tolerant = wan or database.failure_detection == "tolerant"
+    is_tolerant = wan or database.failure_detection != "fast"
     options = (_TOLERANT if is_tolerant else {}) | (_WAN if wan else {})
     options |= provider_options.chosen(database.my_cnf)
     text = "".join(f"{key}={value};" for key, value in options.items())

@@ -241,7 +241,7 @@ def declare_load_balancer(
                 reader_balance=balancer.reader_balance,
                 wan=bool(segments),
                 client_address=balancer.client_address,
-                tolerant=database.failure_detection == "tolerant",
+                tolerant=database.failure_detection != "fast",
                 idle_seconds=0 if database.auto_size is False else longest_idle_seconds(database.my_cnf),
             ),
             site_port=settings.wordpress.port if site else None,

@@ -8,6 +8,7 @@ from client.hosts import hosts
 from client.outputs import Outputs
 from client.readiness import fragile
 from operations.errors import OperationError
+from settings.failure_detection import SILENCE_VARIABLE
 
 #: Seconds of paused writes: one member or server fails, the same with long timeouts, and all members crash.
 FAST_SECONDS, TOLERANT_SECONDS, OUTAGE_SECONDS = 3.0, 10.0, 45.0
@@ -47,7 +48,7 @@ def plan(
         raise OperationError(message)
     counts = {name: len(host.members) for name, host in hosts(outputs).items()}
     total = sum(counts.values())
-    is_tolerant = any("GALERA_EXTRA_SILENCE_SECONDS" in one for one in environments)
+    is_tolerant = any(SILENCE_VARIABLE in one for one in environments)
     is_ephemeral = any(one.get("GALERA_STORAGE") == "ephemeral" for one in environments)
     caution = "--safe was given" if safe else "database.storage is ephemeral" if is_ephemeral else ""
 

@@ -163,9 +163,10 @@ class Database(Section):
     max_connections: Annotated[int, Field(ge=10, le=100000)] | None = None
     """Maximum client connections per member; derived by default, or 151 without `autoSize`."""
 
-    failure_detection: Literal["fast", "tolerant"] = "fast"
-    """`fast` evicts a member that is silent for 1.5 s. `tolerant` waits 5 s, for servers that are sometimes
-    starved or paused, and so fails over later. Several datacenters always wait 5 s."""
+    failure_detection: Literal["fast", "tolerant"] | None = None
+    """`tolerant` evicts a member that is silent for 5 s. `fast` waits 1.5 s, so it fails over sooner, but can
+    evict a member that is only overloaded. New stacks are `tolerant`; a running stack keeps what it has.
+    Several datacenters always wait 5 s."""
 
     query_statistics: bool = False
     """Record the time of statements in `performance_schema`, for `galera-swarm top-queries` and the

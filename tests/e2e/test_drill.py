@@ -44,7 +44,7 @@ DECOY = f"{PREFIX}0123456789ab"
 def site(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     bring_images(*images_of(dev_config() | SECTIONS))
     keys = tmp_path_factory.mktemp("drill")
-    with deployed("drill", keys, database__failureDetection="tolerant", **SECTIONS) as made:
+    with deployed("drill", keys, **SECTIONS) as made:
         made.run("sql", "-e", f"CREATE DATABASE {DECOY}; CREATE TABLE {DECOY}.entries (n INT PRIMARY KEY)")
         await_condition("a backup", lambda: json.loads(made.run("backups", "--json"))["backups"], 600, 5)
         yield made

@@ -39,7 +39,6 @@ KEYS = {
     "loadBalancer.enabled": "true",
     "loadBalancer.virtualIp": VIRTUAL_IP,
     "monitoring.enabled": "true",
-    "database.failureDetection": "tolerant",
 }
 
 

@@ -4,7 +4,6 @@ The tests share the stack and run in order.
 """
 
 import json
-import os
 import secrets
 import shutil
 import subprocess
@@ -15,7 +14,6 @@ from typing import Any
 
 import pytest
 
-from sandbox.nodes.images import STOCK_ONLY
 from tests.e2e import migrations
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
@@ -32,13 +30,6 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 NAME = "test-story"
 FILE = ROOT / f"Pulumi.{NAME}.yaml"
 PASSWORD = f"it's {secrets.token_hex(8)}"
-#: The sandbox builds the defaults from Debian's testing suite, which changes daily. Other modules run those,
-#: and test_first_use.py runs that suite's Docker and coreutils.
-STABLE_IMAGES = {
-    "loadBalancer.image": "haproxy:3.0",
-    "backup.image": "restic/restic:0.18.0",
-    "backup.storeImage": "restic/rest-server:0.13.0",
-}
 
 
 def run(command: str, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
@@ -80,10 +71,6 @@ def configured(sandbox_is_shared: bool) -> Iterator[None]:
     shutil.copy(ROOT / "Pulumi.dev.yaml", FILE)
     try:
         galera_swarm("config", "set", "servers.hostnamePrefix", "story")
-        # The other tests share the cores, and can starve a member for longer than the default allows.
-        galera_swarm("config", "set", "database.failureDetection", "tolerant")
-        for key, image in ({} if os.environ.get(STOCK_ONLY) else STABLE_IMAGES).items():
-            galera_swarm("config", "set", key, image)
         galera_swarm("config", "set", "loadBalancer.enabled", "true")
         galera_swarm("config", "set", "backup.enabled", "true")
         # The application's migration creates a trigger.

@@ -23,8 +23,8 @@ def test_one_member_killed(cluster: Cluster, measured: list[Figure]) -> None:
         took = cluster.crash(cluster.members[0])
     step = "one member kill -9"
     measured += [
-        Figure(step=step, what="no write acknowledged", value=witness.longest_pause_seconds, target=3.0),
-        Figure(step=step, what="all Synced", value=took, target=8.0, note=f"{witness.rows} rows, none lost"),
+        Figure(step=step, what="no write acknowledged", value=witness.longest_pause_seconds, target=10.0),
+        Figure(step=step, what="all Synced", value=took, target=15.0, note=f"{witness.rows} rows, none lost"),
     ]
 
 

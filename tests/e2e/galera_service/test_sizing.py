@@ -30,9 +30,7 @@ table_open_cache = 1234
 wsrep_provider_options = "{"; ".join(f"{key}={value}" for key, value in CHOSEN.items())}"
 """
 #: The buffer pool bounds both files, so that they stay small here.
-CONFIG = StackConfig.model_validate(
-    {"database": {"bufferPoolMb": 256, "failureDetection": "tolerant", "myCnf": MY_CNF}}
-)
+CONFIG = StackConfig.model_validate({"database": {"bufferPoolMb": 256, "myCnf": MY_CNF}})
 
 
 @pytest.fixture(scope="module")

@@ -27,8 +27,7 @@ pytestmark = [
 @pytest.fixture(scope="module")
 def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     directory = tmp_path_factory.mktemp("homogeneous")
-    # Seven servers share two cores. While they are prepared, members are not scheduled for over 1.5 s.
-    with deployed("homogeneous-changes", directory, database__failureDetection="tolerant") as made:
+    with deployed("homogeneous-changes", directory) as made:
         yield made
 
 

@@ -14,7 +14,7 @@ PAUSE = "no write acknowledged"
 
 def test_power_loss(site: Site, measured: list[Figure]) -> None:
     pause = site.lose_power().longest_pause_seconds
-    measured.append(Figure(step="virtual IP and writer lose power", what=PAUSE, value=pause, target=5.0))
+    measured.append(Figure(step="virtual IP and writer lose power", what=PAUSE, value=pause, target=10.0))
 
 
 def test_patch_with_reboots(site: Site, measured: list[Figure]) -> None:

@@ -22,7 +22,6 @@ from tests.e2e.galera_stack.test_takeover import checkout_of
 from tests.e2e.stack import ROOT, Stack, await_condition, dev_config
 
 _SETTINGS = {
-    "database.failureDetection": "tolerant",
     "loadBalancer.enabled": True,
     "monitoring.enabled": True,
     "backup.enabled": True,

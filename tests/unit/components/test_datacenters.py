@@ -54,7 +54,8 @@ def test_members_and_load_balancers_get_their_servers_segment(stacks: Stacks) ->
 def test_one_datacenter_gets_none_of_it(stacks: Stacks) -> None:
     engine = stacks.deployed(ONE)
     for service in ALL:
-        assert not {"GALERA_SEGMENT", *WAN_ENVIRONMENT} & set(environment(engine, service))
+        assert "GALERA_SEGMENT" not in environment(engine, service)
+        assert "send_window" not in environment(engine, service).get("GALERA_PROVIDER_OPTIONS", "")
     assert [one.name for one in engine.of_type(CONFIG) if "nearby" in one.name] == []
 
 

@@ -66,7 +66,8 @@ def test_a_new_stack_is_sized_and_follows_growth(project: Project) -> None:
 
 
 def test_a_stack_with_fixed_sizes_keeps_them_until_configured(project: Project) -> None:
-    before = project.up(ALL, database={"autoSize": False, "myCnf": LONG_IDLE}, **SERVICES)
+    earlier = {"autoSize": False, "failureDetection": "fast", "myCnf": LONG_IDLE}
+    before = project.up(ALL, database=earlier, **SERVICES)
     sizes = {name: value for name, value in environment(before).items() if value.isdigit() and int(value) > 1}
     assert sizes == {"GALERA_BUFFER_POOL_MB": "3968", "GALERA_MAX_CONNECTIONS": "151"}
     assert "timeout client 8h" in balancer(before)
@@ -95,9 +96,17 @@ def test_enabling_auto_size_on_such_a_disk_is_refused(project: Project) -> None:
 
 
 def test_tolerance_reaches_members_and_load_balancers_with_the_users_options(project: Project) -> None:
-    database = {"failureDetection": "tolerant", "myCnf": "[mysqld]\nwsrep_provider_options=gcs.fc_limit=64\n"}
+    database = {"myCnf": "[mysqld]\nwsrep_provider_options=gcs.fc_limit=64\n"}
     engine = project.up(ALL, database=database, **SERVICES)
     options = environment(engine)["GALERA_PROVIDER_OPTIONS"].split(";")
     assert {"evs.suspect_timeout=PT5S", "gcs.fc_limit=64"} <= set(options)
     assert environment(engine)["GALERA_EXTRA_SILENCE_SECONDS"] == "4"
     assert "fastinter 1s fall 4" in balancer(engine)
+
+
+def test_a_running_stack_keeps_its_failure_detection_until_configured(project: Project) -> None:
+    for detection, checks in (("fast", "fastinter 250ms fall 2"), ("tolerant", "fastinter 1s fall 4")):
+        engine = project.up(ALL, database={"failureDetection": detection}, **SERVICES)
+        assert ("GALERA_PROVIDER_OPTIONS" in environment(engine)) == (detection == "tolerant")
+        assert checks in balancer(engine)
+        assert touched(project.up(ALL, **SERVICES)) == {}
