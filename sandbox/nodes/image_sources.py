@@ -121,6 +121,9 @@ SERVICES = (
         for image, release in ((f"{repository}:{tags[0]}", FORKY), (f"{repository}:{tags[1]}", TRIXIE))
     ),
     ImageSource("grafana", "grafana/grafana:13.3.2", TRIXIE),
+    # For examples/mediawiki.
+    ImageSource("mediawiki", "mediawiki:1.43", TRIXIE),
+    ImageSource("caddy", "caddy:2", FORKY),
 )
 """The images that the program's services use; the local registry serves those that were asked for."""
 
