@@ -129,7 +129,7 @@ class Loss:
     @property
     def bearable(self) -> bool:
         """The decision table of this module."""
-        if self.stays == 0 and self.group not in (MEMBERS, MANAGERS) and not self.changed:
+        if self.stays == 0 and self.group not in (MEMBERS, MANAGERS):
             return True
         if len(self.away) <= self.tolerance:
             return True

@@ -197,3 +197,11 @@ class TestProtectedServers:
         checked = TopologyGuardProvider().check(olds, declared("aaa"))
         assert checked.failures == []
         assert checked.inputs["attempt"] != "one"
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "refused"), [("shop", "shop", []), ("shop", "blog", ["cluster"]), ("", "blog", [])]
+)
+def test_a_deployed_cluster_keeps_its_name(before, after, refused):
+    olds, news = ({**declared("aaa"), "cluster": name} for name in (before, after))
+    assert [failure.property for failure in TopologyGuardProvider().check(olds, news).failures] == refused

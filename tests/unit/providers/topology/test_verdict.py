@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from providers.topology.verdict import MEMBERS, ServerFacts, Topology, judge, steps
+from providers.topology.verdict import MEMBERS, ServerFacts, Topology, judge, replaced, steps
 
 
 def topology(
@@ -282,3 +282,12 @@ def test_servers_go_with_their_stepwise_members_as_far_as_the_managers_can(
 def test_members_that_leave_stepwise_are_still_not_replaced_beyond_the_quorum() -> None:
     new = replace(topology(3, moved="23"), stepwise=frozenset({MEMBERS}))
     assert refusal(replace(topology(3), stepwise=frozenset({MEMBERS})), new)
+
+
+def test_a_resized_or_removed_server_is_not_ordered_again():
+    servers = [
+        {"name": f"db{number}", "datacenter": "ams01", "identity": "same", "shape": SHAPE}
+        for number in (1, 2, 3, 4)
+    ]
+    resized, with_fewer_disks = {"cpus": 4.0}, {"disks": [25.0]}
+    assert replaced({"servers": servers}, shaped({}, resized, with_fewer_disks)) == {"db3"}
