@@ -198,15 +198,16 @@ backend member-names
 
 def _writer(plan: BalancerPlan) -> str:
     """The writer port. Members choose the writer themselves (services/galera/writer.sh): it answers 200, and
-    the others 404, which keeps their open connections for 20 s. A member that cannot serve answers 503 or not
-    at all, and its connections are closed. While there is no writer, new clients wait
+    the others 404, which keeps their open connections. Each check tells the member how many it has, because
+    the next writer waits for their end. A member that cannot serve answers 503 or not at all, and its
+    connections are closed. While there is no writer, new clients wait
     (services/load_balancer/writer.lua). Without Lua they wait only in HAProxy's first seconds, when every
     member counts as up until its first check.
 
     If Galera waits 5 s for an unreachable member, an unreachable writer keeps its connections that long too.
     """
     rules, header = client_address.additions(plan.client_address)
-    delay = "" if rules else "    tcp-request inspect-delay 3s\n"
+    delay = "" if rules else "    tcp-request inspect-delay 13s\n"
     failing = "fastinter 1s fall 4" if plan.wan or plan.tolerant else "fastinter 250ms fall 2"
     return f"""\
 listen writer
@@ -220,6 +221,7 @@ listen writer
     balance first
     option httpchk
     http-check send meth GET uri /writer ver HTTP/1.1 hdr Host load-balancer{header}
+    http-check send-state
     http-check disable-on-404
 {_members(plan, f"inter 500ms {failing} rise 1")}
 """

@@ -1,9 +1,11 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# How a member claims the writer role and gives it back. writer.sh defines which member should have it.
+# How a member takes the writer role and gives it up. Named locks exist on one member only, so the next writer
+# starts only when the former writer has no session of the writer port left. The rules have the numbers of
+# "Choosing the writer" in docs/explanation/failover.md. writer.sh describes the files.
 
-# Exists while writing clients may be connected. It outlives a claim lost too briefly for load balancers to notice.
-readonly writers_file=$run_dir/had_writes
+# Seconds from the start of a handover until its remaining sessions are cut, and until it ends in any case.
+readonly cut_after=5 release_after=15
 : "${patience_news:=2}" # seconds
 
 # Background loop: keeps health answers cached and, while load balancers poll for the writer, contends for that role
@@ -22,17 +24,19 @@ keep_claim() {
             keep_noting &
             noting=$!
         fi
-        if ! { is_asked_for_writes && read_phase && [[ $result == primary ]]; }; then
-            end_job "$contender"
-            view="" contender=""
-            [[ ! -e $claim_file ]] || rm -f "$claim_file"
-            continue
+        if is_asked_for_writes && read_phase && [[ $result == primary ]]; then
+            read_note "$run_dir/view_now"
+        else
+            result=""
         fi
-        read_note "$run_dir/view_now"
         if [[ $result != "$view" ]]; then
             view=$result
             end_job "$contender"
-            contend "$(seniors | cut -d ' ' -f 2)" &
+            if [[ -n $view ]]; then
+                contend "$(seniors | cut -d ' ' -f 2)" "$(juniors | cut -d ' ' -f 2)" &
+            else
+                resign &
+            fi
             contender=$!
         fi
     done
@@ -44,43 +48,133 @@ end_job() { # PID
     [[ -z $1 ]] || { kill "$1" && wait "$1"; } 2>/dev/null
 }
 
-contend() { # ADDRESSES of the older members; claims the writer role while none of them can serve clients
-    local older=$1 pace=0.4
-    local -A silent_since=() refusals=()
-    [[ $older != *$'\n'* ]] || pace=1 # another member is next in line, so poll less often
+contend() { # OLDER YOUNGER: the addresses of the view's other members
+    local older=$1 younger=${2-} pace handover_began="" closer=""
+    local -A silent_since=() refusals=() unanswered_since=()
     trap '' PIPE
-    [[ -z $older ]] || coproc asker { exec perl "$program_dir/lb-ask" "$health_port" 2>/dev/null; }
+    [[ -z $older$younger ]] || coproc asker { exec perl "$program_dir/lb-ask" "$health_port" 2>/dev/null; }
     while :; do
-        if an_older_one_serves; then
-            [[ ! -e $writers_file ]] || hand_back
-        elif [[ ! -e $claim_file ]]; then
-            say "This member is now the writer of the load balancers"
-            : >"$writers_file"
-            : >"$claim_file"
-        fi
+        apply_writer_rules
         pause "$pace"
     done
 }
 
-# Returns the writer role to an older member that serves again, for example after a partition. Load balancers cannot
-# see where a transaction ends, so this member closes the sessions. They cut what is left (writer.lua).
-hand_back() {
-    local file
-    say "An older member is the writer of the load balancers again"
-    rm -f "$claim_file"
-    for file in "$asked_dir"/*-writer; do
-        [[ ! -e $file ]] || { file=${file##*/} && see_off_writers "${file%-writer}" & }
+resign() { # for a member that is not Synced and Primary, or that no load balancer polls
+    local handover_began="" closer=""
+    until hand_over; do
+        pause 0.1
     done
-    rm -f "$writers_file" # last, since a new view can kill this shell at any moment
 }
 
-# Retries: a load balancer sends connections until its next check, and the server may refuse during a view change.
-see_off_writers() { # ADDRESS of a load balancer
-    await_limit 3 all_asked_since "$EPOCHSECONDS"
-    for _ in 1 2 3; do
-        [[ ! -e $claim_file ]] && ! end_sessions "$(hosts_behind "$1")" || return 0
-        pause 2
+# The first rule that applies decides. Sets pace, the seconds until the next turn, which is short while
+# clients may be waiting for a writer.
+apply_writer_rules() {
+    pace=0.1
+    _rule_yield_if_unable ||
+        _rule_yield_to_older_member ||
+        _rule_remain_writer ||
+        _rule_yield_while_draining ||
+        _rule_reserve ||
+        _rule_claim
+}
+
+# Rule 1. The cached poll is empty for a moment whenever it is rewritten, which must not count as a refusal.
+_rule_yield_if_unable() {
+    local result word="" stalled
+    { read -r _ word _ <"$serves_file"; } 2>/dev/null
+    read_note "$run_dir/stalled" 200
+    stalled=$result
+    read_note "$drain_file"
+    [[ $word == @(no|behind) || $stalled != 200* || $result == leaving ]] && yield_role
+}
+
+# Rule 2.
+_rule_yield_to_older_member() { an_older_one_serves && yield_role; }
+
+# Rule 3.
+_rule_remain_writer() { [[ -e $claim_file ]] && pace=0.4; }
+
+# Rule 4.
+_rule_yield_while_draining() { [[ -e $drain_file ]] && a_younger_one_serves && yield_role; }
+
+# Rule 5. A member reserves first and asks afterwards, in its next turn. So of two members that reserve at the
+# same time, at least one sees the other's reservation, and the younger member withdraws.
+_rule_reserve() {
+    if is_reserved_by "$older"; then
+        hand_over
+    elif [[ ! -e $reserved_file ]]; then
+        : >"$reserved_file"
+        pace=0.01
+    else
+        return 1
+    fi
+    return 0
+}
+
+# Rule 6.
+_rule_claim() {
+    if ! is_reserved_by "$younger"; then
+        [[ ! -e $cut_file ]] || rm -f "$cut_file"
+        handover_began="" closer="" unanswered_since=()
+        say "This member is now the writer of the load balancers"
+        : >"$claim_file"
+    fi
+}
+
+yield_role() {
+    unanswered_since=()
+    if hand_over; then
+        pace=0.4
+        [[ $older != *$'\n'* ]] || pace=1 # another member is next in line, so poll less often
+    fi
+}
+
+# One step of a handover; 0 when this member has no reservation any more. No step blocks, so a member that
+# recovers meanwhile becomes the writer again and keeps its remaining sessions.
+hand_over() {
+    [[ ! -e $claim_file ]] || { rm -f "$claim_file" && say "This member hands the writer role over"; }
+    [[ -e $reserved_file ]] || return 0
+    : "${handover_began:=$SECONDS}"
+    if ! has_writer_sessions || ((SECONDS - handover_began >= release_after)); then
+        rm -f "$cut_file" "$reserved_file"
+        handover_began="" closer=""
+        return 0
+    fi
+    if [[ -z $closer ]] && writer_port_is_paused; then
+        see_off_writers &
+        closer=$!
+    fi
+    if [[ ! -e $cut_file ]] && ((SECONDS - handover_began > cut_after)); then
+        say "The load balancers cut the writer port's remaining sessions"
+        : >"$cut_file"
+    fi
+    return 1
+}
+
+# A member that does not answer may still be the writer. It counts until Galera has had time to evict it,
+# after which it cannot commit. Earlier releases never answer 409.
+is_reserved_by() { # ADDRESSES
+    local result address reserved=1
+    for address in $1; do
+        read_status_of "$address" /reserved
+        if [[ -z $result || $result == 000 ]]; then
+            : "${unanswered_since[$address]:=$SECONDS}"
+            ((SECONDS - unanswered_since[$address] > silence_seconds)) || reserved=0
+        else
+            unset "unanswered_since[$address]"
+            [[ $result != 409 ]] || reserved=0
+        fi
     done
+    return "$reserved"
+}
+
+a_younger_one_serves() {
+    local result address
+    for address in $younger; do
+        read_status_of "$address" /
+        [[ $result != 20[03] ]] || return 0
+    done
+    return 1
 }
 
 # A member that does not answer counts as serving for a while, since it may only be slow. The holder of the claim
@@ -88,7 +182,7 @@ see_off_writers() { # ADDRESS of a load balancer
 an_older_one_serves() {
     local result address count
     for address in $older; do
-        read_status_of "$address"
+        read_status_of "$address" /
         case $result in
         200 | 203)
             unset "silent_since[$address]" "refusals[$address]"
@@ -111,8 +205,8 @@ an_older_one_serves() {
 }
 
 # Uses the coprocess, since several process starts a second slow the server down. Falls back if the image lacks perl.
-read_status_of() { # ADDRESS
+read_status_of() { # ADDRESS PATH
     local into=${asker[1]-} from=${asker[0]-}
-    { [[ -n $into && -n $from ]] && printf '%s\n' "$1" >&"$into" && IFS= read -r result <&"$from"; } 2>/dev/null ||
-        result=$(status_of "$1" /)
+    { [[ -n $into && -n $from ]] && echo "$1 $2" >&"$into" && IFS= read -r result <&"$from"; } 2>/dev/null ||
+        result=$(status_of "$1" "$2")
 }

@@ -199,8 +199,9 @@ renew_system_tables() { # DIR; sets failure
 # After 12 s, any moment between transactions will do. This runs in the server, so that no delay separates the last
 # check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result and a
 # transaction could be missed.
-end_pausing() { # LOGIN HOST -> sessions that are left
-    local client
+end_pausing() { # LOGIN HOSTS -> sessions that are left
+    local client hosts
+    hosts=$(from_hosts "$2")
     client=$(program mariadb mysql) || return 1
     as_mysql timeout 18 "$client" --defaults-file="$1" --connect-timeout=2 -NB 2>/dev/null <<-SQL
 		CREATE TEMPORARY TABLE mysql.galera_swarm_seen
@@ -215,7 +216,7 @@ end_pausing() { # LOGIN HOST -> sessions that are left
 		        REPEAT
 		            INSERT INTO mysql.galera_swarm_seen
 		                SELECT id, IF(command = 'Sleep', 0, query_id), command = 'Sleep', IF(command = 'Sleep', time_ms, 0)
-		                FROM information_schema.processlist WHERE host LIKE '$2' AND host NOT LIKE '127.0.0.1:%'
+		                FROM information_schema.processlist WHERE $hosts AND host NOT LIKE '127.0.0.1:%'
 		                ON DUPLICATE KEY UPDATE at_work = IF(command = 'Sleep', at_work, query_id),
 		                    looks = looks + (command = 'Sleep'), total = total + IF(command = 'Sleep', time_ms, 0);
 		            DO SLEEP(0.004);
@@ -230,13 +231,13 @@ end_pausing() { # LOGIN HOST -> sessions that are left
 		                ELSE -1 END AS till
 		            FROM information_schema.processlist p JOIN mysql.galera_swarm_seen s ON s.session = p.id
 		            LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id
-		            WHERE p.host LIKE '$2' AND host NOT LIKE '127.0.0.1:%' AND p.command = 'Sleep' AND t.trx_id IS NULL) DO
+		            WHERE $hosts AND host NOT LIKE '127.0.0.1:%' AND p.command = 'Sleep' AND t.trx_id IS NULL) DO
 		            SET target = (SELECT COALESCE(MAX(id), 0) FROM information_schema.processlist WHERE id = one.session
 		                AND command = 'Sleep' AND query_id = one.latest AND time_ms <= one.till);
 		            KILL CONNECTION target;
 		        END FOR;
 		        DO SLEEP(0.01); -- those that were ended are gone by then
-		        SELECT COUNT(*) INTO sessions FROM information_schema.processlist WHERE host LIKE '$2' AND host NOT LIKE '127.0.0.1:%';
+		        SELECT COUNT(*) INTO sessions FROM information_schema.processlist WHERE $hosts AND host NOT LIKE '127.0.0.1:%';
 		    UNTIL sessions = 0 OR SYSDATE(6) > start + INTERVAL 15 SECOND END REPEAT;
 		    SELECT sessions;
 		END //

@@ -3,15 +3,15 @@
 # Closes client sessions without failing a write: all sessions when this member is about to stop, or the sessions of a
 # load balancer that is about to stop.
 
-# First the next writer claims the role, then the load balancers send new connections there, then the local sessions
-# are closed between transactions. Each step has a timeout, so that the member always stops.
+# First the reader port sends no new connections, and then the writer port, which starts the handover (claim.sh). Then
+# the sessions are closed between transactions. Each step has a timeout, so that the member always stops.
 drain() {
     leave_events
     is_asked_for_writes || return 0
     say "Draining client connections"
     note "$drain_file" handing-over
-    await_limit 5 heir_claims || say "No other member has become the writer"
     await_limit 3 all_asked_since "$EPOCHSECONDS"
+    [[ ! -e $claim_file ]] || await_limit 15 has_no_long_transaction
     note "$drain_file" leaving
     await_limit 3 all_notified || say "A load balancer has not repeated its health check"
     end_sessions
@@ -25,13 +25,34 @@ await_limit() { # SECONDS CONDITION...
     done
 }
 
-heir_claims() {
-    local address
-    while read -r _ address; do
-        [[ $(status_of "$address" /writer) != 20[03] ]] || return 0
-    done < <(others)
-    return 1
+# New clients wait during a handover, so long transactions get their time before it.
+has_no_long_transaction() {
+    [[ -z $(as_supervisor "SET time_zone = SYSTEM; SELECT id FROM information_schema.innodb_trx
+        JOIN information_schema.processlist ON id = trx_mysql_thread_id
+        WHERE $(from_hosts "$(balanced_hosts)") AND trx_started < NOW() - INTERVAL 1 SECOND" 4) ]]
 }
+
+# Load balancers cannot see where a transaction ends, so the former writer closes their sessions. A replica's
+# session never pauses, and the replica resumes by itself.
+see_off_writers() {
+    local hosts kills
+    hosts=$(balanced_hosts)
+    [[ $(noted "$drain_file") == leaving ]] || end_sessions "$hosts" & # otherwise drain closes all sessions
+    kills=$(as_supervisor "SELECT CONCAT('KILL CONNECTION ', id, ';') FROM information_schema.processlist
+        WHERE $(from_hosts "$hosts") AND command LIKE 'Binlog Dump%'" 4)
+    [[ -z $kills ]] || as_supervisor "${kills%;}" 4
+}
+
+balanced_hosts() { # prints a LIKE pattern for the sessions of each load balancer, also of a silent one
+    local file hosts=()
+    for file in "$asked_dir"/*-writer; do
+        file=${file##*/}
+        hosts+=("$(hosts_behind "${file%-writer}")")
+    done
+    printf '%s' "${hosts[*]}"
+}
+
+from_hosts() { printf "(host LIKE '%s')" "${1// /\' OR host LIKE \'}"; } # PATTERNS -> an SQL condition
 
 all_asked_since() { # TIME; strictly after it, since times are recorded in whole seconds
     local stamp
@@ -54,14 +75,13 @@ see_off_leavers() {
 
 # Closes TCP sessions, never within a transaction (end_pausing in flavor.sh). Only our own programs use the socket and
 # the loopback address.
-end_sessions() { # [HOST]: a LIKE pattern, by default all clients; 1 if the server did not answer
+end_sessions() { # [HOSTS]: LIKE patterns, by default all clients
     local left login
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     log_in_to_end "$login"
     left=$(end_pausing "$login" "${1-%:%}")
     rm -f "$login"
     [[ $left == 0 ]] || say "Sessions that were never idle between transactions and remain open: ${left:-unknown}"
-    [[ -n $left ]]
 }
 
 # Prefers the account mysql, since root's password may have changed since this container got its secret. Uses root in

@@ -210,7 +210,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     secure_transport
     [[ $demand == OFF ]] || options+=(--require-secure-transport=ON)
     note "$run_dir/secure_transport" "$demand"
-    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,had_writes,trusted}
+    rm -f "$run_dir"/{status,was_primary,sst_synced,newest_view,view_now,views,gives,lost,step_down,draining,tables,trusted}
     rm -f "$run_dir/serves" # the last poll was of the previous server
     ((view_floor < 0)) || note "$run_dir/newest_view" "$((view_floor + 1))"
     read_note "$run_dir/server"

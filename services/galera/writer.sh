@@ -7,6 +7,7 @@
 # contain the time of joining, so no election is needed, and a returning member comes last.
 # Load balancers poll two paths on port 9200:   /  may clients read here?   /writer  is this the writer?
 #   200 yes   203 yes, for lack of a better member   404 no, but keep existing connections   503 no, and close them
+#   410 no, and close them without a second check
 # A load balancer that is about to stop requests /leaving, and its sessions are closed.
 
 # shellcheck source=services/galera/poll.sh
@@ -14,6 +15,9 @@
 
 readonly leavers_dir=$run_dir/leavers
 readonly asked_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer serves_file=$run_dir/serves
+# The writer has claim_file. It has reserved_file from before its claim until its last session of the writer
+# port has ended, and cut_file once those sessions have had their time.
+readonly reserved_file=$run_dir/reserved cut_file=$run_dir/cut
 readonly recent=5              # seconds within which a live load balancer polls again
 # Within this time a dead member has left the view, and a slow one has answered.
 readonly silence_seconds=$((3 + ${GALERA_EXTRA_SILENCE_SECONDS:-0}))
@@ -36,6 +40,8 @@ view_now() { # MEMBERS of the view this server is in
 }
 
 seniors() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /,\$d"; }
+
+juniors() { by_seniority "$(view_now)" | sed "0,/^$GALERA_MEMBER /d"; }
 
 others() { by_seniority "$(view_now)" | sed "/^$GALERA_MEMBER /d"; }
 
@@ -71,12 +77,43 @@ askers() {
     done
 }
 
-is_asked_for_writes() {
-    local file stamp
+read_writer_polls() { # ADDRESS=STATUS ... of the load balancers that have recently polled for the writer
+    local file stamp status
+    result=""
     for file in "$asked_dir"/*-writer; do
-        stamp=""
-        { read -r stamp _ <"$file"; } 2>/dev/null
-        [[ ! $stamp =~ ^[0-9]+$ ]] || ((EPOCHSECONDS - stamp > recent)) || return 0
+        stamp="" status=""
+        { read -r stamp status <"$file"; } 2>/dev/null
+        file=${file##*/}
+        [[ ! $stamp =~ ^[0-9]+$ ]] || ((EPOCHSECONDS - stamp > recent)) || result+="${file%-writer}=$status "
+    done
+}
+
+is_asked_for_writes() {
+    local result
+    read_writer_polls
+    [[ -n $result ]]
+}
+
+writer_port_is_paused() { # were all load balancers told to keep their sessions, but to send no new ones?
+    local result
+    read_writer_polls
+    [[ ${result//=404/} != *=* ]]
+}
+
+# Only a load balancer can tell the sessions of its two ports apart. Each of its polls for the writer says
+# whether it has such sessions here or still sends them (HAProxy's `http-check send-state`).
+note_use() { # ADDRESS STATE; in place, like note_asker
+    local is_used=1
+    [[ $2 != @(DOWN|NOLB)*' scur=0/'* ]] || is_used=0
+    [[ ! $1 =~ ^[0-9.]+$ ]] || echo "$is_used" 1<>"$run_dir/used-by-$1"
+}
+
+has_writer_sessions() { # or may get some; load balancers of earlier releases report no use
+    local result poll
+    read_writer_polls
+    for poll in $result; do
+        read_note "$run_dir/used-by-${poll%=*}"
+        [[ $poll != *=20[03] && $result != 1 ]] || return 0
     done
     return 1
 }

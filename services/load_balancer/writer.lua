@@ -1,7 +1,7 @@
--- Whoever wants to write while no member takes the writes waits for the next one instead of being refused. When the writer
--- changes, the old one's answer and the new one's are never heard at the same time.
+-- A client waits for the next writer instead of being refused. While members serve reads, a handover may be
+-- under way, which takes as long as the former writer needs to close its sessions (services/galera/claim.sh).
 
-local PATIENCE_MS = 2000
+local PATIENCE_MS, HANDOVER_MS = 2000, 12000
 local PAUSE_MS = 50
 -- A member counts as up until it was first asked. So for the first moments of a load balancer there has to be exactly one.
 local UNSURE_SECONDS = 2
@@ -9,42 +9,44 @@ local UNSURE_SECONDS = 2
 local born = core.now().sec
 
 core.register_action("await_writer", { "tcp-req" }, function(txn)
-    for _ = 1, PATIENCE_MS // PAUSE_MS do
+    for waited = 0, HANDOVER_MS, PAUSE_MS do
         local writers = txn.f:nbsrv("writer")
         if writers == 1 or (writers > 1 and core.now().sec - born > UNSURE_SECONDS) then return end
+        if waited >= PATIENCE_MS and txn.f:nbsrv("reader") == 0 then return end
         core.msleep(PAUSE_MS)
     end
 end)
 
--- Locks are local to a member, so no session of the writer port may stay on a former writer. That member closes
--- sessions between their transactions for 15 s. The rest are cut here, because only the load balancer can tell
--- them from the sessions of the reader port.
-local GRACE_SECONDS = 20
+-- Locks are local to a member, so no session of the writer port may stay on a former writer. That member asks
+-- for the cut with status 410. If it was frozen or cut off, the sign is that another member is the writer.
+local REVIEW_MS = 200
 
--- By slot: for how many seconds it has had sessions while another member was the writer.
-local overdue = {}
-
-local function has_stranded_sessions(server)
-    if server:get_addr():find("^0%.0%.0%.0") then return false end
-    local stats = server:get_stats()
-    return stats.scur > 0 and stats.status:find("^NOLB") and core.backends.writer:get_stats().act > 0
-end
-
-local function review(slot, server)
-    overdue[slot] = has_stranded_sessions(server) and (overdue[slot] or 0) + 1 or 0
-    if overdue[slot] >= GRACE_SECONDS then
-        core.Warning("Closing the writer port's sessions on the former writer at " .. server:get_addr())
-        server:shut_sess()
+local function cut_former_writers()
+    local has_writer, former = false, {}
+    for _, server in pairs(core.backends.writer.servers) do
+        if not server:get_addr():find("^0%.0%.0%.0") then
+            local stats = server:get_stats()
+            if stats.status:find("^UP") and tostring(stats.check_status):find("L7OK$") then
+                has_writer = true
+            elseif stats.scur > 0 then
+                former[server] = stats.check_code == 410
+            end
+        end
+    end
+    for server, has_asked in pairs(former) do
+        if has_writer or has_asked then
+            core.Warning("Closing the writer port's sessions on the former writer at " .. server:get_addr())
+            server:check_force_down()
+            server:shut_sess()
+        end
     end
 end
 
 core.register_task(function()
     while true do
-        for slot, server in pairs(core.backends.writer.servers) do
-            -- HAProxy would end the task for good at its first error.
-            local ok, problem = pcall(review, slot, server)
-            if not ok then core.Alert("Checking for a former writer failed: " .. tostring(problem)) end
-        end
-        core.sleep(1)
+        -- HAProxy would end the task for good at its first error.
+        local ok, problem = pcall(cut_former_writers)
+        if not ok then core.Alert("Checking for a former writer failed: " .. tostring(problem)) end
+        core.msleep(REVIEW_MS)
     end
 end)

@@ -121,7 +121,7 @@ renew_accounts() { # DIR FUNCTION...: functions that print further statements; s
 flush_statement() { printf 'FLUSH PRIVILEGES;\n'; }
 
 # Closes sessions that have been idle for a while first, then busy sessions in ever shorter pauses.
-end_pausing() { # LOGIN HOST -> sessions that are left
+end_pausing() { # LOGIN HOSTS -> sessions that are left
     local left="" pace
     for pace in "3 100" "6 20" "6 5"; do
         # shellcheck disable=SC2086 # two words
@@ -134,8 +134,9 @@ end_pausing() { # LOGIN HOST -> sessions that are left
 # MySQL has no compound statements outside procedures, and a procedure would be replicated, so one session polls and
 # kills in a loop. Only our own programs use the socket. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB
 # repeats its cached result. TIME_MS is specific to Percona Server.
-end_idle() { # LOGIN HOST SECONDS MILLISECONDS -> sessions that are left
-    local client until=$((EPOCHSECONDS + $3)) line left="" ends from into
+end_idle() { # LOGIN HOSTS SECONDS MILLISECONDS -> sessions that are left
+    local client until=$((EPOCHSECONDS + $3)) line left="" ends from into hosts
+    hosts=$(from_hosts "$2")
     client=$(program mysql) || return 1
     coproc SESSION {
         as_mysql timeout "$(($3 + 3))" "$client" --defaults-file="$1" --connect-timeout=2 --unbuffered --force -NB \
@@ -146,14 +147,14 @@ end_idle() { # LOGIN HOST SECONDS MILLISECONDS -> sessions that are left
         left="" ends="" line=""
         printf '%s\n' "SELECT p.id FROM information_schema.processlist p
             LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id
-            WHERE p.host LIKE '$2' AND p.command = 'Sleep' AND p.time_ms >= $4 AND t.trx_id IS NULL;
+            WHERE $hosts AND p.command = 'Sleep' AND p.time_ms >= $4 AND t.trx_id IS NULL;
             SELECT 'all';" >&"$into" || break
         while read -r -t 3 line <&"$from" && [[ $line =~ ^[0-9]+$ ]]; do
             ends+="KILL CONNECTION $line; "
         done
         [[ $line == all ]] || break
         printf '%s\n' "$ends DO SLEEP(0.12);
-            SELECT COUNT(*) FROM information_schema.processlist WHERE host LIKE '$2';" >&"$into" || break
+            SELECT COUNT(*) FROM information_schema.processlist WHERE $hosts;" >&"$into" || break
         read -r -t 3 left <&"$from" || break
     done
     printf '%s' "$left"

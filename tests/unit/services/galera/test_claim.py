@@ -78,30 +78,63 @@ def test_older_members_are_polled_without_perl_too(shell: Shell) -> None:
     assert output == "galera-swarm: This member is now the writer of the load balancers"
 
 
-@pytest.mark.parametrize(
-    ("meanwhile", "refusals"),
-    [(":", 0), ('rm "$claim_file"', 0), (":", 2)],
-    ids=["as always", "its claim went in a moment without quorum", "its server refuses at first"],
-)
-def test_a_writer_that_yields_closes_its_sessions(shell: Shell, meanwhile: str, refusals: int) -> None:
-    """It does so once the load balancers have noticed, and send no new ones."""
-    for name in ("leavers", "asked"):
-        (shell.run_dir / name).mkdir()
-    for path in ("/", "/writer"):
-        answer(shell, path, writer="")
-    (shell.run_dir / "writer").unlink()
-    done = shell.run(
-        "an_older_one_serves() { [[ -e $run_dir/older ]]; }; pause() { sleep 0.02; }; "
-        'log_in_to_end() { :; }; all_asked_since() { echo heard >>"$run_dir/ended"; }; '
-        f'end_pausing() {{ echo "$2" >>"$run_dir/ended"; (($(wc -l <"$run_dir/ended") <= {refusals + 1})) || '
-        '{ echo 0; : >"$run_dir/over"; }; }; '
-        "contend 10.0.0.9 >/dev/null & contender=$!; until [[ -e $claim_file ]]; do sleep 0.02; done; "
-        f'end_job "$contender"; {meanwhile}; [[ ! -e $run_dir/ended ]] || echo early; : >"$run_dir/older"; '
-        "contend 10.0.0.9 >/dev/null & contender=$!; "
-        'await_limit 20 test -e "$run_dir/over"; kill "$contender"; cat "$run_dir/ended"; '
-        "[[ ! -e $claim_file ]] || echo kept"
-    )
-    assert done.split() == ["heard", *["172.16.100.20:%"] * (refusals + 1)]
+#: A member between an older and a younger member, whose answers are in `fake`. `turn SECOND` applies the rules.
+_TURNS = """
+unset SECONDS; older=old younger=young handover_began="" closer=""
+declare -A silent_since=() refusals=() unanswered_since=()
+declare -A fake=([old/]=503 [young/]=200 [old/reserved]=202 [young/reserved]=202)
+status_of() { printf %s "${fake[$1$2]}"; }
+say() { :; }
+see_off_writers() { printf 'closes '; }
+poll() { note_use 10.0.0.5 "$1; scur=$2/9; qcur=0"; note_asker 10.0.0.5 /writer "$3"; }
+turn() {
+    SECONDS=$1; apply_writer_rules; wait
+    for name in cut writer reserved asked; do [[ ! -e $run_dir/$name ]] || break; done
+    printf '%s ' "${name/asked/free}"
+}
+mkdir "$asked_dir"
+"""
+_WRITER = ': >"$claim_file"; : >"$reserved_file"; poll UP 2 200'
+_YIELDS = f"{_WRITER}; fake[old/]=200; turn 0"
+_RULES = {
+    "1: it cannot serve": ('note "$serves_file" "1 no read only"; turn 0', "free"),
+    "1: it stalls": (f'{_WRITER}; note "$run_dir/stalled" "404 lock"; turn 0', "reserved"),
+    "1: it stops": (f'{_WRITER}; note "$drain_file" leaving; turn 0', "reserved"),
+    "1: its poll is being rewritten": (f'{_WRITER}; : >"$serves_file"; turn 0', "writer"),
+    "2: an older member serves": ("fake[old/]=200; turn 0", "free"),
+    "3: only its readers leave": (f'{_WRITER}; note "$drain_file" handing-over; turn 0', "writer"),
+    "4: it drains, and is the last": (
+        'note "$drain_file" handing-over; turn 0; fake[young/]=503; turn 0; turn 0',
+        "free reserved writer",
+    ),
+    "5: an older member has sessions": ("fake[old/reserved]=409; turn 0; turn 99", "free free"),
+    "5: both reserve at once": ("turn 0; fake[old/reserved]=409; turn 0", "reserved free"),
+    "5: an earlier release drains": ("fake[old/reserved]=404; turn 0; turn 0", "reserved writer"),
+    "5: an older member is silent": (
+        "fake[old/reserved]=000; turn 0; turn 3; turn 99; turn 99",
+        "free free reserved writer",
+    ),
+    "6: a younger member has sessions": (
+        "fake[young/reserved]=409; turn 0; turn 99; fake[young/reserved]=202; turn 99",
+        "reserved reserved writer",
+    ),
+    "the sessions end": (
+        f"{_YIELDS}; poll UP 0 404; turn 1; poll NOLB 10 404; turn 2; poll NOLB 0 404; turn 3",
+        "reserved closes reserved reserved free",
+    ),
+    "the sessions are cut": (
+        f"{_YIELDS}; poll NOLB 1 404; turn 5; turn 6; poll DOWN 0 410; turn 7",
+        "reserved closes reserved cut free",
+    ),
+    "a load balancer is about to send clients": (f"{_YIELDS}; poll DOWN 0 200; turn 1", "reserved reserved"),
+    "a load balancer never lets go": (f"{_YIELDS}; turn 14; turn 15", "reserved cut free"),
+    "it becomes the writer again": (f"{_YIELDS}; turn 6; fake[old/]=503; turn 7", "reserved cut writer"),
+}
+
+
+@pytest.mark.parametrize(("events", "states"), _RULES.values(), ids=_RULES)
+def test_the_rules_and_the_handover(shell: Shell, events: str, states: str) -> None:
+    assert shell.run(_TURNS + events).split() == states.split()
 
 
 _KEEPS_CLAIM = """

@@ -44,6 +44,7 @@ def test_seniors_and_others_of_a_member(
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {THIRD},{SECOND},{FIRST}\n")
     assert shell.run("seniors", GALERA_MEMBER=member).splitlines() == seniors
     assert shell.run("others", GALERA_MEMBER=member).splitlines() == others
+    assert shell.run("juniors", GALERA_MEMBER=member).splitlines() == others[len(seniors) :]
 
 
 @pytest.mark.parametrize(
@@ -63,6 +64,10 @@ def test_seniors_and_others_of_a_member(
         ("/writer", {"draining": "handing-over", "writer": ""}, "200 Synced"),
         ("/writer", {"draining": "handing-over"}, "404 Synced, but an older member takes the writes"),
         ("/writer", {"draining": "leaving", "writer": ""}, "404 draining"),
+        ("/writer", {"cut": ""}, "410 no longer the writer"),
+        ("/", {"cut": ""}, "200 Synced"),
+        ("/reserved", {}, "202 free"),
+        ("/reserved", {"phase": "stopping", "reserved": ""}, "409 reserved"),
         ("/writer", {"phase": "parked", "writer": ""}, "503 parked"),
         ("/", {"status": "synced no u"}, "503 nonprimary"),
     ],
