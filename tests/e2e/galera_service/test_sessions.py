@@ -5,17 +5,23 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from dataclasses import replace
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 import pymysql
 import pytest
 
+from bench.database import sysbench
 from operations.drill.ledger import is_alive
+from tests.e2e import pools
 from tests.e2e.galera_service.balancers import Balancers
-from tests.e2e.galera_service.members import Members, cut_off, eventually
+from tests.e2e.galera_service.members import LIMIT_SECONDS, Members, cut_off, docker, eventually
 from tests.e2e.ledger import Endpoint, connect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+
+HIKARI = "galera-swarm-hikari"
 
 
 @pytest.fixture(scope="module")
@@ -74,18 +80,89 @@ def test_the_locks_of_a_lost_load_balancer_or_client_are_freed_and_no_others(bal
     assert len(slow_reader.fetchall()) == 3000
 
 
-def test_no_session_of_the_writer_port_stays_on_the_former_writer(balancers: Balancers) -> None:
-    members, endpoint = balancers.members, balancers.endpoints[0]
-    members.start(2)
-    members.synced(1, 2)
-    members.sql(1, "SET GLOBAL read_only = ON")
-    eventually("the interim writer", lambda: balancers.writers() == {"galera-2"})
+def move_writes(balancers: Balancers, to: int) -> None:
+    """The older member, galera-1, is taken out or put back."""
+    members = balancers.members
+    if 2 not in members.started:
+        members.start(2)
+        members.synced(1, 2)
+    members.sql(1, f"SET GLOBAL read_only = {to != 1}")
+    eventually(f"the writer galera-{to}", lambda: balancers.writers() == {f"galera-{to}"})
+
+
+def test_the_next_writer_starts_when_the_writer_ports_sessions_have_ended(balancers: Balancers) -> None:
+    members, (first, second) = balancers.members, balancers.endpoints
+    move_writes(balancers, 2)
     eventually("one reader", lambda: sorted(balancers.servers("reader").values()) == [False, True])
     balancers.await_checks(1, "no read only")
-    short, long, report = holder(endpoint, 7), holder(endpoint, 8), holder(replace(endpoint, port=6447), 9)
+    idle = connect(first, "word", user="shop", seconds=30)
+    busy, report = holder(first, 8), holder(replace(first, port=6447), 9)
     members.sql(1, "SET GLOBAL read_only = OFF")
-    eventually("the former writer", lambda: balancers.writers() == {"galera-1"})
-    fresh = connect(endpoint, "word", user="shop", seconds=30)
-    short.commit()
-    print(f"cut after {await_free(members, 2, 8):.0f} s")
-    assert [is_alive(one) for one in (short, long, report, fresh)] == [False, False, True, True]
+    other = replace(balancers, endpoints=[second])
+    print(f"handed over in {eventually('the writer', lambda: other.writers() == {'galera-1'}):.1f} s")
+    assert [is_alive(one) for one in (busy, idle, report)] == [False, False, True]
+    await_free(members, 2, 8)
+    report.close()
+
+
+@pytest.fixture
+def direct(balancers: Balancers) -> list[Endpoint]:
+    """Both members' own ports. The pools' account exists, and galera-1 is the writer."""
+    move_writes(balancers, 1)
+    pools.create_account(balancers.endpoints[0], balancers.members.password)
+    return [Endpoint(f"galera-{n}", balancers.members.address(n), 3306) for n in (1, 2)]
+
+
+def test_no_lock_of_hikaricp_has_two_holders(balancers: Balancers, direct: list[Endpoint]) -> None:
+    members, source = balancers.members, Path(__file__).with_name("hikari")
+    name, login = f"{members.prefix}-hikari", f"{pools.DATABASE}?user={pools.USER}&password={pools.PASSWORD}"
+
+    def tenures() -> list[pools.Tenure]:
+        lines = map(str.split, docker("logs", name).splitlines())
+        latest = {(member, float(since)): float(until) for member, since, until in lines}
+        return [pools.Tenure(pools.LEADER, *key, until) for key, until in latest.items()]
+
+    def leads_on(n: int) -> bool:
+        return any(one.member == f"galera-{n}" and one.until > one.since + 2 for one in tenures()[-1:])
+
+    sysbench.build(HIKARI, source)
+    try:
+        docker(
+            *("run", "--detach", f"--name={name}", f"--network={members.prefix}"),
+            *(f"--volume={source}:/source:ro", HIKARI, "java", "-XX:TieredStopAtLevel=1", "/source/Leaders.java"),
+            *(f"jdbc:mariadb://{one.host}:{one.port}/{login}" for one in balancers.endpoints),
+        )
+        for n in (1, 2, 1):
+            move_writes(balancers, n)
+            eventually(f"a leader on galera-{n}", partial(leads_on, n))
+        assert list(pools.double_holders(tenures())) == []
+    finally:
+        docker("rm", "-f", name)
+    assert list(pools.Pools([]).orphans(direct, members.password, LIMIT_SECONDS)) == []
+
+
+def test_no_lock_of_sqlalchemy_has_two_holders_or_is_orphaned(
+    balancers: Balancers, direct: list[Endpoint]
+) -> None:
+    """The soak's clients and checks, while the writes move there and back and a load balancer is lost."""
+    clients = pools.Pools(balancers.endpoints)
+    with ExitStack() as faults:
+        with clients.running():
+            for n in (1, 2, 1):
+                move_writes(balancers, n)
+                for _ in range(3):
+                    clients.await_commits([pools.LEADER], LIMIT_SECONDS, f"galera-{n}")
+            clients.await_commits(clients.locks, LIMIT_SECONDS)
+            faults.enter_context(cut_off(balancers.name(2)))
+        orphans = list(clients.orphans(direct, balancers.members.password, LIMIT_SECONDS))
+    assert [*pools.double_holders(clients.tenures), *orphans] == []
+
+
+@pytest.mark.usefixtures("direct")
+def test_no_lock_has_two_holders_when_the_writer_stops(balancers: Balancers) -> None:
+    clients = pools.Pools(balancers.endpoints)
+    with clients.running():
+        clients.await_commits(clients.locks, LIMIT_SECONDS, "galera-1")
+        balancers.members.stop(1)
+        clients.await_commits(clients.locks, LIMIT_SECONDS, "galera-2")
+    assert list(pools.double_holders(clients.tenures)) == []

@@ -41,7 +41,7 @@ class Plan:
 
 @dataclass
 class Result:
-    """hit: the fault struck while the activity ran. findings: by area: data, healing, status or archive."""
+    """hit: the fault struck while the activity ran. findings: by area, as `Journal.report` lists them."""
 
     name: str
     program: str
@@ -88,7 +88,7 @@ class Journal:
         lines = [" ".join(cell.ljust(16) for cell in row).rstrip() for row in rows]
         done = len(PAIRS) - len(self.open_pairs())
         lines.append(f"{done} of {len(PAIRS)} pairs have run, in {len(self.results)} rounds")
-        for area in ("data", "healing", "status", "archive"):
+        for area in ("data", "healing", "locks", "status", "archive"):
             lines += [
                 f"{area}: round {number} ({one.name} on {one.program}): {text}"
                 for number, one in enumerate(self.results, 1)

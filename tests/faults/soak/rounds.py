@@ -8,6 +8,8 @@ from contextlib import suppress
 
 import pymysql
 
+from tests.e2e.doors import balancer_ports
+from tests.e2e.pools import LEADER, Pools, create_account, double_holders
 from tests.e2e.stack import ROOT, await_condition
 from tests.faults.soak import checks
 from tests.faults.soak.activities import ACTIVITIES, Scene, Sign
@@ -52,13 +54,21 @@ class Round:
     def run(self) -> Result:
         say(f"round {self.number}: {self.plan.name}")
         started, clients = time.time(), Clients(self.site.outputs, self.record, self.number)
+        create_account(self.site.cluster.endpoints[0], self.site.cluster.password)
+        pools = Pools(balancer_ports(self.site.outputs, "writer"))
         with ThreadPoolExecutor() as pool:
-            with clients.running():
+            with clients.running(), pools.running():
+                pools.await_commits(pools.locks, PATIENCE_SECONDS)
                 begun, scene = self._await_writes(), Scene(self.site, clients, pool)
                 with scene.held:
                     self._disturb(scene, ACTIVITIES[self.plan.activity](scene))
                 healed = self._heal(scene)
+                if healed:
+                    self._await_leader(pools)
+            self._find("locks", double_holders(pools.tenures))
             if healed:
+                cluster = self.site.cluster
+                self._find("locks", pools.orphans(cluster.endpoints, cluster.password, PATIENCE_SECONDS // 2))
                 if self.plan.fault == "full-disk":
                     self._find("status", checks.resync_after_failed_ddl(self.site, self.record, started))
                 self._find("data", checks.members(self.site, self.record))
@@ -76,6 +86,13 @@ class Round:
         if result.findings:
             say(f"  the logs are in {self.site.save_logs(self.number, started)}")
         return result
+
+    def _await_leader(self, pools: Pools) -> None:
+        try:
+            pools.await_commits([LEADER], PATIENCE_SECONDS // 2)
+        except AssertionError as error:
+            self._find("locks", [str(error)])
+        say(f"  the leader's lock was on {', '.join(one.member for one in pools.tenures if one.lock == LEADER)}")
 
     def _check_backups(self, scene: Scene) -> None:
         activity, has_failed = self.plan.activity, scene.work and scene.work.result().returncode
