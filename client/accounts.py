@@ -1,5 +1,6 @@
 """The accounts that a stack needs on each MariaDB member: reads them, and says what is wrong with them."""
 
+import re
 import shlex
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
@@ -12,8 +13,10 @@ from providers.galera.accounts import POLICIES
 from providers.galera.grants import Grants, shown
 from providers.galera.user_provider import MONITORING_USER
 from providers.ssh import Completed, Session
-from services.agent_common.login import AGENT_USER, REFUSED
+from services.agent_common.login import AGENT_USER
 
+#: The errors that a repair of the account can cure. `up` must not reset accounts because a server is full.
+_ACCOUNT_FAULT = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
 _READ = """
 SELECT 'account', CONCAT(User, '@', Host), CASE
     WHEN JSON_EXTRACT(Priv, '$.account_locked') LIKE 'true' THEN 'is locked'
@@ -121,7 +124,7 @@ class Inventory:
 
 def has_inventory(answer: Answer) -> bool:
     """Whether the member is a MariaDB server in the cluster, or has refused the login that would tell."""
-    is_refused = REFUSED.search(answer.facts.get("mute", ""))
+    is_refused = _ACCOUNT_FAULT.search(answer.facts.get("mute", ""))
     return bool(is_refused) or (answer.serves and "MariaDB" in answer.facts.get("version", ""))
 
 
@@ -159,7 +162,7 @@ def take_inventory(session: Session, service: str, users: Collection[str] = ()) 
                 granted[account].append(line)
     return Inventory(
         accounts=found["account"],
-        refusals={name: error for name, error in found["login"].items() if REFUSED.match(error)},
+        refusals={name: error for name, error in found["login"].items() if _ACCOUNT_FAULT.match(error)},
         grants=granted,
         all_privileges=frozenset(found["privilege"]),
         declared=tuple(users),

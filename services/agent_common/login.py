@@ -1,6 +1,5 @@
 """How every agent logs in to a member, whichever client it uses."""
 
-import re
 from collections.abc import Callable
 from typing import TypeVar
 
@@ -15,9 +14,12 @@ SESSION = (
     "SET SESSION sql_mode = '', time_zone = '+00:00', sql_safe_updates = 0, sql_big_selects = 1,"
     " sql_select_limit = 18446744073709551615, completion_type = 0"
 )
-#: A client's message for a refused login.
-REFUSED = re.compile(r"ERROR (1045|1130|1203|1226|1698|1820|1862|3118|3955|4150|4151) .*")
 T = TypeVar("T")
+
+
+def is_from_server(code: object) -> bool:
+    """Whether the server has sent this error. Clients number their own, such as a timeout, from 2000."""
+    return isinstance(code, int) and code >= 1000 and not 2000 <= code < 3000
 
 
 def log_in(user: str, attempt: Callable[[str], T], is_refusal: Callable[[Exception], object]) -> T:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pymysql
 
-from services.agent_common.login import REFUSED, SESSION, WRITER_ROLE, log_in
+from services.agent_common.login import SESSION, WRITER_ROLE, is_from_server, log_in
 
 
 def forget_tls_errors() -> None:
@@ -56,4 +56,4 @@ def open_session(
             connection.query(f"SET ROLE {WRITER_ROLE}")
         return connection
 
-    return log_in(user, attempt, lambda exc: exc.args and REFUSED.match(f"ERROR {exc.args[0]} "))
+    return log_in(user, attempt, lambda exc: exc.args and is_from_server(exc.args[0]))

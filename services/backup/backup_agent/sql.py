@@ -13,7 +13,7 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 
-from services.agent_common.login import AGENT_USER, EXTRA_PORT, REFUSED, SESSION, WRITER_ROLE, log_in
+from services.agent_common.login import AGENT_USER, EXTRA_PORT, SESSION, WRITER_ROLE, is_from_server, log_in
 
 from .config import Config
 from .errors import BackupError, last_errors
@@ -53,6 +53,12 @@ class _RefusedError(SqlError):
 def read_rows(output: bytes) -> Rows:
     """Parses the client's batch output, dropping a truncated last line."""
     return [_values(line) for line in output.decode(errors="replace").split("\n")[:-1]]
+
+
+def _refuses_session(errors: str) -> bool:
+    """Whether the server has refused the login or `_SESSION`, which an expired password cannot run."""
+    first = re.search(r"^ERROR (\d+)(?: \(\w+\))?(?: at line (\d+))?", errors, re.MULTILINE)
+    return first is not None and is_from_server(int(first[1])) and int(first[2] or 0) <= _SESSION.count("\n")
 
 
 def _as(user: str) -> list[str]:
@@ -111,8 +117,7 @@ class Client:
         errors = done.stderr.decode(errors="replace")
         if self.tls and options == self.options and _TLS_REFUSED.search(errors) and self.tls.examine():
             return self._query(statements, seconds, force, user)
-        # Errors of statements name their line. An expired password (1820) lets none of them run.
-        is_refused = (found := REFUSED.search(errors)) and (found[1] == "1820" or " at line " not in errors)
+        is_refused = not done.stdout and _refuses_session(errors)
         if is_refused or (done.returncode and not force):
             message = f"{self.name}: {last_errors(errors)}"
             raise (_RefusedError if is_refused else SqlError)(message)
