@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from client.members import QUERY_SECONDS, Answer, failure_of, in_member
 from providers.galera.accounts import POLICIES
-from providers.galera.grants import Grants, shown
+from providers.galera.grants import Grants, is_demoted, shown
 from providers.galera.user_provider import MONITORING_USER
 from providers.ssh import Completed, Session
 from services.agent_common.login import AGENT_USER
@@ -99,8 +99,7 @@ class Inventory:
             return "is missing"
         lines = self.grants.get(name, [])
         has, parts = shown(lines), []
-        # A read-only cluster has moved one privilege to a role, and so spells the others out.
-        if any(line.startswith("GRANT `galera_swarm_writer` ") for line in lines):
+        if is_demoted(lines):  # its other privileges are then spelled out
             has["*.*"] = has.get("*.*", frozenset()) | {"READ_ONLY ADMIN"}
             if has["*.*"] >= self.all_privileges:
                 has["*.*"] |= {"ALL PRIVILEGES"}

@@ -30,7 +30,9 @@ def check_consistency(outputs: Outputs, password: str, stack: str) -> int:
         sessions: dict[str, Connect] = {}
         for name in names:
             server = servers.enter_context(connect(by_name[name].target, deadline_seconds=SSH_SECONDS))
-            sessions[name] = functools.partial(sql, server, ports[name], password, for_scripts=True)
+            sessions[name] = functools.partial(
+                sql, server, ports[name], password, for_scripts=True, writes=True
+            )
         comparison = Comparison(sessions, lambda text: print(text, file=sys.stderr))
         verdict = comparison.run()
     print("\n".join(report(verdict, sorted(names), comparison.position, stack, writer_of(answers))))

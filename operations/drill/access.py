@@ -9,8 +9,9 @@ from client.members import SSH_SECONDS, members_of
 from client.outputs import Outputs
 from operations.drill.crash import Victim
 from operations.drill.ledger import CLIENT_TIMEOUT_SECONDS
-from providers.galera.sql import rows, sql
+from providers.galera.sql import is_read_only, rows, sql
 from providers.galera.tls_files import verified_by
+from providers.galera.user_provider import AGENT_USER
 from providers.ssh import Session, Target, connect
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ class Access:
         """A connection with autocommit to that very member."""
         with (
             connect(self.members[member].target, deadline_seconds=SSH_SECONDS) as server,
-            sql(server, self._ports[member], self.password) as connection,
+            sql(server, self._ports[member], self.password, writes=True) as connection,
         ):
             connection.autocommit(True)
             yield connection
@@ -101,12 +102,15 @@ class Client:
         listed = [one for one in listed if one[0] in servers.values()][:2]
         self._routes = [(Link(targets(outputs)[server]), host, int(port)) for server, host, port in listed]
         self._password, self._authority = access.password, ""
+        self._access, self._user = access, "root"
         self.address, self.member = "{1}:{2}".format(*self._routes[0]), ""
 
     def __enter__(self) -> "Client":
         """Logs in beforehand, so that no login counts as a pause."""
         for link, _, _ in self._routes:
             self._authority = verified_by(link.session())
+        with self._access.sql_on(next(iter(self._access.members))) as member:
+            self._user = AGENT_USER if is_read_only(member) else "root"
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -126,6 +130,7 @@ class Client:
             link.session(),
             port,
             self._password,
+            user=self._user,
             authority=self._authority,
             host=host,
             seconds=CLIENT_TIMEOUT_SECONDS,

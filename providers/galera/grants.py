@@ -9,6 +9,11 @@ from providers.galera.sql import identifier
 #: Privileges by the object that they apply to, in MariaDB's notation ("`app`.*").
 Grants = Mapping[str, frozenset[str]]
 
+#: A grant on this absent database marks accounts from which a read-only cluster has taken READ_ONLY ADMIN.
+DEMOTED = "`galera-swarm-demoted`.*"
+#: Up to 0.5.0, a role marked them.
+_FORMER_MARK = "GRANT `galera_swarm_writer` "
+
 _ON = re.compile(r"(?P<database>\*|[^.`*]+)\.(?P<table>\*|[^.`*]+)")
 _PRIVILEGE = re.compile(r"[A-Z_]+( [A-Z_]+)*")
 _SHOWN = re.compile(r"GRANT (?P<privileges>.+) ON (?P<on>\S+\.\S+) TO (?P<rest>.*)")
@@ -63,6 +68,11 @@ def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
         if privileges:
             found[match["on"]] = found.get(match["on"], frozenset()) | privileges
     return {on: _collapse_all(privileges) for on, privileges in found.items()}
+
+
+def is_demoted(lines: Sequence[str]) -> bool:
+    """By SHOW GRANTS: whether the account gets READ_ONLY ADMIN back when the cluster accepts writes."""
+    return DEMOTED in shown(lines) or any(line.startswith(_FORMER_MARK) for line in lines)
 
 
 def beyond(grants: Grants, others: Grants) -> Grants:

@@ -1,7 +1,7 @@
 """Runs SQL on a member through an SSH channel to its server, so that no SQL port has to be public."""
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, cast
 
 from providers.galera.errors import GaleraError
@@ -27,8 +27,11 @@ _SCRIPT_SECONDS = 24 * 3600
 MEMBER_PATIENCE_SECONDS = 8.0
 #: The root password inside a member's container, where services/galera reads it.
 ROOTS_FILE = "/run/secrets/galera_root_password"
-#: On a read-only cluster, privileged accounts have this role in place of READ_ONLY ADMIN.
-WRITER_ROLE = "galera_swarm_writer"
+#: Relays stdin and stdout to the socket of the member that publishes a port.
+_RELAY = (
+    'exec docker exec -i "$(docker ps -q --filter publish={port} | head -n 1)"'
+    " socat - UNIX-CONNECT:/run/mysqld/mysqld.sock"
+)
 #: MariaDB's error for a wrong user or password.
 ACCESS_DENIED = 1045
 #: The errors for a client without TLS when TLS is required. 11.8 sends 3159; 10.11 sends the same error as
@@ -65,6 +68,7 @@ def sql(
     for_scripts: bool = False,
     host: str = "127.0.0.1",
     seconds: float | None = None,
+    writes: bool = False,
 ) -> Iterator["SqlConnection"]:
     """A connection to the member on this server, closed at the end of the block.
 
@@ -72,6 +76,7 @@ def sql(
     stored on its server.
     for_scripts: allow several statements in a request, and responses that take hours.
     host: another address, as the server sees it. seconds: for connecting and for each response.
+    writes: on a read-only cluster, log in on the member's socket, because only root@localhost may write.
     MariaDB's errors, including those inside the block, become NoSqlError (no answer), SqlDeniedError (wrong
     password), SqlBusyError (lock conflict) or GaleraError. Raises SshError if the SSH session is lost.
     """
@@ -92,8 +97,10 @@ def sql(
                 raise
             connection = _client(user, password, _tls_over_channel(), for_scripts, seconds)
             _connect_by_tls(connection, channel(), exc)
-        with suppress(pymysql.err.MySQLError):  # only on a read-only cluster is there such a role
-            connection.query(f"SET ROLE {WRITER_ROLE}")
+        if writes and is_read_only(connection):
+            connection.close()
+            connection = _client(user, password, None, for_scripts, seconds)
+            _connect(connection, server.open_command(_RELAY.format(port=port)))
         yield connection
     except pymysql.err.MySQLError as exc:
         raise _translated(exc, server.name, port, user) from exc
@@ -103,6 +110,11 @@ def sql(
     finally:
         if connection.open:
             connection._force_close()  # type: ignore[attr-defined]
+
+
+def is_read_only(connection: "SqlConnection") -> bool:
+    """Whether the whole cluster is read-only (services/galera/read_only.sh)."""
+    return bool(rows(connection, "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"))
 
 
 def _client(
@@ -172,7 +184,10 @@ def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterato
             with (
                 connect(target, deadline_seconds=MEMBER_PATIENCE_SECONDS) as server,
                 sql(
-                    server, port, _accepted_password(server, port, password) if or_its_own else password
+                    server,
+                    port,
+                    _accepted_password(server, port, password) if or_its_own else password,
+                    writes=True,
                 ) as connection,
             ):
                 state = values(connection, "SHOW GLOBAL STATUS LIKE 'wsrep_ready'").get("wsrep_ready")

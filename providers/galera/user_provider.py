@@ -34,8 +34,18 @@ from providers.galera.accounts import (
     stored_password,
 )
 from providers.galera.errors import GaleraError
-from providers.galera.grants import as_declared, beyond, declared, granting, problem, revoking, shown
-from providers.galera.sql import WRITER_ROLE, any_member, execute, rows
+from providers.galera.grants import (
+    DEMOTED,
+    as_declared,
+    beyond,
+    declared,
+    granting,
+    is_demoted,
+    problem,
+    revoking,
+    shown,
+)
+from providers.galera.sql import any_member, execute, rows
 from providers.ssh import SshError, SshInputs
 from providers.stateless import StatelessProvider, gone, holds_unknown, whole, without_provider
 
@@ -162,7 +172,11 @@ class DatabaseUserProvider(StatelessProvider):
 
             wanted, has = declared(props.get("grants") or ()), _grants(connection, user, host)
             before = has if "grants" in resets else declared(olds.get("grants") or ())
-            run(revoking(beyond(before, wanted), has))
+            revoked = beyond(before, wanted)
+            run(revoking(revoked, has))
+            if revoked.get("*.*", frozenset()) & {"ALL PRIVILEGES", "READ_ONLY ADMIN"}:
+                mark = {DEMOTED: frozenset({"SHOW VIEW"})}
+                run(revoking(mark, shown(_grant_lines(connection, user, host))))
             # The member that lacks a privilege need not be the member that is asked here.
             run(granting(wanted if is_incomplete else beyond(wanted, _grants(connection, user, host))))
 
@@ -225,11 +239,16 @@ def _is_reserved(user: str) -> bool:
     )
 
 
+def _grant_lines(connection: "SqlConnection", user: str, host: str) -> list[str]:
+    return [str(row[0]) for row in rows(connection, "SHOW GRANTS FOR %s@%s", user, host)]
+
+
 def _grants(connection: "SqlConnection", user: str, host: str) -> dict[str, frozenset[str]]:
-    """On a read-only cluster, a role stands for READ_ONLY ADMIN, and ALL is spelled out as it is for root."""
-    lines = [str(row[0]) for row in rows(connection, "SHOW GRANTS FOR %s@%s", user, host)]
+    """On a read-only cluster, a mark stands for READ_ONLY ADMIN, and ALL is spelled out as it is for root."""
+    lines = _grant_lines(connection, user, host)
     found = shown(lines)
-    if any(line.startswith(f"GRANT `{WRITER_ROLE}` ") for line in lines):
+    if is_demoted(lines):
+        found.pop(DEMOTED, None)
         roots = shown([str(row[0]) for row in rows(connection, "SHOW GRANTS FOR root@'%'")])["*.*"]
         has = found.get("*.*", frozenset())
         is_all = has >= roots - {"GRANT OPTION"}

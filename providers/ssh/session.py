@@ -74,7 +74,7 @@ class Session:
         Raises CommandTimedOutError after `timeout_seconds`, ConnectionLostError if the session breaks.
         """
         deadline = time.monotonic() + timeout_seconds
-        channel = self._exec(command)
+        channel = self.open_command(command)
         try:
             return _drain(channel, stdin, deadline, close_stdin=close_stdin)
         except TimeoutError as exc:
@@ -129,7 +129,7 @@ class Session:
 
         Raises SshError unless its first line is `ready` and arrives within `timeout_seconds`.
         """
-        channel = self._exec(command)
+        channel = self.open_command(command)
         try:
             channel.settimeout(timeout_seconds)
             line = b""
@@ -157,7 +157,8 @@ class Session:
         """End the session."""
         self._transport.close()
 
-    def _exec(self, command: str) -> "paramiko.Channel":
+    def open_command(self, command: str) -> "paramiko.Channel":
+        """A byte stream to a command's stdin and stdout. Raises ConnectionLostError."""
         from paramiko import SSHException
 
         try:

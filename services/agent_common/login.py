@@ -3,11 +3,11 @@
 from collections.abc import Callable
 from typing import TypeVar
 
-#: It has root's password and privileges, and outlasts the removal of remote root.
+#: It has root's password and privileges, outlasts the removal of remote root, and ignores `read_only`.
 AGENT_USER = "galera_swarm_agent"
 #: This port answers even when clients have used up their connections (services/galera/flavor.sh).
 EXTRA_PORT = 3316
-#: While a cluster is read-only, privileged accounts write only with this role (services/galera/read_only.sh).
+#: While members of 0.5.0 or earlier keep a cluster read-only, privileged accounts write only with this role.
 WRITER_ROLE = "galera_swarm_writer"
 #: Session settings that make our statements independent of the server's defaults.
 SESSION = (

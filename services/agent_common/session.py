@@ -52,7 +52,7 @@ def open_session(
         except OSError as exc:
             raise pymysql.OperationalError(2003, f"Can't connect to {address[0]} ({exc})") from exc
         connection.query("SHOW WARNINGS")  # with an expired password, only SET succeeds
-        with suppress(pymysql.MySQLError):  # the role exists only on a read-only cluster
+        with suppress(pymysql.MySQLError):  # only earlier releases have the role
             connection.query(f"SET ROLE {WRITER_ROLE}")
         return connection
 

@@ -111,7 +111,7 @@ time_zone_statements() { # prints nothing if the image lacks the tool
 # Only temporary servers run this. They get hashes, since a policy plugin may refuse a random or an unchanged password.
 account_statements() {
     local root monitor table ours="User IN ('', 'root', 'mysql') OR User LIKE 'galera\\_swarm%'"
-    ours="($ours) AND User <> 'galera_swarm_writer'" # this role marks accounts demoted by read_only.sh
+    ours="($ours) AND User <> 'galera_swarm_writer'" # read_only.sh replaces this role of earlier releases
     root=$(sql_text "$secrets_dir/galera_root_password")
     monitor=$(sql_text "$secrets_dir/galera_monitor_password")
     for table in global_priv db tables_priv columns_priv procs_priv proxies_priv; do

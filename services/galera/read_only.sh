@@ -3,11 +3,14 @@
 # The whole cluster is read-only while the table mysql.galera_swarm_read_only exists: it replicates from another server, or has
 # handed over to its standby. Galera does not replicate read_only, so each member follows the table itself, from its start on.
 
-# An upgrade's account exists on one member only.
-readonly privileged="mysql.global_priv WHERE (User NOT LIKE 'galera\\_swarm%' OR User = 'galera_swarm_agent')
+# The agents keep writing, and an upgrade's account exists on one member only.
+readonly privileged="mysql.global_priv WHERE User NOT LIKE 'galera\\_swarm%'
     AND CONCAT('''', User, '''@''', Host, '''') IN
     (SELECT grantee FROM information_schema.user_privileges WHERE privilege_type = 'READ_ONLY ADMIN')"
-readonly demoted="mysql.roles_mapping WHERE Role = 'galera_swarm_writer' AND Host <> ''"
+# A grant on a database that does not exist marks the accounts that get READ_ONLY ADMIN back. Unlike a row
+# in a table, it follows RENAME USER and DROP USER.
+readonly demotion_mark="SHOW VIEW ON \`galera-swarm-demoted\`.*"
+readonly demoted="mysql.db WHERE Db = 'galera-swarm-demoted'"
 
 # A joiner gets the table only with its IST or SST, so it relies on its peers' answers.
 read_only_option() {
@@ -18,10 +21,10 @@ read_only_option() {
 }
 
 keep_read_only() {
-    local result start="" due=0 was_primary=""
-    # Without a binary log, a cluster is neither a replica nor a source.
-    grep -qs wsrep_gtid_mode "$config_dir/conf.d/50-user.cnf" || until [[ -e $read_only_file ]]; do pause 2; done
-    while pause 0.2; do
+    local result start="" due=0 was_primary="" pace=0.2
+    # Without a binary log, a cluster is neither a replica nor a source, but it may have been one.
+    grep -qs wsrep_gtid_mode "$config_dir/conf.d/50-user.cnf" || pace=2
+    while pause "$pace"; do
         read_phase
         if [[ $result != primary ]]; then
             # Another member takes over the replication, so this one must not resume it when it returns.
@@ -37,16 +40,19 @@ keep_read_only() {
             if refuse_writes; then due=$((SECONDS + 15)); else due=0; fi
         elif [[ -e $read_only_file ]]; then
             accept_writes && due=0
-        elif [[ $result != "$start" ]]; then # restored data may be from a time when privileges were revoked
+        elif [[ $result != "$start" ]] && ((SECONDS >= due)); then
             start=$result
-            ! grep -qs galera_swarm_writer "$data_dir/mysql/roles_mapping.MAD" || accept_writes
+            # The data may be restored from a read-only time, or have the role of an earlier release.
+            if grep -qsE 'galera-swarm-demoted|galera_swarm_writer' "$data_dir"/mysql/{db,global_priv}.MAD; then
+                accept_writes || start="" due=$((SECONDS + 15))
+            fi
         fi
     done
 }
 
-# Accounts that ignore read_only keep that privilege only through a role, which they must set explicitly. Sessions
-# keep their initial privileges, so they are closed. The last row shows a standby that this member has stopped
-# writing.
+# Accounts that ignore read_only lose that privilege. Sessions keep their initial privileges, so they are
+# closed. The member's row shows a standby that it has stopped writing. Members of earlier releases leave the
+# row's value empty, and would create their role again.
 refuse_writes() {
     local is_new=0
     [[ -e $read_only_file ]] || { is_new=1 && say "The cluster is now read-only; closing client sessions"; }
@@ -56,9 +62,7 @@ refuse_writes() {
 		    DECLARE CONTINUE HANDLER FOR 1094, 1141 BEGIN END; -- the session has ended; another member was faster
 		    IF @@global.event_scheduler = 'ON' THEN SET GLOBAL event_scheduler = OFF; END IF;
 		    $(for_each_account "$privileged")
-		        CREATE ROLE IF NOT EXISTS galera_swarm_writer;
-		        GRANT READ_ONLY ADMIN ON *.* TO galera_swarm_writer;
-		        EXECUTE IMMEDIATE CONCAT('GRANT galera_swarm_writer TO ', one.account, ' WITH ADMIN OPTION');
+		        EXECUTE IMMEDIATE CONCAT('GRANT $demotion_mark TO ', one.account);
 		        EXECUTE IMMEDIATE CONCAT('REVOKE READ_ONLY ADMIN ON *.* FROM ', one.account);
 		    END FOR;
 		    IF $is_new OR @@global.read_only IN (0, 'OFF') THEN
@@ -68,7 +72,12 @@ refuse_writes() {
 		        END FOR;
 		        SET GLOBAL read_only = ON;
 		    END IF;
-		    INSERT IGNORE INTO mysql.galera_swarm_read_only VALUES (CONCAT('member ', @@wsrep_node_name), '');
+		    INSERT INTO mysql.galera_swarm_read_only VALUES (CONCAT('member ', @@wsrep_node_name), 'no role')
+		        ON DUPLICATE KEY UPDATE value = 'no role';
+		    IF NOT EXISTS (SELECT 1 FROM mysql.wsrep_cluster_members WHERE BINARY CONCAT('member ', node_name)
+		            NOT IN (SELECT BINARY name FROM mysql.galera_swarm_read_only WHERE value = 'no role')) THEN
+		        $(replace_role)
+		    END IF;
 		END //
 	SQL
 }
@@ -78,16 +87,31 @@ accept_writes() {
     [[ ! -e $read_only_file ]] || is_ours=1
     as_local_root <<-SQL || { pause 0.5 && return 1; }
 		BEGIN NOT ATOMIC
-		    DECLARE CONTINUE HANDLER FOR 1962 BEGIN END; -- another member was faster
+		    DECLARE CONTINUE HANDLER FOR 1141 BEGIN END; -- another member was faster
 		    IF $is_ours THEN SET GLOBAL read_only = OFF; END IF;
+		    $(replace_role)
 		    $(for_each_account "$demoted")
 		        EXECUTE IMMEDIATE CONCAT('GRANT READ_ONLY ADMIN ON *.* TO ', one.account);
-		        EXECUTE IMMEDIATE CONCAT('REVOKE galera_swarm_writer FROM ', one.account);
+		        EXECUTE IMMEDIATE CONCAT('REVOKE $demotion_mark FROM ', one.account);
 		    END FOR;
 		END //
 	SQL
     [[ $(noted "$read_only_file") != on ]] || say "The cluster accepts writes again"
     ((!is_ours)) || { pause 1.5 && rm -f "$read_only_file"; } # until the health check has polled again
+}
+
+# Releases up to 0.5.0 marked the accounts with a role. While any role exists, MariaDB lets every login alter
+# accounts on the other members (docs/explanation/security.md).
+replace_role() {
+    cat <<-SQL
+		IF EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = 'galera_swarm_writer' AND Host = '') THEN
+		    $(for_each_account "mysql.roles_mapping WHERE Role = 'galera_swarm_writer' AND Host <> ''")
+		        EXECUTE IMMEDIATE CONCAT('GRANT ', IF(one.account = '''galera_swarm_agent''@''%''',
+		            'READ_ONLY ADMIN ON *.*', '$demotion_mark'), ' TO ', one.account);
+		    END FOR;
+		    DROP ROLE IF EXISTS galera_swarm_writer;
+		END IF;
+	SQL
 }
 
 # Prints the head of a loop over accounts. The first member of the view gets a head start, because a statement that

@@ -194,7 +194,14 @@ MODULES = (
     Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
     Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
     Module("galera_service/fail_open", 3, 24, _members("writer", "poll", "claim", "lb-")),
-    Module("galera_service/sessions", 3, 36, "components/dead_peers.py services/load_balancer/writer.lua"),
+    Module(
+        "galera_service/sessions",
+        6,
+        36,
+        f"{_members('claim')} components/dead_peers.py services/load_balancer/writer.lua",
+    ),
+    Module("galera_service/read_only", 3, 36, f"{_members('read_only')} providers/galera/sql.py"),
+    Module("galera_service/login_audit", 1, 36, "services/agent_common/login.py"),
     Module(
         "galera_service/own_accounts", 3, 24, "client/accounts operations/repair/ operations/consistency/"
     ),

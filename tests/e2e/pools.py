@@ -1,4 +1,4 @@
-"""An application with SQLAlchemy pools and an ordinary account, which holds named locks and open transactions.
+"""SQLAlchemy pools with an ordinary account, whose clients hold named locks and open transactions.
 
 The clients of all load balancers compete for the lock `leader`. Each load balancer also has a client with a
 lock of its own, so that the loss of any server can leave an orphan.
@@ -87,7 +87,9 @@ class Pools:
         """Waits for a new commit under each of these locks; on that member, if one is named."""
         begun = time.monotonic()
         while idle := set(locks) - {
-            one.lock for one in self.tenures if one.until > max(begun, one.since) and member in ("", one.member)
+            one.lock
+            for one in self.tenures
+            if one.until > max(begun, one.since) and member in ("", one.member)
         }:
             assert time.monotonic() < begun + seconds, f"no pool commits under the locks {sorted(idle)}"
             time.sleep(0.2)
@@ -122,7 +124,7 @@ class Pools:
                         session.invalidate()  # back in the pool, it would keep the lock
 
     def _hold(self, session: Connection, lock: str, member: str, client: int) -> None:
-        """One transaction follows another at once, so a member finds no pause in which to close the session."""
+        """One transaction follows another, so a member finds no pause in which to close the session."""
         begun = time.monotonic()
         tenure = Tenure(lock, member, begun, begun)
         self.tenures.append(tenure)

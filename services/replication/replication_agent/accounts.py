@@ -5,14 +5,15 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache
 
-from services.agent_common.login import AGENT_USER, WRITER_ROLE
+from services.agent_common.login import AGENT_USER
 from services.agent_common.quoting import identifier
 
-from .accounts_model import READ_ONLY_ADMIN, Account, changes, created, creation, is_host_name
+from .accounts_model import DEMOTED, READ_ONLY_ADMIN, Account, changes, created, creation, is_host_name
 from .accounts_reading import Listing, known_privileges, read_mariadb, read_mysql
 from .errors import SqlError
 from .grants import Grant, Target
 from .server import Login, Server, is_stack
+from .state import READ_ONLY, is_writable, read_pairs
 
 #: Authentication plugins whose hashes work on any server, with the library of each that is not built in.
 _PLUGINS = {
@@ -66,13 +67,13 @@ def sync_accounts(
         if run(name, [creation(managed[name], member.literal)]):
             present.accounts[name] = created(managed[name])
     names = sorted(managed.keys() & present.accounts.keys())
-    is_read_only = _must_use_writer_role(member)
+    is_read_only = read_pairs(member, READ_ONLY) is not None
     grantable = member.rows(
         "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'"
     )
     for name in names:
         old, new = (_with_roles(one[name], names) for one in (present.accounts, managed))
-        old, new = by_writer_role(old, new, present.with_writer_role.get(name), is_read_only=is_read_only)
+        old, new = as_demoted(old, new, present.demoted.get(name), is_read_only=is_read_only)
         if barred := [role for role, _ in old.roles ^ new.roles if (role,) not in grantable]:
             skipped[name] = f"the agent lacks the ADMIN OPTION for the role {min(barred)}"
             new = replace(new, roles=old.roles, default_role=old.default_role)
@@ -87,10 +88,21 @@ def share_roles(member: Server, login: Login, copied: Collection[str]) -> None:
         exists = "EXISTS (SELECT 1 FROM mysql.global_priv WHERE User = %s AND Host = '%%')"
         found = member.rows(f"{held} AND {exists} EXCEPT {held}", giver, taker, taker)
         if roles := [role for (role,) in found if role in copied]:
-            with suppress(SqlError), replace(login, user=giver).connect(20) as session:
+            with suppress(SqlError), _writing_session(member, replace(login, user=giver)) as session:
                 # A GRANT that only this member refuses would get it voted out.
                 for role in roles if session.value("SELECT CURRENT_USER()") == f"{giver}@%" else ():
                     session.rows(f"GRANT {identifier(role)} TO {taker}@'%' WITH ADMIN OPTION")
+
+
+def _writing_session(member: Server, login: Login) -> Server:
+    """Root has created roles only up to 0.4.0. A session keeps the privileges that it had at its login."""
+    if login.user == AGENT_USER or is_writable(member):
+        return login.connect(20)
+    member.rows("GRANT READ_ONLY ADMIN ON *.* TO root@'%'")
+    try:
+        return login.connect(20)
+    finally:
+        member.rows("REVOKE READ_ONLY ADMIN ON *.* FROM root@'%'")
 
 
 def copyable(
@@ -153,20 +165,18 @@ def divide(
     return {name: account for name, account in desired.items() if name not in foreign}, foreign
 
 
-def by_writer_role(
-    old: Account, new: Account, has_both: bool | None, *, is_read_only: bool
+def as_demoted(
+    old: Account, new: Account, held: frozenset[Grant] | None, *, is_read_only: bool
 ) -> tuple[Account, Account]:
     """Both accounts with READ_ONLY ADMIN in the form in which it has to be granted or revoked.
 
-    has_both: None unless the old one holds the role. is_read_only: whether to grant the role.
+    held: as in `Listing.demoted`; None unless the old account is demoted.
     """
     had, has = (READ_ONLY_ADMIN in one.privileges for one in (old, new))
-    role = {(WRITER_ROLE, False)}
     if has and not had and is_read_only:
-        return old, replace(new, privileges=new.privileges - {READ_ONLY_ADMIN}, roles=new.roles | role)
-    if had and not has and has_both is not None:
-        privileges = old.privileges if has_both else old.privileges - {READ_ONLY_ADMIN}
-        return replace(old, privileges=privileges, roles=old.roles | role), new
+        return old, replace(new, privileges=new.privileges - {READ_ONLY_ADMIN} | {DEMOTED})
+    if had and not has and held is not None:
+        return replace(old, privileges=old.privileges - {READ_ONLY_ADMIN} | held), new
     return old, new
 
 
@@ -197,17 +207,6 @@ def _existence(member: Server) -> Callable[[Grant], bool]:
         return columns | {""} if columns else set()
 
     return lambda grant: not grant.target.name or grant.column.lower() in parts(grant.target)
-
-
-def _must_use_writer_role(member: Server) -> bool:
-    return bool(
-        member.value(
-            "SELECT 1 FROM information_schema.applicable_roles, information_schema.tables"
-            " WHERE role_name = %s AND is_grantable = 'YES'"
-            " AND table_schema = 'mysql' AND table_name = 'galera_swarm_read_only'",
-            WRITER_ROLE,
-        )
-    )
 
 
 def _has_plugin(member: Server, plugin: str) -> bool:

@@ -8,7 +8,16 @@ from typing import Any
 from services.agent_common.login import WRITER_ROLE
 from services.agent_common.quoting import identifier
 
-from .accounts_model import LIMITS, READ_ONLY_ADMIN, Account, Credentials, mariadb_host, shown, translated
+from .accounts_model import (
+    DEMOTED,
+    LIMITS,
+    READ_ONLY_ADMIN,
+    Account,
+    Credentials,
+    mariadb_host,
+    shown,
+    translated,
+)
 from .errors import SqlError
 from .grants import GLOBAL, GRANT_OPTION, Grant, Grants, Name, read_grants
 from .server import Server
@@ -23,13 +32,13 @@ Row = dict[str, Any]
 class Listing:
     """A server's accounts by name.
 
-    refused: why an account cannot be expressed in MariaDB. with_writer_role: those that hold READ_ONLY ADMIN
-    through that role, each with whether it also holds the privilege directly.
+    refused: why an account cannot be expressed in MariaDB. demoted: the accounts whose READ_ONLY ADMIN a
+    read-only cluster has replaced with a mark, each with what it really holds of the two.
     """
 
     accounts: dict[str, Account] = field(default_factory=dict)
     refused: dict[str, str] = field(default_factory=dict)
-    with_writer_role: dict[str, bool] = field(default_factory=dict)
+    demoted: dict[str, frozenset[Grant]] = field(default_factory=dict)
 
 
 def is_system(user: str) -> bool:
@@ -55,9 +64,9 @@ def read_mariadb(server: Server, known: Collection[str], *, split_super: bool = 
         privileges = translated(grants.privileges, known, split_super=split_super)
         if not host:  # the members' read-only switch cannot take it from a role
             privileges -= {READ_ONLY_ADMIN}
-        elif (WRITER_ROLE, "") in grants.roles:
-            found.with_writer_role[shown((user, host))] = READ_ONLY_ADMIN in privileges
-            privileges |= {READ_ONLY_ADMIN}
+        elif DEMOTED in privileges or (WRITER_ROLE, "") in grants.roles:
+            found.demoted[shown((user, host))] = privileges & {READ_ONLY_ADMIN, DEMOTED}
+            privileges = privileges - {DEMOTED} | {READ_ONLY_ADMIN}
         found.accounts[shown((user, host))] = Account(
             user=user,
             host=host,

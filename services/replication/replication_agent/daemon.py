@@ -6,6 +6,8 @@ import time
 from contextlib import suppress
 from functools import partial
 
+from services.agent_common.login import AGENT_USER
+
 from .config import Config
 from .errors import ReplicationError
 from .holder import Holder
@@ -20,6 +22,10 @@ from .upkeep import adopt_domain
 _SECONDS = 600
 #: For the other agents to take over from one that has given up.
 _ABSTAIN_SECONDS = 4
+#: Root cannot stand in on a read-only cluster, unless it has the role of an earlier release.
+_CANNOT_WRITE = (
+    "SELECT CURRENT_USER() = 'root@%' AND CURRENT_ROLE() IS NULL AND CONCAT(@@read_only) NOT IN ('0', 'OFF')"
+)
 
 
 class Agent:
@@ -42,6 +48,8 @@ class Agent:
             member = self._member = self._member or self._config.member.connect(_SECONDS)
             if member.status("wsrep_ready") != "ON":
                 return self._idle("its member is not ready")
+            if member.value(_CANNOT_WRITE):
+                return self._idle(f"its member refuses the account {AGENT_USER}; run `galera-swarm up`")
             state = State(member)
             if adopt_domain(self._config, member, state):
                 return self._idle(f"its member now logs in GTID domain {self._config.domain}")

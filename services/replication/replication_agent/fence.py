@@ -1,5 +1,6 @@
 """Makes the source read-only for a cutover, and writable again if the cutover fails."""
 
+import hashlib
 import secrets
 from contextlib import ExitStack, suppress
 
@@ -19,6 +20,17 @@ from .system import say
 _SECONDS = 4
 _SWITCHES = {"event_scheduler": "OFF", "read_only": "ON", "super_read_only": "ON"}
 _NOT_CLIENTS = ("Binlog Dump", "Binlog Dump GTID", "Daemon", "Slave_IO", "Slave_SQL", "Slave_worker")
+#: A read-only stack refuses the writes of the replication account too. This procedure does the two writes
+#: that remain, and only for a caller who knows the key of this cutover.
+_SWITCH = "mysql.galera_swarm_fence"
+_CREATE_SWITCH = f"""
+CREATE OR REPLACE DEFINER = root@localhost PROCEDURE {_SWITCH} (secret BLOB, is_raised BOOL)
+IF NOT SHA2(secret, 256) <=> %s THEN
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'the key is of another cutover';
+ELSEIF is_raised THEN INSERT INTO {READ_ONLY} VALUES ('token', %s);
+ELSE DROP TABLE IF EXISTS {READ_ONLY};
+END IF"""
+_IS_READ_ONLY = 1290
 
 
 def plan_fence(source: Server, login: Login, *, is_forced: bool = False) -> Fence:
@@ -141,9 +153,11 @@ def _fence_stack(token: str, login: Login, seconds: float) -> None:
         nonlocal failure
         try:
             with login.connect(_SECONDS) as source:
-                make_read_only(source)
+                if read_pairs(source, READ_ONLY) is None:
+                    source.rows(_CREATE_SWITCH, _digest(_key(token, login)), token)
+                    make_read_only(source)
                 if "token" not in (read_pairs(source, READ_ONLY) or {}):
-                    source.rows(f"INSERT INTO {READ_ONLY} VALUES ('token', %s)", token)
+                    source.rows(f"CALL {_SWITCH}(%s, TRUE)", _key(token, login))
                 return is_read_only(source)
         except SqlError as exc:
             failure = str(exc)
@@ -152,6 +166,15 @@ def _fence_stack(token: str, login: Login, seconds: float) -> None:
     if not wait_for(is_done, seconds, 0.05):
         message = f"the source did not become read-only in time: {failure}"
         raise ReplicationError(message)
+
+
+def _key(token: str, login: Login) -> str:
+    """The token alone would not do, because every account with SELECT on all databases can read it."""
+    return _digest(token + login.password)
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()
 
 
 def _close_sessions(server: Server) -> None:
@@ -173,7 +196,12 @@ def lower_fence(fence: Fence, login: Login) -> None:
         with login.connect(_SECONDS) as source:
             pairs = read_pairs(source, READ_ONLY)
             if pairs is not None and pairs.get("token", fence["token"]) == fence["token"]:
-                make_writable(source)
+                try:
+                    make_writable(source)  # the fence of an earlier release has no procedure
+                except SqlError as exc:
+                    if exc.code != _IS_READ_ONLY:
+                        raise
+                    source.rows(f"CALL {_SWITCH}(%s, FALSE)", _key(fence["token"], login))
     for host, before in fence["before"].items():
         with login.connect_to(host, _SECONDS) as server:
             for name in filter(before.__contains__, reversed(_SWITCHES)):

@@ -3,6 +3,7 @@
 import importlib
 import socket
 import subprocess
+import threading
 from contextlib import nullcontext
 from types import ModuleType
 from typing import Any, cast
@@ -30,6 +31,15 @@ class FakeServer(Session):
 
     def open_channel(self, host: str, port: int, seconds: float | None = None) -> Any:
         return socket.create_connection((self._members.address(self._n), port))
+
+    def open_command(self, command: str) -> Any:
+        """A plain member publishes no port, so it is found by its name."""
+        command = command.replace("publish=3306", f"name=^{self._members.name(self._n)}$")
+        ours, theirs = socket.socketpair()
+        with theirs:
+            process = subprocess.Popen(["bash", "-c", command], stdin=theirs.fileno(), stdout=theirs.fileno())
+        threading.Thread(target=process.wait, daemon=True).start()
+        return ours
 
 
 def fake_stack(members: Members, patch: pytest.MonkeyPatch, *operations: ModuleType) -> Outputs:

@@ -146,13 +146,13 @@ def test_a_policy_that_refuses_hashes_is_named(cluster: Members) -> None:
 
 def test_a_read_only_cluster_needs_no_repair(cluster: Members) -> None:
     cluster.sql(1, "CREATE TABLE mysql.galera_swarm_read_only (name VARCHAR(99) PRIMARY KEY, value TEXT)")
-    cluster.inside(1, "touch /dev/shm/galera-swarm/read-only")  # without a binary log, only this wakes it
-    eventually("read-only", lambda: "1" in cluster.root_client(1, "SELECT @@read_only"))
+    confirmed = "SELECT COUNT(*) FROM mysql.galera_swarm_read_only"
+    eventually("read-only", lambda: cluster.root_client(1, confirmed, check=False) == "3")
     found = faults(cluster)
     cluster.root_client(1, "REVOKE RELOAD ON *.* FROM galera_swarm_agent")
     repaired = repair(cluster)
     cluster.root_client(1, "DROP TABLE mysql.galera_swarm_read_only")
-    eventually("writable", lambda: "read-only" not in cluster.inside(1, "ls /dev/shm/galera-swarm"))
+    eventually("writable", lambda: all("accepts writes again" in cluster.evidence(n) for n in (1, 2, 3)))
     assert (found, repaired) == ("", ["repaired the account galera_swarm_agent@%"])
 
 

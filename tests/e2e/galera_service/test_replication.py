@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from providers.galera.accounts import password_hash
 from services.replication.replication_agent.errors import SqlError
 from tests.e2e.galera_service.followers import Followers, Shop, cluster
 from tests.e2e.galera_service.members import docker, eventually
@@ -41,7 +42,6 @@ def equal(target: Followers) -> None:
 
 
 def test_an_unfit_source_is_refused_and_copied_once_corrected(target: Followers, source: Source) -> None:
-    target.members.sql(1, "DROP USER galera_swarm_agent")  # as on a stack of 0.4.0
     source.sql("CREATE TABLE shop.old (n INT) ENGINE = MyISAM")
     target.start(source.login, *ALL, databases=["shop"])
     target.awaited("refused", saying="shop.old")
@@ -108,11 +108,13 @@ def test_it_needs_no_remote_root_once_it_has_its_own_account(target: Followers, 
         eventually(f"{role} for {user}", lambda: role in members.root_client(1, f"SHOW GRANTS FOR {user}"))
 
     await_role("app", "readers")
-    with target.login(1).connect(60) as root:
-        root.rows("CREATE USER galera_swarm_agent IDENTIFIED BY %s", members.password)
-        root.rows("GRANT ALL ON *.* TO galera_swarm_agent WITH GRANT OPTION")
-    for role in ("galera_swarm_writer", "readers"):
-        await_role("galera_swarm_agent", role)
+    await_role("root", "readers")
+    members.root_client(1, "DROP USER galera_swarm_agent")  # as on a stack of 0.4.0, whose roles are root's
+    target.start(source.login, *ALL, databases=["shop"])
+    eventually("the agents' complaint", lambda: "refuses the account galera_swarm_agent" in target.logs())
+    account = f"galera_swarm_agent IDENTIFIED BY PASSWORD '{password_hash(members.password)}'"
+    members.root_client(1, f"GRANT ALL ON *.* TO {account} WITH GRANT OPTION")
+    await_role("galera_swarm_agent", "readers")
     members.root_client(1, "RENAME USER root TO aside")
     try:
         target.start(source.login, *ALL, databases=["shop"])
@@ -171,7 +173,7 @@ def test_it_survives_a_crash_of_all_members_and_of_the_source(target: Followers,
 def test_a_difference_is_found_and_stops_replication_until_it_is_repaired(
     target: Followers, source: Source
 ) -> None:
-    with target.login(1).connect(20) as privileged:
+    with target.login(1, user="galera_swarm_agent").connect(20) as privileged:
         privileged.rows("INSERT INTO shop.orders VALUES ('planted')")
         status, output = target.run("compare")
         assert (status, "`orders` has" in output) == (2, True)

@@ -62,7 +62,7 @@ def errors(source: Source, pair: Members, *wanted: str) -> str:
 
 
 def sync(source: Source, pair: Members, ours: Sequence[str] = (), *wanted: str) -> Accounts:
-    with source.login.connect() as theirs, session(pair, 1) as member:
+    with source.login.connect() as theirs, session(pair, 1, "galera_swarm_agent") as member:
         return sync_accounts(theirs, member, wanted, ours=ours, declared=["declared@%"])
 
 
@@ -244,7 +244,7 @@ def test_accounts_follow_the_source(pair: Members, sources: Sources, kind: str) 
         pair.sql(1, statement)
 
 
-def test_a_privileged_account_gets_the_writer_role_while_the_cluster_is_read_only(
+def test_a_privileged_account_is_demoted_while_the_cluster_is_read_only(
     pair: Members, sources: Sources
 ) -> None:
     source = sources[OLD]
@@ -257,11 +257,11 @@ def test_a_privileged_account_gets_the_writer_role_while_the_cluster_is_read_onl
         source.sql("CREATE USER late", "GRANT READ_ONLY ADMIN ON *.* TO late")
         accounts = sync(source, pair, accounts.copied)
         for user in ("early", "late"):
-            assert "galera_swarm_writer" in grants_of(pair, user)
+            assert "galera-swarm-demoted" in grants_of(pair, user)
             assert not re.search("READ_ONLY ADMIN|ALL PRIVILEGES", grants_of(pair, user))
         source.sql("REVOKE READ_ONLY ADMIN ON *.* FROM early")
         assert sync(source, pair, accounts.copied) == accounts
-        assert "galera_swarm_writer" not in grants_of(pair, "early")
+        assert "galera-swarm-demoted" not in grants_of(pair, "early")
     finally:
         pair.root_client(1, "DROP TABLE mysql.galera_swarm_read_only")
         for n in (1, 2):

@@ -129,7 +129,13 @@ def test_no_lock_of_hikaricp_has_two_holders(balancers: Balancers, direct: list[
     try:
         docker(
             *("run", "--detach", f"--name={name}", f"--network={members.prefix}"),
-            *(f"--volume={source}:/source:ro", HIKARI, "java", "-XX:TieredStopAtLevel=1", "/source/Leaders.java"),
+            *(
+                f"--volume={source}:/source:ro",
+                HIKARI,
+                "java",
+                "-XX:TieredStopAtLevel=1",
+                "/source/Leaders.java",
+            ),
             *(f"jdbc:mariadb://{one.host}:{one.port}/{login}" for one in balancers.endpoints),
         )
         for n in (1, 2, 1):

@@ -62,8 +62,7 @@ class Watching:
         self.let_in(numbers[0])
         self.balancers.start(2)
         page = {config.PAGE_ACCESS: config.page_access(PASSWORD, "salt")}
-        access = {**page, config.MEMBERS_ACCESS: config.members_access(_ACCOUNT_WORD)}
-        self._run("members", SECTION.member_image, config.MEMBERS_ARGUMENTS, access)
+        self.start_exporter()
         disk = f"--tmpfs={config.DISKS}/data:size=10m"
         self._run("server", SECTION.server_image, config.SERVER_ARGUMENTS, {}, disk, *self.metrics)
         receivers = {**page, **self._letterbox()}
@@ -88,6 +87,13 @@ class Watching:
         }
         arguments = config.arguments(SECTION.keep_days, SECTION.keep_gb, "http://db-1.test:9090")
         self._run("prometheus", SECTION.image, arguments, files)
+
+    def start_exporter(self) -> None:
+        access = {
+            config.PAGE_ACCESS: config.page_access(PASSWORD, "salt"),
+            config.MEMBERS_ACCESS: config.members_access(_ACCOUNT_WORD),
+        }
+        self._run("members", SECTION.member_image, config.MEMBERS_ARGUMENTS, access)
 
     def let_in(self, number: int) -> None:
         """Creates the monitoring account in this member's cluster."""

@@ -107,7 +107,6 @@ def refuses_writes(stack: Stack) -> bool:
     with Login(
         hosts=balancers(stack), port=WRITER, user="root", password=stack.outputs()["databaseRootPassword"]
     ).connect(20) as server:
-        server.rows("SET ROLE NONE")
         try:
             server.rows("DELETE FROM shop.orders WHERE id = 'none'")
         except SqlError as exc:

@@ -181,7 +181,7 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         yield FakeServer(target.host)
 
     @contextmanager
-    def connection(server: Session, _port: int, _password: str) -> Iterator[str]:
+    def connection(server: Session, _port: int, _password: str, **_: bool) -> Iterator[str]:
         if server.name == "two":
             message = "two has no SQL"
             raise NoSqlError(message)
@@ -251,7 +251,7 @@ def test_a_password_that_is_refused_gives_way_to_the_members_own(
     member = FakeMember(secret)
 
     @contextmanager
-    def connection(_server: Session, _port: int, password: str) -> Iterator[str]:
+    def connection(_server: Session, _port: int, password: str, **_: bool) -> Iterator[str]:
         if password != taken:
             message = "refused"
             raise SqlDeniedError(message)

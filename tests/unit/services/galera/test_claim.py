@@ -78,7 +78,7 @@ def test_older_members_are_polled_without_perl_too(shell: Shell) -> None:
     assert output == "galera-swarm: This member is now the writer of the load balancers"
 
 
-#: A member between an older and a younger member, whose answers are in `fake`. `turn SECOND` applies the rules.
+#: The answers of an older and a younger member are in `fake`. `turn SECOND` applies the rules.
 _TURNS = """
 unset SECONDS; older=old younger=young handover_began="" closer=""
 declare -A silent_since=() refusals=() unanswered_since=()

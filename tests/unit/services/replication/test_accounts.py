@@ -7,8 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.agent_common.quoting import identifier
-from services.replication.replication_agent.accounts import by_writer_role, divide, select
+from services.replication.replication_agent.accounts import as_demoted, divide, select
 from services.replication.replication_agent.accounts_model import (
+    DEMOTED,
     READ_ONLY_ADMIN,
     Account,
     Credentials,
@@ -169,24 +170,25 @@ def test_column_privileges_are_granted_again_after_a_revoke_on_their_table() -> 
     ]
 
 
-DIRECT, ROLE = "READ_ONLY ADMIN ON *.*", "`galera_swarm_writer`"
+DIRECT, MARK = "READ_ONLY ADMIN ON *.*", "SHOW VIEW ON `galera-swarm-demoted`.*"
+MARKED = frozenset({DEMOTED})
 
 
 @pytest.mark.parametrize(
-    ("had", "has", "has_both", "is_read_only", "expected"),
+    ("had", "has", "held", "is_read_only", "expected"),
     [
         (True, True, None, True, []),
-        (True, True, False, False, []),
+        (True, True, MARKED, False, []),
         (False, True, None, False, [f"GRANT {DIRECT} TO"]),
-        (False, True, None, True, [f"GRANT {ROLE} TO"]),
+        (False, True, None, True, [f"GRANT {MARK} TO"]),
         (True, False, None, True, [f"REVOKE {DIRECT} FROM"]),
-        (True, False, False, True, [f"REVOKE {ROLE} FROM"]),
-        (True, False, True, True, [f"REVOKE {DIRECT} FROM", f"REVOKE {ROLE} FROM"]),
+        (True, False, MARKED, True, [f"REVOKE {MARK} FROM"]),
+        (True, False, MARKED | {READ_ONLY_ADMIN}, True, [f"REVOKE {DIRECT} FROM", f"REVOKE {MARK} FROM"]),
     ],
 )
-def test_the_writer_role_stands_for_read_only_admin(
-    had: bool, has: bool, has_both: bool | None, is_read_only: bool, expected: list[str]
+def test_a_mark_stands_for_read_only_admin(
+    had: bool, has: bool, held: frozenset[Grant] | None, is_read_only: bool, expected: list[str]
 ) -> None:
     old, new = (granted(READ_ONLY_ADMIN) if holds else APP for holds in (had, has))
-    statements = changes(*by_writer_role(old, new, has_both, is_read_only=is_read_only), repr)
+    statements = changes(*as_demoted(old, new, held, is_read_only=is_read_only), repr)
     assert [one.removesuffix(" `app`@`%`") for one in statements] == expected

@@ -1,0 +1,142 @@
+"""A read-only cluster has no SQL role, and a cluster of 0.5.0 loses its role. The tests run in this order."""
+
+import importlib
+from collections.abc import Iterator
+from contextlib import nullcontext
+
+import pytest
+
+from client.accounts import take_inventory
+from operations.consistency import check
+from providers.galera import DatabaseUserProvider
+from services.agent_common.login import AGENT_USER
+from services.replication.replication_agent.errors import SqlError
+from services.replication.replication_agent.fence import lower_fence, raise_fence
+from services.replication.replication_agent.server import Login
+from services.replication.replication_agent.stored import Fence
+from settings import binary_log
+from tests.e2e.cloud import build_image
+from tests.e2e.galera_service.conftest import closed_at_the_end
+from tests.e2e.galera_service.fake_ssh import FakeServer, fake_stack
+from tests.e2e.galera_service.members import Members, eventually
+from tests.e2e.galera_service.test_mixed_versions import released, shipped
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+IMAGE = "mariadb:11.8"
+FENCE: Fence = {"token": "0123abcd", "before": {}}
+ROLES = "SELECT COUNT(*) FROM mysql.user WHERE is_role = 'Y' AND User <> 'PUBLIC'"
+MARKED = "SELECT GROUP_CONCAT(User ORDER BY User) FROM mysql.db WHERE Db = 'galera-swarm-demoted'"
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[Members]:
+    build_image(IMAGE)
+    made = Members(tmp_path_factory.mktemp("read-only"), image=IMAGE, settings=["GALERA_GCACHE_MB=32"])
+    (made.scratch / "user.cnf").write_text(binary_log.server_options("", server_id=1000, is_replica=True))
+    made.scripts = dict.fromkeys((1, 2), released("d777852c", made.scratch / "old"))
+    for members in closed_at_the_end(made, request):
+        members.bootstrap(1, 2)
+        with login(members, "root").connect(60) as root:
+            root.rows("CREATE DATABASE shop")
+            root.rows("CREATE TABLE shop.orders (id SERIAL PRIMARY KEY)")
+            root.rows("GRANT ALL ON *.* TO standby IDENTIFIED BY %s", members.password)
+        yield members
+
+
+def login(pair: Members, user: str) -> Login:
+    return Login(hosts=[pair.address(1)], user=user, password=pair.password)
+
+
+def await_answer(pair: Members, query: str, answer: str) -> None:
+    eventually(
+        f"{query}: {answer}", lambda: {pair.root_client(n, query, check=False) for n in (1, 2)} == {answer}
+    )
+
+
+def write(pair: Members, user: str) -> None:
+    with login(pair, user).connect(60) as session:
+        session.rows("INSERT INTO shop.orders VALUES ()")
+
+
+def assert_only_agents_write(pair: Members) -> None:
+    await_answer(pair, ROLES, "0")
+    await_answer(pair, MARKED, "root,standby")
+    write(pair, AGENT_USER)
+    for user in ("root", "standby"):
+        with pytest.raises(SqlError, match="read-only"):
+            write(pair, user)
+
+
+def assert_opens(pair: Members) -> None:
+    lower_fence(FENCE, login(pair, "standby"))
+    await_answer(pair, MARKED, "NULL")
+    for n in (1, 2):
+        eventually("open", lambda n=n: "read-only" not in pair.inside(n, "ls /dev/shm/galera-swarm"))  # type: ignore[misc]
+    write(pair, "standby")
+    for user in ("root", "standby", AGENT_USER):
+        assert "ALL PRIVILEGES" in pair.root_client(2, f"SHOW GRANTS FOR {user}")
+
+
+def update(pair: Members, n: int) -> None:
+    pair.stop(n)
+    pair.scripts[n] = shipped(pair.scratch / f"new-{n}")
+    pair.start(n)
+    pair.synced(1, 2)
+
+
+def test_the_role_is_replaced_when_the_last_member_has_been_updated(pair: Members) -> None:
+    raise_fence(FENCE, login(pair, "standby"), 120)
+    update(pair, 2)
+    await_answer(pair, "SELECT COUNT(*) FROM mysql.galera_swarm_read_only WHERE value = 'no role'", "1")
+    write(pair, AGENT_USER)
+    assert pair.root_client(1, ROLES) == "1"
+    update(pair, 1)
+    assert_only_agents_write(pair)
+
+
+def test_up_and_other_commands_still_work(pair: Members, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert check.check_consistency(fake_stack(pair, monkeypatch, check), pair.password, "t") == 0
+    server, provider = FakeServer(pair, 1), DatabaseUserProvider()
+    inventory = take_inventory(server, pair.name(1))
+    assert (inventory.failure, list(inventory.faults())) == ("", [])
+    sql = importlib.import_module("providers.galera.sql")
+    monkeypatch.setattr(sql, "connect", lambda *_, **__: nullcontext(server))
+    way = {"members": [{"host": "db-1", "privateKey": "p"}], "port": 3306, "root_password": pair.password}
+    admin, reader = (
+        {
+            **way,
+            "user": "app",
+            "host": "%",
+            "password": "word",
+            "grants": [{"on": "*.*", "privileges": [one]}],
+        }
+        for one in ("ALL", "SELECT")
+    )
+    provider.create(admin)
+    await_answer(pair, MARKED, "app,root,standby")
+    assert not provider.diff("app@%", provider.read("app@%", admin).outs or {}, admin).changes
+    provider.update("app@%", admin, reader)
+    await_answer(pair, MARKED, "root,standby")
+
+
+def test_only_the_standby_that_closed_the_cluster_opens_it(pair: Members) -> None:
+    with login(pair, "root").connect(60) as other:
+        for key in (FENCE["token"], None):
+            with pytest.raises(SqlError, match="another cutover"):
+                other.rows("CALL mysql.galera_swarm_fence(%s, FALSE)", key)
+    assert_opens(pair)
+
+
+def test_a_cluster_becomes_read_only_without_a_role(pair: Members) -> None:
+    raise_fence(FENCE, login(pair, "standby"), 120)
+    assert_only_agents_write(pair)
+    assert_opens(pair)
+
+
+def test_the_role_that_a_cutover_has_left_is_dropped_even_without_a_binary_log(pair: Members) -> None:
+    pair.root_client(1, "CREATE ROLE galera_swarm_writer")
+    await_answer(pair, ROLES, "1")
+    (pair.scratch / "user.cnf").write_text("")
+    update(pair, 2)
+    await_answer(pair, ROLES, "0")
