@@ -212,6 +212,7 @@ def _writer(plan: BalancerPlan) -> str:
     return f"""\
 listen writer
     bind :{WRITER_PORT}
+    timeout client-fin 100ms
 {rules}.if feature(LUA)
 {delay}    tcp-request content lua.await_writer
 .else
@@ -238,6 +239,7 @@ def _reader(plan: BalancerPlan) -> str:
     return f"""\
 listen reader
     bind :{READER_PORT}
+    timeout client-fin 100ms
 {rules}    balance {balance}
     option httpchk
     http-check send meth GET uri / ver HTTP/1.1 hdr Host load-balancer{header}
