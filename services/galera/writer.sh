@@ -94,7 +94,7 @@ is_asked_for_writes() {
     [[ -n $result ]]
 }
 
-writer_port_is_paused() { # were all load balancers told to keep their sessions, but to send no new ones?
+writer_port_is_paused() { # were all load balancers asked to keep their sessions, but to send no new ones?
     local result
     read_writer_polls
     [[ ${result//=404/} != *=* ]]
