@@ -102,8 +102,8 @@ _rule_yield_while_draining() { [[ -e $drain_file ]] && a_younger_one_serves && y
 _rule_reserve() {
     if is_reserved_by "$older"; then
         hand_over
-    elif [[ ! -e $reserved_file ]]; then
-        : >"$reserved_file"
+    elif [[ ! -s $reserved_file ]]; then
+        echo yes >"$reserved_file"
         pace=0.01
     else
         return 1
@@ -133,16 +133,17 @@ yield_role() {
 # recovers meanwhile becomes the writer again and keeps its remaining sessions.
 hand_over() {
     [[ ! -e $claim_file ]] || { rm -f "$claim_file" && say "This member hands the writer role over"; }
-    [[ -e $reserved_file ]] || return 0
+    [[ -s $reserved_file ]] || return 0
     : "${handover_began:=$SECONDS}"
     if ! has_writer_sessions || ((SECONDS - handover_began >= release_after)); then
-        rm -f "$cut_file" "$reserved_file"
+        : >"$reserved_file" # clients are waiting, and a busy server is slow to start rm
+        rm -f "$cut_file"
         handover_began="" closer=""
         return 0
     fi
     if [[ -z $closer ]] && writer_port_is_paused; then
         see_off_writers &
-        closer=$!
+        closer=$! handover_began=$SECONDS
     fi
     if [[ ! -e $cut_file ]] && ((SECONDS - handover_began > cut_after)); then
         say "The load balancers cut the writer port's remaining sessions"

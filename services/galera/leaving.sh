@@ -12,9 +12,12 @@ drain() {
     note "$drain_file" handing-over
     await_limit 3 all_asked_since "$EPOCHSECONDS"
     [[ ! -e $claim_file ]] || await_limit 15 has_no_long_transaction
+    end_sessions %:% pause_writer_port
+}
+
+pause_writer_port() {
     note "$drain_file" leaving
-    await_limit 3 all_notified || say "A load balancer has not repeated its health check"
-    end_sessions
+    await_limit 3 writer_port_is_paused || say "A load balancer has not repeated its health check"
 }
 
 await_limit() { # SECONDS CONDITION...
@@ -75,10 +78,12 @@ see_off_leavers() {
 
 # Closes TCP sessions, never within a transaction (end_pausing in flavor.sh). Only our own programs use the socket and
 # the loopback address.
-end_sessions() { # [HOSTS]: LIKE patterns, by default all clients
+# HOSTS are LIKE patterns, by default all clients. COMMAND runs once the login is ready, which can take seconds.
+end_sessions() { # [HOSTS [COMMAND]]
     local left login
     login=$(mktemp "$run_dir/login.XXXXXXXX") || return 1
     log_in_to_end "$login"
+    "${2:-:}"
     left=$(end_pausing "$login" "${1-%:%}")
     rm -f "$login"
     [[ $left == 0 ]] || say "Sessions that were never idle between transactions and remain open: ${left:-unknown}"

@@ -15,8 +15,8 @@
 
 readonly leavers_dir=$run_dir/leavers
 readonly asked_dir=$run_dir/asked drain_file=$run_dir/draining claim_file=$run_dir/writer serves_file=$run_dir/serves
-# The writer has claim_file. It has reserved_file from before its claim until its last session of the writer
-# port has ended, and cut_file once those sessions have had their time.
+# The writer has claim_file. Its reserved_file is not empty from before its claim until its last session of
+# the writer port has ended. It has cut_file once those sessions have had their time.
 readonly reserved_file=$run_dir/reserved cut_file=$run_dir/cut
 readonly recent=5              # seconds within which a live load balancer polls again
 # Within this time a dead member has left the view, and a slow one has answered.

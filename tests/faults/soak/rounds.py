@@ -92,9 +92,7 @@ class Round:
             pools.await_commits([LEADER], PATIENCE_SECONDS // 2)
         except AssertionError as error:
             self._find("locks", [str(error)])
-        say(
-            f"  the leader was on {', '.join(one.member for one in pools.tenures if one.lock == LEADER)}"
-        )
+        say(f"  the leader was on {', '.join(one.member for one in pools.tenures if one.lock == LEADER)}")
 
     def _check_backups(self, scene: Scene) -> None:
         activity, has_failed = self.plan.activity, scene.work and scene.work.result().returncode

@@ -89,12 +89,13 @@ see_off_writers() { printf 'closes '; }
 poll() { note_use 10.0.0.5 "$1; scur=$2/9; qcur=0"; note_asker 10.0.0.5 /writer "$3"; }
 turn() {
     SECONDS=$1; apply_writer_rules; wait
+    [[ -s $reserved_file ]] || rm -f "$reserved_file"
     for name in cut writer reserved asked; do [[ ! -e $run_dir/$name ]] || break; done
     printf '%s ' "${name/asked/free}"
 }
 mkdir "$asked_dir"
 """
-_WRITER = ': >"$claim_file"; : >"$reserved_file"; poll UP 2 200'
+_WRITER = ': >"$claim_file"; echo yes >"$reserved_file"; poll UP 2 200'
 _YIELDS = f"{_WRITER}; fake[old/]=200; turn 0"
 _RULES = {
     "1: it cannot serve": ('note "$serves_file" "1 no read only"; turn 0', "free"),
@@ -123,8 +124,8 @@ _RULES = {
         "reserved closes reserved reserved free",
     ),
     "the sessions are cut": (
-        f"{_YIELDS}; poll NOLB 1 404; turn 5; turn 6; poll DOWN 0 410; turn 7",
-        "reserved closes reserved cut free",
+        f"{_YIELDS}; poll NOLB 1 404; turn 1; turn 6; turn 7; poll DOWN 0 410; turn 8",
+        "reserved closes reserved reserved cut free",
     ),
     "a load balancer is about to send clients": (f"{_YIELDS}; poll DOWN 0 200; turn 1", "reserved reserved"),
     "a load balancer never lets go": (f"{_YIELDS}; turn 14; turn 15", "reserved cut free"),

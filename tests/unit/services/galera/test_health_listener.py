@@ -243,3 +243,9 @@ def test_a_member_that_accepts_no_connection_is_not_waited_for() -> None:
         asking = ["perl", str(SERVICE / "lb-ask"), str(full.getsockname()[1])]
         output = subprocess.run(asking, input=b"127.0.0.1\n", capture_output=True, check=True, timeout=30)
     assert output.stdout == b"000\n"
+
+
+def test_a_handover_starts_no_process_on_the_next_writer(shell: Shell, listener: Listener) -> None:
+    assert (listener.get("/"), listener.response("/reserved")[0]) == ("/ 1", "HTTP/1.1 202 Accepted")
+    notes(shell, reserved="yes", writer="")
+    assert (listener.get("/writer"), listener.response("/reserved")[0]) == ("/ 1", "HTTP/1.1 409 Conflict")
