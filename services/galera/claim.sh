@@ -129,13 +129,14 @@ yield_role() {
     fi
 }
 
-# One step of a handover; 0 when this member has no reservation any more. No step blocks, so a member that
-# recovers meanwhile becomes the writer again and keeps its remaining sessions.
+# One step of a handover; 0 when this member has no reservation any more. No step waits for clients,
+# so a member that recovers meanwhile becomes the writer again at once.
 hand_over() {
     [[ ! -e $claim_file ]] || { rm -f "$claim_file" && say "This member hands the writer role over"; }
     [[ -s $reserved_file ]] || return 0
     : "${handover_began:=$SECONDS}"
     if ! has_writer_sessions || ((SECONDS - handover_began >= release_after)); then
+        [[ -n $closer && ! -e $cut_file ]] || kill_cut_sessions
         : >"$reserved_file" # clients are waiting, and a busy server is slow to start rm
         rm -f "$cut_file"
         handover_began="" closer=""

@@ -196,11 +196,12 @@ renew_system_tables() { # DIR; sets failure
 # - a busy session right after a statement that was seen running, since a pause then begins (after a ping, the next
 #   statement would follow at once);
 # - a session with longer pauses, in the first half of a pause of its usual length.
-# After 12 s, any moment between transactions will do. This runs in the server, so that no delay separates the last
+# Later, any moment between transactions will do. This runs in the server, so that no delay separates the last
 # check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result and a
 # transaction could be missed.
 end_pausing() { # LOGIN HOSTS -> sessions that are left
-    local client hosts
+    local client hosts careful_seconds=12
+    [[ ! -s $reserved_file ]] || careful_seconds=3 # a former writer's sessions are cut after 5 s
     hosts=$(from_hosts "$2")
     client=$(program mariadb mysql) || return 1
     as_mysql timeout 18 "$client" --defaults-file="$1" --connect-timeout=2 -NB 2>/dev/null <<-SQL
@@ -225,7 +226,7 @@ end_pausing() { # LOGIN HOSTS -> sessions that are left
 		                WHERE p.command = 'Sleep' AND p.query_id = s.at_work AND p.time_ms <= 4;
 		        UNTIL SYSDATE(6) > turn + INTERVAL IF(ended_now, 120, 400) * 1000 MICROSECOND END REPEAT;
 		        FOR one IN (SELECT p.id AS session, p.query_id AS latest, CASE
-		                WHEN p.time_ms >= 1000 OR SYSDATE(6) > start + INTERVAL 12 SECOND THEN 1e12
+		                WHEN p.time_ms >= 1000 OR SYSDATE(6) > start + INTERVAL $careful_seconds SECOND THEN 1e12
 		                WHEN p.query_id = s.at_work AND p.time_ms <= 5 THEN 6
 		                WHEN s.looks >= 10 AND p.time_ms BETWEEN 50 AND s.total / s.looks THEN s.total / s.looks
 		                ELSE -1 END AS till

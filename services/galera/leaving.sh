@@ -38,11 +38,24 @@ has_no_long_transaction() {
 # Load balancers cannot see where a transaction ends, so the former writer closes their sessions. A replica's
 # session never pauses, and the replica resumes by itself.
 see_off_writers() {
-    local hosts kills
-    hosts=$(balanced_hosts)
-    [[ $(noted "$drain_file") == leaving ]] || end_sessions "$hosts" & # otherwise drain closes all sessions
+    [[ $(noted "$drain_file") == leaving ]] || end_sessions "$(balanced_hosts)" & # drain closes all sessions
+    kill_balanced "command LIKE 'Binlog Dump%'"
+}
+
+# The server notices a closed connection only between statements, so a procedure would keep its locks and go
+# on committing. The kernel lists established connections (state 01) in hex, with the address reversed.
+kill_cut_sessions() {
+    local connected
+    connected=$(awk '$4 == "01" { printf "%s,", $3 }' "${proc_dir:-/proc}/net/tcp")
+    kill_balanced "command <> 'Sleep' AND NOT FIND_IN_SET(CONCAT(
+        HEX(REVERSE(INET6_ATON(SUBSTRING_INDEX(host, ':', 1)))), ':',
+        LPAD(CONV(SUBSTRING_INDEX(host, ':', -1), 10, 16), 4, '0')), '$connected')"
+}
+
+kill_balanced() { # CONDITION on the process list; only sessions of load balancers
+    local kills
     kills=$(as_supervisor "SELECT CONCAT('KILL CONNECTION ', id, ';') FROM information_schema.processlist
-        WHERE $(from_hosts "$hosts") AND command LIKE 'Binlog Dump%'" 4)
+        WHERE $(from_hosts "$(balanced_hosts)") AND $1" 4)
     [[ -z $kills ]] || as_supervisor "${kills%;}" 4
 }
 

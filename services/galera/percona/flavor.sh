@@ -122,8 +122,9 @@ flush_statement() { printf 'FLUSH PRIVILEGES;\n'; }
 
 # Closes sessions that have been idle for a while first, then busy sessions in ever shorter pauses.
 end_pausing() { # LOGIN HOSTS -> sessions that are left
-    local left="" pace
-    for pace in "3 100" "6 20" "6 5"; do
+    local left="" pace paces=("3 100" "6 20" "6 5")
+    [[ ! -s $reserved_file ]] || paces=("1 100" "14 5") # a former writer's sessions are cut after 5 s
+    for pace in "${paces[@]}"; do
         # shellcheck disable=SC2086 # two words
         left=$(end_idle "$1" "$2" $pace)
         [[ $left != 0 ]] || break

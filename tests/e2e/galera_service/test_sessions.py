@@ -11,6 +11,7 @@ from typing import Any
 
 import pymysql
 import pytest
+from pymysql.constants import COMMAND
 
 from bench.database import sysbench
 from operations.drill.ledger import is_alive
@@ -97,12 +98,18 @@ def test_the_next_writer_starts_when_the_writer_ports_sessions_have_ended(balanc
     balancers.await_checks(1, "no read only")
     idle = connect(first, "word", user="shop", seconds=30)
     busy, report = holder(first, 8), holder(replace(first, port=6447), 9)
+    # Neither client awaits its answer. Unlike SLEEP, a wait for a row lock does not notice a lost client.
+    running, reading = holder(first, 7), holder(replace(first, port=6447), 2)
+    for one in (running, reading):
+        one.query("SET innodb_lock_wait_timeout = 600")
+        one._execute_command(COMMAND.COM_QUERY, "SELECT n FROM stock WHERE id = 9 FOR UPDATE")
     members.sql(1, "SET GLOBAL read_only = OFF")
     other = replace(balancers, endpoints=[second])
     print(f"handed over in {eventually('the writer', lambda: other.writers() == {'galera-1'}):.1f} s")
     assert [is_alive(one) for one in (busy, idle, report)] == [False, False, True]
-    await_free(members, 2, 8)
+    await_free(members, 2, 7, 8)
     report.close()
+    assert reading._read_query_result() == 1
 
 
 @pytest.fixture

@@ -85,6 +85,7 @@ declare -A silent_since=() refusals=() unanswered_since=()
 declare -A fake=([old/]=503 [young/]=200 [old/reserved]=202 [young/reserved]=202)
 status_of() { printf %s "${fake[$1$2]}"; }
 say() { :; }
+kill_cut_sessions() { :; }
 see_off_writers() { printf 'closes '; }
 poll() { note_use 10.0.0.5 "$1; scur=$2/9; qcur=0"; note_asker 10.0.0.5 /writer "$3"; }
 turn() {
