@@ -128,9 +128,11 @@ frontend statistics
 
 
 def _common(plan: BalancerPlan) -> str:
-    """Idle connections live as long as in MariaDB (`wait_timeout`); a stop lets busy ones finish.
+    """Idle connections live as long as in MariaDB (`wait_timeout`). A stop is short, because
+    services/load_balancer/serve has let the sessions finish before.
 
     TCP keepalive closes the connections of a dead client after 45 s. A live client's kernel answers it.
+    The SQL ports add `timeout client-fin`, since an idle pool does not notice that a member closed a session.
     """
     # A connection to a member that has just died is tried again elsewhere, half a second later.
     nearby = f"\n    lua-load {NEARBY}" if plan.wan else ""
@@ -141,9 +143,9 @@ def _common(plan: BalancerPlan) -> str:
 global
     log stdout format raw local0 notice
     maxconn {plan.max_connections}
-    hard-stop-after 20s
+    hard-stop-after 500ms
     set-var proc.started date()
-    stats socket ipv4@127.0.0.1:9999 level operator
+    stats socket ipv4@127.0.0.1:9999 level admin
 .if feature(LUA)
     lua-load {AWAIT_WRITER}
     lua-load {DISCOVERY}{nearby}{trust}

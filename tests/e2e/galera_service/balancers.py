@@ -20,7 +20,7 @@ from components.load_balancer.config import (
 )
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.members import Members, address_of, docker, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, address_of, docker, eventually
 from tests.e2e.ledger import Endpoint, ask
 
 IMAGE = LoadBalancer().image
@@ -51,6 +51,7 @@ class Balancers:
             image=IMAGE,
             wan=segment is not None,
             client_address=client_address,
+            tolerant=set(DEFAULT_TIMEOUTS) <= set(self.members.settings),
         )
         token = (self.members.scratch / "secrets" / "galera_exchange_token").read_text().strip()
         config = configuration(plan) + statistics_page(PASSWORD, metrics=True)

@@ -14,6 +14,8 @@ from pathlib import Path
 import pymysql
 
 from components.dead_peers import MEMBER_SYSCTLS
+from components.galera.timeouts import galera_environment
+from settings.model.database import Database
 from tests.e2e.ledger import Connection
 
 SERVICE = Path(__file__).parents[3] / "services" / "galera"
@@ -21,6 +23,8 @@ IMAGE = "mariadb:10.11"
 NOTES = "/var/lib/mysql/.galera-swarm"
 LIMIT_SECONDS = 150.0
 """The default timeout; long, since the machine may be busy with other tests."""
+DEFAULT_TIMEOUTS = tuple(map("=".join, galera_environment(Database(), wan=False).items()))
+"""The settings of a new stack's failure detection. Members without them run as with `fast`."""
 
 
 def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: float = 120) -> str:

@@ -116,7 +116,7 @@ def test_a_load_balancer_that_stops_closes_its_own_sessions_and_no_others(balanc
     ):
         eventually("writes", lambda: len(ledger.acknowledged) > 50)
         balancers.restart(1)
-        assert "hard-stop" not in docker("logs", balancers.name(1))
+        assert "Cutting the sessions" not in docker("logs", balancers.name(1))
         assert is_alive(other)
     assert ledger.refusals == []
     balancers.agreed()
