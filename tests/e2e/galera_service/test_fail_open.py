@@ -12,9 +12,8 @@ from client.members import query
 from operations.drill.ledger import is_alive
 from tests.e2e.galera_service.balancers import Balancers
 from tests.e2e.galera_service.fake_ssh import FakeServer
-from tests.e2e.galera_service.members import Members, docker, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, docker, eventually
 from tests.e2e.ledger import ask, connect
-from tests.unit.settings.config import WAN_ENVIRONMENT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -24,9 +23,7 @@ NOTES = "/dev/shm/galera-swarm"
 
 @pytest.fixture(scope="module")
 def balancers(lasting: Members) -> Iterator[Balancers]:
-    # A CPU quota can stop all of a member's threads for longer than Galera's 1.5 s, so Galera's timeouts are
-    # tolerant. Our own checks, in the members and in the load balancer, have their default settings.
-    lasting.settings = [f"GALERA_PROVIDER_OPTIONS={WAN_ENVIRONMENT['GALERA_PROVIDER_OPTIONS']}"]
+    lasting.settings = DEFAULT_TIMEOUTS
     lasting.bootstrap(*ALL)
     lasting.sql(1, "CREATE DATABASE app")
     lasting.sql(1, "CREATE TABLE app.t (id SERIAL)")
