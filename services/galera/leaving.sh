@@ -68,7 +68,9 @@ balanced_hosts() { # prints a LIKE pattern for the sessions of each load balance
     printf '%s' "${hosts[*]}"
 }
 
-from_hosts() { printf "(host LIKE '%s')" "${1// /\' OR host LIKE \'}"; } # PATTERNS -> an SQL condition
+from_hosts() { # PATTERNS -> an SQL condition; with only_existing, it leaves out sessions that start later
+    printf "(host LIKE '%s')%s" "${1// /\' OR host LIKE \'}" "${only_existing:+ AND id < CONNECTION_ID()}"
+}
 
 all_asked_since() { # TIME; strictly after it, since times are recorded in whole seconds
     local stamp
@@ -80,12 +82,13 @@ all_asked_since() { # TIME; strictly after it, since times are recorded in whole
 all_notified() { ! askers | grep -qv ' 404$'; }
 
 # Closes the sessions of load balancers that announced a stop, so that their clients reconnect through another.
+# Later sessions stay, because a load balancer serves clients again while it waits for a transaction.
 see_off_leavers() {
     local file
     for file in "$leavers_dir"/*; do
         [[ -e $file ]] || continue
-        rm -f "$file" "$asked_dir/${file##*/}-"*
-        end_sessions "$(hosts_behind "${file##*/}")" &
+        rm -f "$file"
+        only_existing=yes end_sessions "$(hosts_behind "${file##*/}")" &
     done
 }
 

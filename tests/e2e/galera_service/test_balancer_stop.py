@@ -23,7 +23,7 @@ def balancers(lasting: Members) -> Iterator[Balancers]:
     lasting.sql(1, "CREATE TABLE app.t (id INT PRIMARY KEY)")
     with closing(Balancers(lasting, lasting.scratch)) as made:
         made.start(1)
-        made.agreed()
+        eventually("a checked writer", lambda: any(made.servers("writer").values()))
         yield made
         print(docker("logs", "--timestamps", made.name(1)))
 

@@ -180,7 +180,7 @@ def test_a_first_poll_and_a_leaving_load_balancer_wake_the_claim_loop(keeper: Sh
     answer(keeper, "/writer")
     await_claim(keeper, "contends with []")
     answer(keeper, "/leaving")
-    await_claim(keeper, "contends with []", "ends 172.16.100.20:%", claims=False)
+    await_claim(keeper, "contends with []", "ends 172.16.100.20:%")
 
 
 @pytest.mark.parametrize("news", [f"{SERVICE / 'notify'} --status disconnecting", "set_phase stopping"])
