@@ -145,7 +145,7 @@ MODULES = (
     Module("galera_service/resync", 4, 23, "services/galera/voted_out.sh operations/consistency/repair.py"),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
-    Module("galera_service/balancer_stop", 2, 22, f"services/load_balancer/serve {_members('leaving')}"),
+    Module("galera_service/balancer_stop", 2, 31, f"services/load_balancer/serve {_members('leaving')}"),
     Module("galera_service/sst_options", 1, 33, _members("wsrep_sst")),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
     Module("galera_service/connections", 3, 21, _members("poll", "server", "wsrep_sst")),
