@@ -47,7 +47,7 @@ quoted = '$(subst ','\'',$(1))'
 check-make = $(if $(filter-out STACK PYTHON,$(typed-names))$(word 2,$(MAKECMDGOALS)), \
 	$(PYTHON) $(HERE)tools/cli check-make $@ $(foreach .list,MAKECMDGOALS typed-names MAKEFILE_LIST,$(call quoted,$($(.list)))) &&)
 .PHONY: recover-state test-alert top-queries report
-.PHONY: check doctor patch drill refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
+.PHONY: check doctor patch rejoin drill refresh watch rotate-authority discard force-bootstrap consent check-consistency cutover recopy resync acknowledge backup backups restore verify-backup backup-copy
 
 up: python ## create or update the stack, and wait until every member is Synced (YES=1, VERBOSE=1)
 	@$(CLI) $(call typed,YES VERBOSE)
@@ -81,6 +81,9 @@ report: python ## write an archive for a bug report, without secrets (FILE=repor
 
 patch: python ## install OS updates on one server at a time, and reboot where needed (REBOOT=1, DRY_RUN=1, SERVER=name, ALLOW_DOWNTIME=1)
 	@$(CLI) $(call given,DRY_RUN SERVER) $(call typed,REBOOT ALLOW_DOWNTIME)
+
+rejoin: python ## make a broken server a fresh swarm node, and keep its data (SERVER=name, RESET_DOCKER=1, ERASE_DISK=1, YES=1)
+	@$(CLI) $(call given,SERVER) $(call typed,RESET_DOCKER ERASE_DISK YES)
 
 drill: python ## kill members, reboot a server and restore a table, and measure write pauses and lost rows (SAFE=1, JSON=1, YES=1)
 	@$(CLI) $(call given,SAFE) $(call typed,JSON YES)

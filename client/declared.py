@@ -16,14 +16,14 @@ class Declared:
     """services: the number of containers of each; 0 if the swarm decides. users: by USER@HOST.
 
     urns: the resources of each service and user. failure: why the state could not be read.
-    containers: each service's container spec. Like `recorded_databases`, it omits what a refresh found gone.
+    definitions: each service's outputs. Like `recorded_databases`, it omits what a refresh found gone.
     """
 
     services: dict[str, int] = field(default_factory=dict)
     users: dict[str, grants.Grants] = field(default_factory=dict)
     databases: list[str] = field(default_factory=list)
     urns: dict[str, list[str]] = field(default_factory=dict)
-    containers: dict[str, Mapping[str, Any]] = field(default_factory=dict)
+    definitions: dict[str, Mapping[str, Any]] = field(default_factory=dict)
     recorded_databases: list[str] = field(default_factory=list)
     failure: str = ""
 
@@ -61,8 +61,7 @@ def declared_in(resources: Sequence[Mapping[str, Any]]) -> Declared:
             case "docker:index/service:Service", {"name": str(name)}:
                 replicas = ((inputs.get("mode") or {}).get("replicated") or {}).get("replicas")
                 found.services[name] = int(replicas) if isinstance(replicas, int | float) else 0
-                task = (one.get("outputs") or {}).get("taskSpec") or {}
-                found.containers[name] = task.get("containerSpec") or {}
+                found.definitions[name] = one.get("outputs") or {}
                 found.urns.setdefault(name, []).append(one["urn"])
             case "pulumi-python:dynamic/swarm:TaskCount", {"service": str(name)}:
                 found.urns.setdefault(name, []).append(one["urn"])

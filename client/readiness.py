@@ -44,3 +44,8 @@ def fragile(outputs: Outputs) -> dict[str, list[str]]:
         + [service for service, names in voters.items() if name in names and len(names) < 3]
         for name in servers
     }
+
+
+def irreplaceable(outputs: Outputs, server: str) -> list[str]:
+    """What the other servers could not give back to this one if it became a fresh node."""
+    return [one for one in fragile(outputs)[server] if one in ("the swarm", "the database")]

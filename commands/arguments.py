@@ -23,7 +23,7 @@ _ADDITIVE = frozenset({"setup", "test-alert", "backup", "verify-backup", "backup
 #: less than was asked. Every other option's variable, also a future one, is taken to narrow its command.
 NOT_NARROWING = frozenset(
     {"VERBOSE", "JSON", "RAW", "YES", "FORCE", "KEPT", "DELETE_DATA", "ALL", "REBOOT", "ALLOW_DOWNTIME"}
-    | {"KEEP_EVENTS", "SKIP_CHECK", "TAKE_OVER", "CREATE", "STALE"}
+    | {"KEEP_EVENTS", "SKIP_CHECK", "TAKE_OVER", "CREATE", "STALE", "RESET_DOCKER", "ERASE_DISK"}
 )
 #: Alternative ways to select a part of the data, with the plurals that users try.
 _SCOPES = frozenset({"TABLE", "TABLES", "DATABASE", "DATABASES", "INTO", "DIFFERING", "RESUME"})

@@ -22,7 +22,7 @@ _UPDATING = frozenset({"up", "preview", "refresh", "sandbox"})
 #: The commands that run under the stack's lock. `up`, `refresh`, `down` and `patch` take it themselves.
 LOCKING = frozenset(
     {"restore", "cutover", "recopy", "rotate-key", "rotate-authority", "etcd-restore", "etcd-defrag"}
-    | {"promote", "discard", "force-bootstrap", "resync", "acknowledge", "drill"}
+    | {"promote", "discard", "force-bootstrap", "resync", "acknowledge", "drill", "rejoin"}
 )
 
 

@@ -1,9 +1,11 @@
-"""Commands for the routine care of servers."""
+"""Commands for the care and repair of servers."""
 
 from argparse import Namespace
 from dataclasses import replace
+from functools import partial
 
-from commands.command import Command, option, stack_of, switch
+from commands.command import YES, Command, option, stack_of, switch
+from commands.confirmation import agrees, confirm_outside_sandbox, would_ask
 from tools.errors import ToolError
 
 
@@ -46,6 +48,34 @@ def _patch(options: Namespace) -> None:
         replace(patching, unlocked=held.lock.sparing).run()
 
 
+def _rejoin(options: Namespace) -> None:
+    from client.hosts import hosts
+    from operations.lifecycle.up import bring_up
+    from operations.repair.rejoin import Rejoin
+    from status.readiness import Watch
+
+    stack = stack_of(options)
+    outputs = stack.outputs()
+    servers = hosts(outputs)
+    if options.server not in servers:
+        message = f"--server must name one of {', '.join(servers)}; nothing was changed"
+        raise ToolError(message)
+    rejoin = Rejoin(
+        stack=stack,
+        outputs=outputs,
+        host=servers[options.server],
+        health=partial(Watch(outputs).without, options.server),
+        reset_docker=options.reset_docker,
+        erase_disk=options.erase_disk,
+    )
+    print(*rejoin.consequences(), "Then `up` deploys the stack file.", sep="\n", flush=True)
+    if not agrees(options, options.server, "reset it", destroys=options.erase_disk):
+        message = "nothing was changed"
+        raise ToolError(message)
+    rejoin.reset()
+    bring_up(options.stack, confirm=partial(confirm_outside_sandbox, options) if would_ask(options) else None)
+
+
 COMMANDS = (
     Command(
         name="patch",
@@ -59,5 +89,18 @@ COMMANDS = (
             switch("--allow-downtime", "also patch a server that a quorum cannot spare", "ALLOW_DOWNTIME"),
         ),
         run=_patch,
+    ),
+    Command(
+        name="rejoin",
+        summary="Make a broken server a fresh swarm node, and keep its data",
+        details="It refuses unless all other servers are healthy. It resets Docker on the server, repeats\n"
+        "the host preparation, and runs `up`. If it is interrupted, run it again.",
+        options=(
+            option("--server", default="", metavar="NAME", variable="SERVER", help="the broken server"),
+            switch("--reset-docker", "also delete all Docker images and networks there", "RESET_DOCKER"),
+            switch("--erase-disk", "erase its data disk if that cannot be mounted or read", "ERASE_DISK"),
+            YES,
+        ),
+        run=_rejoin,
     ),
 )

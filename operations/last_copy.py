@@ -25,12 +25,16 @@ def in_memory(stack: DeployedStack, outputs: Outputs, *, only_copy: bool = False
     return found
 
 
+def has_ephemeral_members(stack: DeployedStack) -> bool:
+    """Whether a member's data ends with its container. Raises ToolError."""
+    return any(one.get("GALERA_STORAGE") == "ephemeral" for one in member_environments(stack.resources()))
+
+
 def only_copies(stack: DeployedStack, outputs: Outputs) -> dict[str, str]:
     """The data that each server's reboot deletes even in a healthy stack. Raises ToolError."""
     found = in_memory(stack, outputs, only_copy=True)
     carriers = [name for name, host in hosts(outputs).items() if host.members]
-    environments = member_environments(stack.resources()) if len(carriers) == 1 else ()
-    if any(one.get("GALERA_STORAGE") == "ephemeral" for one in environments):
+    if len(carriers) == 1 and has_ephemeral_members(stack):
         (server,) = carriers
         found[server] = " and ".join(filter(None, ("the ephemeral database", found.get(server))))
     return found

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from client.accounts import Inventory
 from client.declared import Declared
+from client.service_drift import changed_parts
 from providers.galera.accounts import POLICY_ADVICE
 from services.agent_common.masking import printable
 from status.live import StackNow
@@ -14,13 +15,14 @@ HEADLINES = {
     "addresses": "an address does not serve clients",
     "services": "a service is not running",
     "accounts": "an account or a database needs repair",
+    "servers": "a server needs repair",
 }
 _UP = "Run `galera-swarm up`."
 
 
 def stack_faults(now: StackNow) -> dict[str, list[str]]:
     """Sentences by their name in `problems`."""
-    found = zip(HEADLINES, (_addresses(now), _services(now), _accounts(now)), strict=True)
+    found = zip(HEADLINES, (_addresses(now), _services(now), _accounts(now), _servers(now)), strict=True)
     return {name: texts for name, lines in found if (texts := [*map(printable, lines)])}
 
 
@@ -47,7 +49,25 @@ def _services(now: StackNow) -> Iterator[str]:
         if wanted < declared:
             yield now.declared.reduced(name)
         elif running < wanted:
-            yield f"The service {name} runs {running} of {wanted} containers. See `galera-swarm logs {name}`."
+            yield f"The service {name} runs {running} of {wanted} containers. {_cause(name, now)}"
+
+
+def _cause(service: str, now: StackNow) -> str:
+    """Docker's error for a service that lacks containers, and the next step."""
+    advice = f"See `galera-swarm logs {service}`."
+    if not now.diagnosis or service not in now.diagnosis.swarm.services:
+        return advice
+    swarm = now.diagnosis.swarm
+    if parts := changed_parts(swarm.services[service], now.declared.definitions.get(service, {})):
+        advice = f"It differs from its definition ({', '.join(parts)}). {_UP}"
+    elif broken := now.diagnosis.faults():
+        advice = f"Repair {', '.join(one.server for one in broken)} first."
+    errors = dict.fromkeys(one.error or one.state for one in swarm.tasks if one.service == service)
+    return f"Docker reports: {'; '.join(errors)}. {advice}" if errors else advice
+
+
+def _servers(now: StackNow) -> Iterator[str]:
+    return map(str, now.diagnosis.faults() if now.diagnosis else ())
 
 
 def _accounts(now: StackNow) -> Iterator[str]:

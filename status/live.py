@@ -13,11 +13,12 @@ from client.declared import Declared
 from client.hosts import Host, hosts
 from client.members import Answer, members_of, query
 from client.outputs import BackupAgent, Outputs
+from client.server_faults import FULL_BELOW_KIB, Diagnosis
 from providers.existing.mounts import AWAITED_MOUNTS, HOW_TO_MOUNT
 from providers.galera.evidence import last_words
 from providers.galera.reports import DISK_FULL, Report
 from providers.replication import agent_name
-from providers.ssh import Session, SshError, connect
+from providers.ssh import CommandTimedOutError, Session, SshError, connect
 from services.checks.checks_agent.report import Report as ChecksReport
 from status import checks
 from status.addresses import Probe, planned_probes, run_probes
@@ -33,8 +34,6 @@ PATIENCE_SECONDS = 8.0
 _EVIDENCE_LINES = 12
 _TIMED_OUT = 124
 _NO_LEADER = "The swarm does not have a leader, so it restarts no container: see docs/runbooks/servers.md"
-#: Members count a disk with less free space as full (room_left in services/galera/member.sh).
-_FULL_BELOW_KIB = 65536
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,6 +67,7 @@ class StackNow:
 
     shown: the rows of each of the VIEWS. upkeep: maintenance advice for the stack's owner.
     checked: the report of `cluster-checks`, if the stack has that service.
+    diagnosis: a closer look at the servers, taken only if something is amiss.
     """
 
     answering: frozenset[str]
@@ -83,6 +83,7 @@ class StackNow:
     checked: ChecksReport | None = None
     probes: tuple[Probe, ...] = ()
     declared: Declared = field(default_factory=Declared)
+    diagnosis: Diagnosis | None = None
 
     @property
     def findings(self) -> dict[str, Findings]:
@@ -139,14 +140,16 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
     with ThreadPoolExecutor(max_workers=len(servers) or 1) as pool:
         answers = list(pool.map(lambda host: _ask(host, outputs, declared), servers))
     lacks_leader = any(a.is_swarm_silent for a in answers) and not any(a.nodes for a in answers)
+    # A server that has formed a swarm of its own lists fewer managers.
+    listing = sorted(answers, key=lambda a: -sum(bool(node.get("ManagerStatus")) for node in a.nodes))
     return StackNow(
         lacks_leader=lacks_leader,
         declared=declared or Declared(),
         probes=tuple(one for a in answers for one in a.probes),
         checked=checks.newest([a.checked for a in answers]) if "checks" in outputs else None,
         answering=frozenset(a.hostname for a in answers if a.is_reachable),
-        nodes=next((a.nodes for a in answers if a.nodes), ()),
-        services=next((a.services for a in answers if a.services), ()),
+        nodes=next((a.nodes for a in listing if a.nodes), ()),
+        services=next((a.services for a in listing if a.services), ()),
         members=tuple(member for a in answers for member in a.members),
         problems=(*(a.problem for a in answers if a.problem), *[_NO_LEADER] * lacks_leader),
         shown=tuple(tuple(a.rows[view] for a in answers if view in a.rows) for view in VIEWS),
@@ -188,7 +191,7 @@ def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
                 else None,
             )
     except SshError as fault:
-        return replace(unknown, problem=str(fault), is_reachable=False)
+        return replace(unknown, problem=str(fault), is_reachable=isinstance(fault, CommandTimedOutError))
 
 
 def _awaited_mounts(session: Session) -> str:
@@ -251,6 +254,6 @@ def _full_disk(session: Session) -> Report | None:
     """On a full disk Docker cannot create the container in which the member would report that."""
     command = """df -Pk "$(docker info -f '{{.DockerRootDir}}')" | awk 'NR == 2 { print $4 }'"""
     free = session.run(command, timeout_seconds=PATIENCE_SECONDS).stdout.strip()
-    if not free.isdigit() or int(free) >= _FULL_BELOW_KIB:
+    if not free.isdigit() or int(free) >= FULL_BELOW_KIB:
         return None
     return Report(code=DISK_FULL, text=f"The data disk of its server is full: {free} KiB are free")

@@ -27,6 +27,15 @@ class Watch:
         """out: a server that is drained already, and so is not expected to serve."""
         return self.judge(ask_stack(self._outputs), out)
 
+    def without(self, server: str) -> Sequence[str]:
+        """What is wrong with the other servers. The server itself is not asked, since it may hang."""
+        access = self._outputs["access"]
+        others = [one for one in access["hosts"] if one["hostname"] != server]
+        now = ask_stack({**self._outputs, "access": {**access, "hosts": others}})
+        names = {one.get("nodeId") or one["hostname"] for one in others}
+        nodes = tuple(one for one in now.nodes if names & {one["ID"], one["Hostname"]})
+        return self.judge(replace(now, nodes=nodes), server).obstacles
+
     def fitness(self, stack: str) -> Readiness:
         """For a drill: whatever fails `status` is an obstacle too. Raises ToolError for a standby."""
         now = ask_stack(self._outputs)

@@ -15,6 +15,7 @@ from status.cluster import is_whole
 from status.costs import ask_costs
 from status.faults import stack_faults
 from status.live import StackNow, ask_stack
+from status.servers import diagnosed
 from status.services import VIEWS
 from tools.errors import ToolError
 
@@ -77,7 +78,8 @@ def collect(stack: DeployedStack) -> Report:
         config = pool.submit(_config, stack)
         outputs = stack.outputs()
         costs = pool.submit(lambda: ask_costs(_cloud(config.result()), outputs))
-        now = dataclasses.replace(ask_stack(outputs, read_declared(stack)), costs=costs.result())
+        now = diagnosed(outputs, ask_stack(outputs, read_declared(stack)))
+        now = dataclasses.replace(now, costs=costs.result())
     if not isinstance(sections := config.result(), str):
         from status.upkeep import upkeep
 

@@ -5,8 +5,10 @@ restart stops the containers. `engine_settings` applies a changed daemon.json, o
 """
 
 from components.host.daemon_json import STORAGE_DRIVERS, DaemonSettings
+from components.host.data_disk import VOLUME_GROUP
 from components.host.plan import DATA_ROOT, EnginePlan, HostPlan
 from components.host.script import STATE_DIR, Part, render, shell, standalone
+from providers.existing.mounts import ENCRYPTED_MOUNTS, MOUNT_MARK
 
 STOP_PROGRAM = "/usr/local/sbin/galera-swarm-stop-containers"
 #: systemd forces a reboot or a power-off after 30 minutes.
@@ -34,6 +36,26 @@ def restart_script(hostname: str) -> str:
         Part(functions=shell("manager_restart"), call="restart_manager"),
     ]
     return render(host=hostname, parts=parts, closing="wait_for_engine")
+
+
+def reset_script(hostname: str, root: str, *, stores: bool, disk: bool) -> str:
+    """Stops Docker, whose directory is `root`, and deletes its swarm state. The volumes stay.
+
+    stores: also delete its images, containers and networks. disk: erase a data disk that cannot be read.
+    """
+    values: dict[str, str | int] = {
+        "data_root": root,
+        "daemon_json": "/etc/docker/daemon.json",
+        "stop_program": STOP_PROGRAM,
+        "stop_seconds": 600,
+        "encrypted_mounts": ENCRYPTED_MOUNTS,
+        "mount_mark": MOUNT_MARK,
+        "volume_group": VOLUME_GROUP,
+        "reset_stores": "yes" if stores else "no",
+        "may_erase": "yes" if disk else "no",
+    }
+    parts = [Part(values=values, functions=shell("engine_control")), Part(functions=shell("reset"))]
+    return render(host=hostname, parts=parts, closing="reset_node")
 
 
 def stop_program(plan: HostPlan) -> str:

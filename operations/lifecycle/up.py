@@ -113,7 +113,10 @@ def show_repairs(stack: EngineStack) -> Plan:
 def _plan_repairs(stack: EngineStack) -> Plan:
     from operations.repair.drift import plan_repairs  # slow to load; `preview` starts Pulumi meanwhile
 
-    return plan_repairs(DeployedStack(stack.name, stack.environment))
+    plan = plan_repairs(DeployedStack(stack.name, stack.environment))
+    if plan.refusal:
+        raise ToolError(plan.refusal)
+    return plan
 
 
 def _shown(plan: Plan) -> Plan:
@@ -172,6 +175,7 @@ def refresh(name: str, *, verbose: bool) -> None:
     """Read the real state of all resources into Pulumi's state. Raises ToolError."""
     stack = _prepared(name, must_exist=True)
     with changing(stack, "refresh"):
+        _plan_repairs(stack)  # for its refusal: in another swarm, every Docker object would seem deleted
         say(f"Refreshing stack {name}")
         drifted = 0
         for _ in range(2):  # a read gives up within seconds, which a busy server can exceed

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
+from client.server_faults import PATCHING_LABEL as LABEL
 from operations.errors import OperationError
 from providers.ssh import Session, Target
 from providers.swarm import SwarmError
@@ -10,8 +11,6 @@ from providers.swarm.docker_view import nodes
 from providers.swarm.manager_link import any_manager
 from providers.swarm.node_changes import update_node
 
-#: Set and removed in the same update as the drain. It tells a run's own drain from an operator's.
-LABEL = "galera-swarm.patching"
 #: Seconds for the managers to have a leader.
 LEADER_SECONDS = 120.0
 

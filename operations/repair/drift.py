@@ -11,8 +11,10 @@ from client.declared import Declared, read_declared
 from client.hosts import Host, hosts
 from client.members import query
 from client.outputs import Outputs
+from client.server_faults import Diagnosis, Remedy
+from client.server_survey import Survey, survey
 from client.stack import DeployedStack, NotDeployedError
-from operations.last_copy import in_memory
+from operations.last_copy import has_ephemeral_members, in_memory
 from operations.repair.accounts import plan_accounts
 from operations.repair.engines import (
     AtRisk,
@@ -22,12 +24,13 @@ from operations.repair.engines import (
     plan_restarts,
     plan_revival,
 )
+from operations.repair.nodes import node_repair
 from operations.repair.plan import Plan, Repair
-from operations.repair.services import plan_services, read_services
+from operations.repair.services import plan_services
 from providers.patience import Patience
 from providers.ssh import SshError, connect
 
-#: For one answer, before and after the run. A lost server must not delay the `up` that replaces it.
+#: To connect, before and after the run. A lost server must not delay the `up` that replaces it.
 _SECONDS, _SECONDS_AFTERWARDS = 8, 20
 #: For a busy server to answer, and for a repair to take effect everywhere.
 _SETTLING_SECONDS = 60
@@ -35,11 +38,11 @@ _SETTLING_SECONDS = 60
 
 @dataclass
 class _Findings:
-    """sees_leader: None if the server was not reached."""
+    """survey: None if the server was not reached."""
 
     host: Host
     plan: Plan = field(default_factory=Plan)
-    sees_leader: bool | None = None
+    survey: Survey | None = None
     has_leaked_port: bool = False
     stuck_nodes: list[str] = field(default_factory=list)
 
@@ -72,30 +75,60 @@ def _examine(stack: DeployedStack, seconds: int) -> Plan:
     plan = Plan(unchecked=[f"the declared services and users: {declared.failure}"] * bool(declared.failure))
     for one in found:
         plan.add(one.plan)
+    diagnosis = Diagnosis(outputs, {one.host.name: one.survey for one in found if one.survey})
+    first = next(iter(hosts(outputs)))  # Pulumi's Docker provider talks to this server only
+    plan.add(_plan_services(declared, diagnosis, first))
+    nodes = {node for one in found for node in one.stuck_nodes}
+    names = {name for name in diagnosis.surveys if diagnosis.node_id(name) in nodes}
+    stuck = [one.host for one in found if one.has_leaked_port or one.host.name in names]
+    plan.add(_plan_servers(stack, diagnosis, stuck))
+    if diagnosis.leads_another_swarm(first):
+        plan.refusal = (
+            f"{first} manages another swarm than the other servers, and Pulumi would act on that swarm;"
+            f" run `galera-swarm rejoin --server {first} --stack {stack.name}`"
+        )
+    return plan
+
+
+def _plan_services(declared: Declared, diagnosis: Diagnosis, first: str) -> Plan:
+    if not diagnosis.manager:
+        return Plan(unchecked=["the services: no swarm manager lists them"])
+    plan, local = (
+        plan_services(declared, diagnosis.swarm.services),
+        diagnosis.surveys.get(first, Survey()).local,
+    )
+    if local and local.is_manager:
+        return plan
+    postponed = (f"{one.fault}; run up again once {first} is a manager" for one in plan.repairs)
+    return Plan(faults=[*plan.faults, *postponed])
+
+
+def _plan_servers(stack: DeployedStack, diagnosis: Diagnosis, stuck: list[Host]) -> Plan:
+    plan, outputs, servers = Plan(), diagnosis.outputs, hosts(diagnosis.outputs)
+    for fault in diagnosis.faults():
+        if fault.remedy is Remedy.UP:
+            plan.repairs.append(node_repair(fault, diagnosis, stack.resources()))
+        elif fault.remedy is not Remedy.RESTART:
+            plan.unchecked.append(f"server {fault}")
     try:
-        if any(one.sees_leader for one in found):
-            nodes = {node for one in found for node in one.stuck_nodes}
-            names = {one["hostname"] for one in outputs["access"]["hosts"] if one.get("nodeId") in nodes}
-            stuck = (one.host for one in found if one.has_leaked_port or one.host.name in names)
-            plan.add(plan_restarts(stuck, servers, _at_risk(stack, outputs, declared, in_turn=True)))
+        if diagnosis.manager:
+            plan.add(plan_restarts(stuck, servers.values(), _at_risk(stack, outputs, in_turn=True)))
         else:
-            plan.unchecked.append("the services: no swarm manager lists them")
-            reached = [one.host for one in found if one.sees_leader is not None]
-            plan.add(plan_revival(reached, _at_risk(stack, outputs, declared, in_turn=False)))
+            reached = [servers[name] for name in diagnosis.surveys]
+            plan.add(plan_revival(reached, _at_risk(stack, outputs, in_turn=False)))
     except SshError as exc:
         plan.unchecked.append(f"whether Docker can restart: {exc}")
     return plan
 
 
-def _at_risk(stack: DeployedStack, outputs: Outputs, declared: Declared, *, in_turn: bool) -> AtRisk:
+def _at_risk(stack: DeployedStack, outputs: Outputs, *, in_turn: bool) -> AtRisk:
     """in_turn: servers restart one at a time while all members are Synced. No repair waits for Aerospike."""
     namespaces = functools.cache(lambda: in_memory(stack, outputs))
 
     def data_on(host: Host) -> str:
-        environments = (declared.containers.get(one, {}).get("env") or {} for one in host.members.values())
-        is_ephemeral = any(one.get("GALERA_STORAGE") == "ephemeral" for one in environments)
         has_copy = in_turn and sum(bool(one.members) for one in hosts(outputs).values()) > 1
-        members = "the members' ephemeral data" if is_ephemeral and not has_copy and not is_idle(host) else ""
+        is_exposed = not has_copy and has_ephemeral_members(stack) and not is_idle(host)
+        members = "the members' ephemeral data" if is_exposed else ""
         return " and ".join(filter(None, (members, namespaces().get(host.name))))
 
     return data_on
@@ -112,11 +145,12 @@ def _on_server(host: Host, declared: Declared, root: Callable[[], str], seconds:
     found = _Findings(host)
     try:
         with connect(host.target(), deadline_seconds=seconds) as session:
-            services = read_services(session, seconds)
-            found.sees_leader, found.has_leaked_port = services is not None, has_leaked_port(session)
-            if services is not None:
+            found.survey = survey(session)
+            if found.survey.engine:
+                return found
+            found.has_leaked_port = has_leaked_port(session)
+            if found.survey.nodes:
                 found.stuck_nodes = nodes_with_lost_tasks(session)
-                found.plan.add(plan_services(declared, services))
             for member, service in host.members.items():
                 if has_inventory(answer := query(session, service)):
                     has = take_inventory(session, service, declared.users)

@@ -1,5 +1,7 @@
 """Restarts Docker where it cannot recover by itself.
 
+Full disks and power cuts strike several servers at once, and then `rejoin` has to refuse.
+
 A manager stops when its disk is full. Docker then tries to rejoin it, which needs a leader. If most managers
 have stopped there is none, even after a reboot.
 
@@ -61,7 +63,7 @@ def nodes_with_lost_tasks(manager: Session) -> list[str]:
     return re.findall(r"^(\w+) Accepted (?!.*second).* ago$", done.stdout, re.MULTILINE)
 
 
-def plan_restarts(stuck: Iterable[Host], servers: Collection[Host], at_risk: AtRisk = lambda _: "") -> Plan:
+def plan_restarts(stuck: Iterable[Host], servers: Collection[Host], at_risk: AtRisk) -> Plan:
     """For servers with a lost task or port. Raises SshError."""
     able, plan = _restartable(stuck, _LOST, at_risk)
     if able:
@@ -115,7 +117,7 @@ def _await(restarted: Collection[Host], is_back: Callable[[Host], bool]) -> Iter
             yield f"not all are back after {START_SECONDS} s; see docs/runbooks/index.md"
 
 
-def plan_revival(servers: Iterable[Host], at_risk: AtRisk = lambda _: "") -> Plan:
+def plan_revival(servers: Iterable[Host], at_risk: AtRisk) -> Plan:
     """For a swarm without a leader: restart only as many as it needs. Raises SshError."""
     views = [(host, _view_of(host)) for host in servers]
     stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]

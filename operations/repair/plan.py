@@ -23,11 +23,15 @@ class Repair:
 
 @dataclass
 class Plan:
-    """faults: what `up` cannot or must not repair, with the fix. unchecked: what could not be examined."""
+    """faults: what `up` cannot or must not repair, with the fix. unchecked: what could not be examined.
+
+    refusal: why Pulumi must not run at all, with the fix.
+    """
 
     repairs: list[Repair] = field(default_factory=list)
     faults: list[str] = field(default_factory=list)
     unchecked: list[str] = field(default_factory=list)
+    refusal: str = ""
 
     def add(self, other: "Plan") -> None:
         """Several servers may report the same finding, which is kept once."""

@@ -11,14 +11,18 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pulumi
+from pulumi.dynamic import ReadResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.ssh import SshInputs, Target, connect
-from providers.stateless import RepeatedProvider
+from providers.ssh import SshError, SshInputs, Target, connect
+from providers.stateless import RepeatedProvider, gone
 from providers.swarm.pinned_image import PULL_SECONDS
 
-#: Seconds for a server to answer.
-PATIENCE_SECONDS = 60.0
+#: Seconds for a server to answer: normally, and in a refresh, when it may be down.
+PATIENCE_SECONDS, REFRESH_SECONDS = 60.0, 8.0
+
+_LOOK = """root=$(docker info -f '{{{{.DockerRootDir}}}}') && [ -n "$root" ] || exit 1
+[ -s "$root"/volumes/{volume}/_data/restic ] || echo missing"""
 
 # Replaced by a rename, so that a running restic keeps the file that it was started from.
 _COPY = (
@@ -54,6 +58,16 @@ class BackupToolsProvider(RepeatedProvider):
     def apply(self, props: dict[str, Any]) -> None:
         """Install the tools. Raises SshError with Docker's message if an image cannot be pulled."""
         _install(props)
+
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        """Report the tools as gone if their volume lacks them, as on a new data disk."""
+        command = _LOOK.format(volume=shlex.quote(props["volume"]))
+        try:
+            with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
+                is_missing = server.must(command, doing="looking for the programs for backups")
+        except SshError as exc:
+            return self.unseen(id_, props, exc)
+        return gone() if is_missing else self.found(id_, props)
 
 
 class BackupTools(ResourceOf[BackupToolsArgs], module="backup", name="BackupTools"):

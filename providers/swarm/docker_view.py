@@ -81,7 +81,12 @@ def local_swarm(session: Session) -> LocalSwarm | None:
     done = session.run("docker info --format '{{json .Swarm}}'", timeout_seconds=READ_SECONDS)
     if not done.ok or not done.stdout.strip().startswith("{"):
         return None
-    info = json.loads(done.stdout)
+    return parse_local_swarm(done.stdout)
+
+
+def parse_local_swarm(text: str) -> LocalSwarm:
+    """From the JSON of `docker info`'s swarm section."""
+    info = json.loads(text)
     swarm_id = (info.get("Cluster") or {}).get("ID") or None
     state = str(info.get("LocalNodeState") or "inactive")
     return LocalSwarm(
@@ -113,7 +118,7 @@ def nodes(manager: Session) -> list[Node]:
         doing="listing the swarm's nodes",
         timeout_seconds=READ_SECONDS,
     )
-    return [_node(item) for item in json.loads(output)]
+    return [parse_node(item) for item in json.loads(output)]
 
 
 def node_by_id(manager: Session, node_id: str) -> Node | None:
@@ -165,7 +170,8 @@ def services_of_cluster(manager: Session) -> dict[str, list[Service]]:
 _LIVE = frozenset({"New", "Pending", "Assigned", "Accepted", "Preparing", "Ready", "Starting", "Running"})
 
 
-def _node(item: Mapping[str, Any]) -> Node:
+def parse_node(item: Mapping[str, Any]) -> Node:
+    """From `docker node inspect`."""
     spec, status, manager = item["Spec"], item.get("Status") or {}, item.get("ManagerStatus") or {}
     description = item.get("Description") or {}
     return Node(

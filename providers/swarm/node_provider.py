@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal
 
@@ -111,6 +111,9 @@ class SwarmNodeProvider(StatelessProvider):
             return self._read_alone(id_, props, exc)
         if node is None:
             return gone()
+        if _has_left(node, props):  # not gone: only this resource would remove its entry, and its vote
+            reason = f"{props['hostname']} no longer runs as this node; see `galera-swarm status`"
+            return self.unseen(id_, props, SwarmError(reason))
         labels = {key: node.labels[key] for key in props.get("labels") or {} if key in node.labels}
         seen = {"role": node.role, "labels": labels, "hostname": node.labels.get(SERVER_LABEL, "")}
         return self.found(id_, {**props, **seen})
@@ -146,6 +149,15 @@ class SwarmNode(ResourceOf[SwarmNodeArgs], module="swarm", name="SwarmNode"):
 
     PROVIDER = SwarmNodeProvider
     SECRET_INPUTS = ("join_token",)
+
+
+def _has_left(node: Node, props: Mapping[str, Any]) -> bool:
+    """Whether the server answers, and is no longer the node that the managers still list."""
+    if node.state == "ready" and (node.reachable or not node.is_raft_member):
+        return False
+    with suppress(SwarmError, SshError), reach(props["ssh"], 3.0) as server:
+        return docker_swarm(server).node_id != node.node_id
+    return False
 
 
 def _change_role(node_id: str, props: Mapping[str, Any]) -> None:

@@ -93,7 +93,7 @@ def test_a_member_that_was_rolled_back_returns(site: Site) -> None:
     before, server = snapshot(site), site.servers()[0]
     server.run("docker service rollback --detach galera-1")
     await_condition("the member to stop", lambda: not server.run("docker ps -qf name=galera-1"), 180)
-    assert "the service galera-1 was rolled back by hand" in run(site, "preview")
+    assert "the service galera-1 differs from its definition" in run(site, "preview")
     run(site, "up")
     assert {name for name, _ in before.items() ^ snapshot(site).items()} == {"galera-1"}
     assert "would change nothing" in run(site, "preview")

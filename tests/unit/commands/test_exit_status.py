@@ -55,6 +55,7 @@ ARGUMENTS = {
     "ssh": ["db-1", "true"],
     "logs": ["galera-1"],
     "resync": ["--member", "galera-1"],
+    "rejoin": ["--server", "db-1"],
     "backup-copy": ["--to", "/copy"],
 }
 #: These run Pulumi or start from the stack file, and have tests with other fakes. `watch` never ends.

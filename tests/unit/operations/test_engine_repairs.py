@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from client.declared import Declared
+from operations import last_copy
 from operations.repair import drift, engines
 from operations.repair.plan import Plan
 
@@ -61,7 +61,7 @@ def test_only_as_many_restart_as_a_leader_needs(monkeypatch, servers, restarts) 
     monkeypatch.setattr(engines, "local_swarm", view)
     for number, one in enumerate(servers):
         one.name = f"db-{number}"
-    plan = engines.plan_revival(servers)
+    plan = engines.plan_revival(servers, lambda _: "")
     assert not any(one.restarts for one in servers)
     assert [sum(one.name in repair.fault for repair in plan.repairs) for one in servers] == restarts
     for repair in plan.repairs:
@@ -103,7 +103,7 @@ def test_a_restart_spares_a_member_that_is_needed(monkeypatch, serving, leaking,
     servers = [FakeServer(name=n, serves=n in serving, obstacle="stop them" * (n in foreign)) for n in "abc"]
     monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
     monkeypatch.setattr(engines, "query", lambda server, _: server)
-    plan = engines.plan_restarts([one for one in servers if one.name in leaking], servers)
+    plan = engines.plan_restarts([one for one in servers if one.name in leaking], servers, lambda _: "")
     assert not any(one.restarts for one in servers)
     assert "".join(fault[0] for fault in plan.faults) == foreign
     for repair in plan.repairs:
@@ -128,6 +128,14 @@ def test_a_task_is_lost_if_it_stays_accepted(state, nodes) -> None:
     assert engines.nodes_with_lost_tasks(fake_session) == nodes
 
 
+def planned(monkeypatch, servers, storage, *, has_leader) -> Plan:
+    """With a leader each server has lost a port, and without a leader each manager has stopped."""
+    found = Mock(manager=has_leader, faults=list, surveys=dict.fromkeys(servers, Mock()), outputs={})
+    monkeypatch.setattr(last_copy, "member_environments", lambda _: [{"GALERA_STORAGE": storage}])
+    monkeypatch.setattr(drift, "hosts", lambda _: servers)
+    return drift._plan_servers(Mock(), found, [*servers.values()])
+
+
 @pytest.mark.parametrize("has_leader", [True, False])
 @pytest.mark.parametrize(
     ("storage", "serves", "override", "restarts"),
@@ -143,18 +151,11 @@ def test_no_repair_restarts_the_only_ephemeral_member(
 ) -> None:
     server = FakeServer(REJOINS, serves=serves)
     view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
-    declared = Declared(containers={"galera": {"env": {"GALERA_STORAGE": storage}}})
-    found = SimpleNamespace(
-        host=server, plan=Plan(), sees_leader=has_leader, has_leaked_port=True, stuck_nodes=[]
-    )
     monkeypatch.setenv("GALERA_SWARM_RESTART", override)
     monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
     monkeypatch.setattr(engines, "query", lambda server, _: server)
     monkeypatch.setattr(engines, "local_swarm", lambda _: view)
-    monkeypatch.setattr(drift, "hosts", lambda _: {"db": server})
-    monkeypatch.setattr(drift, "read_declared", lambda _: declared)
-    monkeypatch.setattr(drift, "_on_server", lambda *_: found)
-    plan = drift.plan_repairs(Mock(outputs=lambda: {"access": {"hosts": []}}))
+    plan = planned(monkeypatch, {"db": server}, storage, has_leader=has_leader)
     assert len(plan.repairs) == restarts
     assert ("ephemeral data" in "".join(plan.faults)) == (not restarts)
 
@@ -174,15 +175,10 @@ def test_no_repair_restarts_several_copies_unchecked(
 ) -> None:
     servers = {name: FakeServer(REJOINS, name=name) for name in "abc"}
     view = SimpleNamespace(error=REJOINS, is_manager=False, is_leaderless=False, managers={})
-    declared = Declared(containers={"galera": {"env": {"GALERA_STORAGE": storage}}})
-    found = {"sees_leader": has_leader, "has_leaked_port": True}
     monkeypatch.setattr(engines, "connect", lambda server, **_: nullcontext(server))
     monkeypatch.setattr(engines, "query", lambda server, _: server)
     monkeypatch.setattr(engines, "local_swarm", lambda _: view)
-    monkeypatch.setattr(drift, "hosts", lambda _: servers)
-    monkeypatch.setattr(drift, "read_declared", lambda _: declared)
     monkeypatch.setattr(drift, "in_memory", lambda *_: dict.fromkeys(servers, memory))
-    monkeypatch.setattr(drift, "_on_server", lambda host, *_: drift._Findings(host, **found))
-    plan = drift.plan_repairs(Mock(outputs=lambda: {"access": {"hosts": []}}))
+    plan = planned(monkeypatch, servers, storage, has_leader=has_leader)
     assert len(plan.repairs) == restarts
     assert ("could delete" in "".join(plan.faults)) == (not restarts)

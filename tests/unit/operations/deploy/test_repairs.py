@@ -117,6 +117,21 @@ def test_only_an_empty_stack_is_skipped_silently(monkeypatch, outputs, warns) ->
     assert bool(drift.plan_repairs(DeployedStack("dev")).unchecked) is warns
 
 
+@pytest.mark.parametrize("verb", ["up", "refresh"])
+def test_pulumi_does_not_run_against_another_swarm(monkeypatch, tmp_path, verb) -> None:
+    with playing(monkeypatch, tmp_path, plans=[Plan(refusal="another swarm")]) as log:
+        assert main([verb]) == 1
+    assert verb not in log
+
+
+@pytest.mark.parametrize("is_manager", [True, False])
+def test_services_wait_until_the_first_server_is_a_manager(is_manager) -> None:
+    declared = Declared(services={"a": 1}, definitions={"a": {}}, urns={"a": ["urn"]})
+    diagnosis = Mock(swarm=Mock(services={}), surveys={"db-1": Mock(local=Mock(is_manager=is_manager))})
+    plan = drift._plan_services(declared, diagnosis, "db-1")
+    assert (len(plan.repairs), len(plan.faults)) == (is_manager, not is_manager)
+
+
 def test_an_unreachable_server_is_named(monkeypatch) -> None:
     server = SimpleNamespace(name="db-3", target=Mock(), members={})
     monkeypatch.setattr(drift, "hosts", lambda _: {"db-3": server})
@@ -146,14 +161,18 @@ def test_a_reset_after_a_refresh_is_named_and_confirmed() -> None:
         ("rollback_completed", {"Image": "old"}, 1),
         ("rollback_started", {"Env": []}, 1),
         ("rollback_completed", {}, 0),
-        ("updating", {"Image": "of an interrupted run"}, 0),
+        ("completed", {"Mounts": [{"Source": "a", "Target": "/a"}]}, 1),
+        ("completed", {"Command": ["sleep"]}, 1),
+        ("completed", {"Env": ["EMPTY=", "A=b=c"]}, 0),
+        ("completed", {"Args": ["hidden in the state"]}, 0),
     ],
 )
-def test_a_rollback_counts_while_it_differs_from_the_state(state, change, repairs) -> None:
+def test_a_change_by_hand_counts_while_it_differs_from_the_state(state, change, repairs) -> None:
     recorded = {"image": "i", "env": {"A": "b=c"}, "configs": [{"configId": "c"}], "secrets": []}
     container = {"Image": "i", "Env": ["A=b=c"], "Configs": [{"ConfigID": "c"}], **change}
     spec = {"Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
-    declared = Declared(services={"a": 0}, containers={"a": recorded}, urns={"a": ["urn"]})
+    definition = {"taskSpec": {"containerSpec": recorded | {"args": ["[secret]"]}}}
+    declared = Declared(services={"a": 0}, definitions={"a": definition}, urns={"a": ["urn"]})
     plan = plan_services(declared, {"a": {"Spec": spec, "UpdateStatus": {"State": state}}})
     assert len(plan.repairs) == repairs
 

@@ -1,0 +1,46 @@
+"""Lets `up` return a server's swarm node to its declaration. Pulumi joins, labels and promotes it."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from client.hosts import hosts
+from client.server_faults import Diagnosis, Fault
+from operations.repair.plan import Repair
+from providers.swarm.joining import MANAGER_PATIENCE_SECONDS
+from providers.swarm.manager_link import any_manager
+from providers.swarm.node_changes import remove_node
+
+_NODE = "pulumi-python:dynamic/swarm:SwarmNode"
+Resource = Mapping[str, Any]
+
+
+def resources_of(server: str, resources: Sequence[Resource]) -> list[Resource]:
+    """The commands that ran on a server, and the other resources that carry its ID, in the state's order."""
+    current = [one for one in resources if one.get("inputs") and not one.get("delete")]
+    ids = [one["inputs"]["triggers"] for one in current if one["urn"].endswith(f"::{server}-preparation")]
+    return [one for one in current if (one["inputs"].get("triggers") or [_server_id(one)]) in ids]
+
+
+def _server_id(resource: Resource) -> object:
+    return resource["inputs"].get("server_id")
+
+
+def node_repair(fault: Fault, diagnosis: Diagnosis, resources: Sequence[Resource]) -> Repair:
+    """The files in its volumes are read again too, since its data disk may be new."""
+    server = fault.server
+
+    def remove_former_nodes() -> Iterator[str]:
+        through = [hosts(diagnosis.outputs)[str(diagnosis.manager)].target()]
+        for node in diagnosis.nodes_of(server):
+            if node.node_id != diagnosis.node_id(server):
+                yield f"{server}: removing its former node {node.node_id} from the swarm"
+                with any_manager(through, patience_seconds=MANAGER_PATIENCE_SECONDS) as (manager, _):
+                    remove_node(manager, node)
+
+    own = resources_of(server, resources)
+    return Repair(
+        fault=f"{server}: {fault.problem}",
+        action="it becomes a node as declared, and keeps its data",
+        carry_out=remove_former_nodes,
+        refresh=[one["urn"] for one in own if one["type"] == _NODE or "volume" in one["inputs"]],
+    )

@@ -1,0 +1,150 @@
+"""`rejoin`: makes a broken server a prepared server that is in no swarm. `up` then joins it.
+
+The volumes stay, so the member's own recovery rules decide between its data and an SST. No progress is
+recorded: every step can be repeated, and an interrupted run starts again from the first.
+"""
+
+import json
+import re
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+from client.hosts import Host, hosts
+from client.members import SSH_SECONDS, query
+from client.outputs import Outputs
+from client.readiness import fragile, irreplaceable
+from client.server_faults import RUNBOOK, Diagnosis
+from client.server_survey import Survey, survey
+from client.stack import DeployedStack
+from components.host.engine import reset_script
+from operations.last_copy import in_memory
+from operations.repair.nodes import resources_of
+from providers.patience import NotYet, Patience
+from providers.restart_check import BLIP_SECONDS, RESTART_ANYWAY, RESTART_VARIABLE, is_forced
+from providers.ssh import SshError, connect
+from services.agent_common.masking import printable
+from tools.errors import ToolError
+from tools.progress import say, step
+
+#: The recorded commands that run again, by the purpose in their command line (components/host/component.py).
+_REPEATED = {
+    "preparation": "preparing the host",
+    "engine-settings": "applying Docker's settings",
+    "images": "pulling missing images",
+}
+#: A member may take 25 minutes to shut down.
+_STEP_SECONDS = 3600
+
+
+@dataclass(frozen=True, kw_only=True)
+class Rejoin:
+    """health: what is wrong with the members and quorums of the other servers."""
+
+    stack: DeployedStack
+    outputs: Outputs
+    host: Host
+    health: Callable[[], Sequence[str]]
+    reset_docker: bool = False
+    erase_disk: bool = False
+
+    def consequences(self) -> Iterator[str]:
+        """What the operator has to agree to."""
+        yield f"Docker and its containers stop on {self.host.name}, and its swarm state is deleted."
+        if self.reset_docker:
+            yield "All Docker images and networks there are deleted, also those that are not the stack's."
+        if not self.erase_disk:
+            yield "Its volumes and backups are kept."
+            return
+        yield "If its data disk cannot be mounted, the disk is erased with all its volumes. The database is"
+        yield "copied from another member. Uploads, metrics and your own volumes on that disk are lost."
+        if services := {
+            *fragile(self.outputs)[self.host.name],
+            *["Aerospike"] * ("aerospike" in self.outputs),
+        }:
+            yield f"That disk may also hold the only copy of data of {' and '.join(sorted(services))}."
+        if (place := self.outputs.get("backup", {}).get("place", "")).startswith(f"{self.host.name}:"):
+            yield f"The backups in {place} are lost too if that directory is on the data disk."
+
+    def check(self) -> Survey:
+        """Returns the server's survey. Raises ToolError unless the stack can do without the server."""
+        name = self.host.name
+        if needing := irreplaceable(self.outputs, name):
+            message = f"{' and '.join(needing)} cannot do without {name}; nothing was changed"
+            raise ToolError(message, f"see {RUNBOOK}")
+
+        def refuse(reason: str) -> Survey:
+            message = f"{name} cannot rejoin now: {printable(reason)}; nothing was changed"
+            raise ToolError(message, f"galera-swarm status --stack {self.stack.name}, and {RUNBOOK}")
+
+        # A backup desyncs its member for a moment.
+        return Patience(BLIP_SECONDS).until(self._look, who=name, gives_up=refuse, passing=(SshError,))
+
+    def _look(self) -> Survey | NotYet:
+        servers = hosts(self.outputs)
+        with ThreadPoolExecutor() as pool:
+            surveys = dict(zip(servers, pool.map(_survey, servers.values()), strict=True))
+        own = surveys.pop(self.host.name)
+        others = Diagnosis(self.outputs, surveys)
+        obstacles = [f"{one.server}: {one.problem}" for one in others.faults()]
+        obstacles += self.health() if others.manager else ["the other servers have no swarm leader"]
+        obstacles = obstacles or [*self._only_here(own, others.swarm)]
+        return NotYet("; ".join(obstacles)) if obstacles else own
+
+    def _only_here(self, own: Survey, swarm: Survey) -> Iterator[str]:
+        """What the server has, or may have, that the others lack."""
+        if not own.root:
+            yield "it is not prepared for this stack, or a filesystem of its system is not mounted"
+        if own.services and own.local and swarm.local and own.local.swarm_id != swarm.local.swarm_id:
+            yield f"it manages another swarm, which has the services {', '.join(own.services)}"
+        size = sum(len(one.members) for one in hosts(self.outputs).values())
+        for member, service in self.host.members.items() if own.local else ():
+            answer = query(self.host, service)
+            if answer.serves and int(answer.facts["wsrep_cluster_size"]) < size:
+                yield f"{member} is Primary apart from the others, and may have writes that they lack"
+        data = in_memory(self.stack, self.outputs, only_copy=True).get(self.host.name)
+        if data and not is_forced():
+            yield f"it has the only copy of {data}, so save that and set {RESTART_VARIABLE}={RESTART_ANYWAY}"
+
+    def reset(self) -> None:
+        """Check the other servers, and reset this one. Raises ToolError."""
+        name, root, commands = self.host.name, self.check().root, [*self._recorded_commands()]
+        script = reset_script(name, root, stores=self.reset_docker, disk=self.erase_disk)
+        again = f"galera-swarm rejoin --server {name} --stack {self.stack.name}"
+        self._run("stopping and resetting Docker", "bash -s", script, f"follow that advice; then: {again}")
+        for doing, command, stdin in commands:
+            advice = f"correct that; then: {again} (with --reset-docker if Docker's own files are damaged)"
+            self._run(doing, command, stdin, advice)
+        leave = "docker info -f '{{.Swarm.LocalNodeState}}' | grep -qx inactive || docker swarm leave --force"
+        tasks = "docker ps -aq --filter label=com.docker.swarm.task | xargs -r docker rm -f"
+        self._run("removing its former tasks", "sh -e", f"{leave}\n{tasks}\n", f"{again} --reset-docker")
+        say(f"{name} is reset; `up` now joins it to the swarm")
+
+    def _recorded_commands(self) -> Iterator[tuple[str, str, str]]:
+        """Pulumi cannot repeat them itself: its run needs a Docker that answers."""
+        own = resources_of(self.host.name, self.stack.resources(show_secrets=True))
+        if not own:
+            message = f"the state records no preparation of {self.host.name}; nothing was changed"
+            raise ToolError(message, f"galera-swarm up --stack {self.stack.name}")
+        for purpose, doing in _REPEATED.items():
+            for inputs in (one["inputs"] for one in own):
+                if re.match(f": galera-swarm {purpose};", command := _plain(inputs.get("create", ""))):
+                    yield doing, command, _plain(inputs["stdin"])
+
+    def _run(self, doing: str, command: str, stdin: str, remedy: str) -> None:
+        with step(f"{self.host.name}: {doing}"):
+            with connect(self.host.target(), deadline_seconds=SSH_SECONDS) as session:
+                done = session.run(command, stdin=stdin, timeout_seconds=_STEP_SECONDS)
+            if not done.ok:
+                lines = [f"{doing} failed on {self.host.name}:", *done.stderr.splitlines()[-18:]]
+                raise ToolError("\n  ".join(map(printable, lines)), remedy)
+
+
+def _survey(host: Host) -> Survey:
+    with connect(host.target(), deadline_seconds=SSH_SECONDS) as session:
+        return survey(session)
+
+
+def _plain(value: Any) -> str:
+    return value if isinstance(value, str) else str(json.loads(value["plaintext"]))

@@ -1,0 +1,96 @@
+"""What is wrong with a server, and which command ends it."""
+
+from dataclasses import replace
+
+import pytest
+
+from client.server_faults import PATCHING_LABEL, Diagnosis, Remedy
+from client.server_survey import Survey, stuck_tasks
+from providers.swarm.docker_view import SERVER_LABEL, LocalSwarm, Node
+
+HOSTS = [{"hostname": n, "nodeId": n.upper(), "address": n, "hostKey": "k k", "member": n} for n in "abc"]
+OUTPUTS = {
+    "access": {"hosts": HOSTS},
+    "servers": [{"hostname": name, "privateIp": name} for name in "abc"],
+    "swarm": {"managers": [*"abc"]},
+}
+PORT = "Bind for 0.0.0.0:3306 failed: port is already allocated"
+STOPPED = Survey(root="/d", engine="it is not running")
+
+
+def node(name: str, **changes) -> Node:
+    ready = {"role": "manager", "state": "ready", "availability": "active", "reachable": True}
+    named = {"node_id": name.upper(), "labels": {SERVER_LABEL: name}, "address": f"{name}:2377"}
+    return Node(hostname="its-owners-name", **ready | named | changes)
+
+
+def surveys(tasks=(), **first_node) -> dict[str, Survey]:
+    seen = Survey(root="/d", nodes=[node("a", **first_node), node("b"), node("c")], tasks=tasks)
+    local = LocalSwarm(state="active", swarm_id="ours")
+    return {name: replace(seen, local=replace(local, node_id=name.upper())) for name in "abc"}
+
+
+def first_is(state: str, node_id: str = "", **more) -> dict[str, Survey]:
+    return surveys() | {"a": Survey(root="/d", local=LocalSwarm(state=state, node_id=node_id), **more)}
+
+
+def remedies(seen, outputs=OUTPUTS) -> dict[str, Remedy]:
+    return {one.server: one.remedy for one in Diagnosis(outputs, seen).faults()}
+
+
+@pytest.mark.parametrize(
+    ("seen", "remedy"),
+    [
+        (surveys(), None),
+        (surveys(state="unknown"), None),
+        (surveys() | {"a": Survey()}, None),
+        (first_is("inactive"), Remedy.UP),
+        (first_is("inactive", disk="is not mounted"), Remedy.REJOIN),
+        (first_is("error", free_kib=0), Remedy.SPACE),
+        (first_is("pending"), Remedy.REJOIN),
+        (first_is("active", "X", nodes=[node("x", labels={})]), Remedy.REJOIN),
+        (surveys(node_id="X") | {"a": first_is("active", "X")["a"]}, Remedy.UP),
+        (surveys(reachable=False) | {"a": first_is("active", "A", nodes=[node("a")])["a"]}, Remedy.REJOIN),
+        (surveys(labels={}), Remedy.UP),
+        (surveys(availability="drain", labels={PATCHING_LABEL: "yes"}), Remedy.PATCH),
+        ({"a": STOPPED}, Remedy.BY_HAND),
+    ],
+)
+def test_the_remedy(seen, remedy) -> None:
+    assert remedies(seen) == ({"a": remedy} if remedy else {})
+
+
+def test_rejoin_is_not_advised_where_it_would_refuse() -> None:
+    assert remedies(surveys() | {"a": STOPPED, "b": STOPPED}) == dict.fromkeys("ab", Remedy.BY_HAND)
+    one_member = OUTPUTS | {"access": {"hosts": [HOSTS[0], *(one | {"member": None} for one in HOSTS[1:])]}}
+    assert remedies(surveys() | {"a": STOPPED}, one_member) == {"a": Remedy.BY_HAND}
+
+
+@pytest.mark.parametrize(
+    ("state", "errors", "remedy"),
+    [
+        ("Accepted about a minute ago", [""], Remedy.RESTART),
+        ("Accepted 59 seconds ago", [""], None),
+        ("Preparing 9 minutes ago", [""], None),
+        ("Ready 1 second ago", ["", PORT, PORT], Remedy.RESTART),
+        ("Failed 1 second ago", [PORT, PORT], Remedy.RESTART),
+        ("Ready 1 second ago", ["", PORT, ""], None),
+        ("Running 1 second ago", ["", PORT, PORT], None),
+        ("Failed 1 second ago", ["bind: address already in use"] * 2, None),
+        ("Failed 1 second ago", ["task: non-zero exit (1)"] * 2, None),
+        ("Rejected 1 second ago", ["layer does not exist"] * 2, Remedy.RESET),
+    ],
+)
+def test_which_tasks_are_the_servers_fault(state, errors, remedy) -> None:
+    row = {"Name": "id.1", "Node": "A", "CurrentState": state, "DesiredState": "Running"}
+    tasks = [*stuck_tasks([row | {"Error": one and f'"{one}"'} for one in errors], {"id": "galera-1"})]
+    assert remedies(surveys(tasks)) == ({"a": remedy} if remedy else {})
+
+
+def test_a_copied_swarm_directory_does_not_claim_another_servers_node() -> None:
+    assert Diagnosis(OUTPUTS, first_is("active", "B")).nodes_of("a") == [node("a")]
+
+
+def test_a_manager_whose_join_was_interrupted_is_known_by_its_address() -> None:
+    seen = surveys(node_id="X", labels={}) | {"a": STOPPED}
+    assert [one.node_id for one in Diagnosis(OUTPUTS, seen).nodes_of("a")] == ["X"]
