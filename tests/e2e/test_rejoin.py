@@ -1,0 +1,121 @@
+"""One broken server of three: `status` names the error and a command, and that command ends it.
+
+The first server breaks, because Pulumi reaches the swarm through it, and it has the backups on its data disk.
+The tests run in order.
+"""
+
+import json
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from tests.e2e.broken_servers import BY_REJOIN, BY_UP, RESET, State
+from tests.e2e.cluster import VOLUME
+from tests.e2e.ledger import ask, endpoints_of, synced
+from tests.e2e.stack import await_condition
+from tests.faults.soak.site import Site
+
+pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
+
+#: An SST would replace the table's file, and a new repository has another config.
+TABLE_FILE = f"stat -c '%i %w' {VOLUME}/demo/kept.ibd"
+KEPT = f"{TABLE_FILE} && cksum /var/lib/docker/repository/config"
+
+
+@pytest.fixture(scope="module")
+def site(running_sandbox: None) -> Iterator[Site]:
+    made = Site("test-rejoin")
+    made.settings = {key: one for key, one in made.settings.items() if key.startswith("backup")}
+    made.settings["host.dataDisk.filesystem"] = "btrfs"
+    try:
+        made.deploy()
+        write(made)
+        has_repository = "find /var/lib/docker/repository -name config"
+        await_condition("a repository", lambda: bool(made.servers()[0].run(has_repository)), 420, every=2)
+        yield made
+    finally:
+        made.remove()
+
+
+def run(site: Site, line: str, status: int = 0) -> str:
+    done = site.command(*line.format(site.servers()[0].name).split())
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def write(site: Site) -> None:
+    last, password = endpoints_of(site.outputs)[-1], site.outputs["databaseRootPassword"]
+    ask(last, password, "CREATE TABLE IF NOT EXISTS demo.kept (id SERIAL PRIMARY KEY)")
+    ask(last, password, "INSERT INTO demo.kept VALUES ()")
+
+
+def await_rows(site: Site) -> None:
+    members, password = endpoints_of(site.outputs), site.outputs["databaseRootPassword"]
+    await_condition("all members Synced", lambda: synced(members, password), 420, every=2)
+    first, *others = (ask(one, password, "SELECT id FROM demo.kept ORDER BY id") for one in members)
+    assert first
+    assert others == [first, first]
+
+
+def cause(site: Site, state: State) -> None:
+    """Break the first server, wait until `status` says so, and write a row on another."""
+    victim, peer, _ = site.servers()
+    label, address = f"node.label=galera-swarm.server={victim.name}", site.outputs["servers"][0]["privateIp"]
+    victim.run(f"address={address}; {state.here}")
+    peer.run(f"node=$(docker node ls -qf {label}); {state.on_peer}")
+
+    def is_reported() -> bool:
+        errors = json.loads(site.command("status", "--json").stdout)["errors"]
+        print(errors)
+        command = f"`galera-swarm {state.ends.format(victim.name)}`"
+        return any(re.search(state.says, one) and command in one for kind in errors.values() for one in kind)
+
+    await_condition("status to name the fault", is_reported, 180, every=3)
+    others, password = endpoints_of(site.outputs)[1:], site.outputs["databaseRootPassword"]
+    await_condition(
+        "a settled cluster",
+        lambda: synced(others, password) or synced(endpoints_of(site.outputs), password),
+        180,
+        every=2,
+    )
+    write(site)
+
+
+def untouched(site: Site) -> list[str]:
+    victim, *others = site.servers()
+    return [victim.run(KEPT), *(one.run("docker ps -qf name=galera-") for one in others)]
+
+
+@pytest.fixture(scope="module")
+def before(site: Site) -> list[str]:
+    return untouched(site)
+
+
+def assert_three_managers(site: Site) -> None:
+    listed = site.servers()[1].run("docker node ls --format '{{.Status}} {{.ManagerStatus}}'")
+    assert sorted(listed.splitlines()) == ["Ready Leader", "Ready Reachable", "Ready Reachable"]
+
+
+@pytest.mark.parametrize("name", BY_UP)
+def test_up_ends(site: Site, before: list[str], name: str) -> None:
+    cause(site, BY_UP[name])
+    assert "Planned repairs" in run(site, "up")
+    await_rows(site)
+    assert_three_managers(site)
+    assert untouched(site) == before
+
+
+@pytest.mark.usefixtures("before")
+@pytest.mark.parametrize("name", BY_REJOIN)
+def test_status_names(site: Site, name: str) -> None:
+    cause(site, BY_REJOIN[name])
+    if name == "own-swarm":
+        assert "Pulumi would act on that swarm" in run(site, "refresh", 1)
+
+
+def test_one_rejoin_ends_them_all(site: Site, before: list[str]) -> None:
+    run(site, f"{RESET} --yes")
+    await_rows(site)
+    assert_three_managers(site)
+    assert untouched(site) == before
