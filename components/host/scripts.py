@@ -12,6 +12,7 @@ from components.host.images import RegistryAccount, image_prefetch
 from components.host.names import neighbour_names, own_name
 from components.host.packages import family_check, packages
 from components.host.plan import HostEntry, HostFacts, HostPlan
+from components.host.priority import priority
 from components.host.script import Part, render, shell
 from components.host.sshd import sshd
 from components.host.system_update import system_update
@@ -43,6 +44,7 @@ def preparation_script(plan: HostPlan, facts: HostFacts) -> str:
         data_disk(),
         firewall(plan.firewall, facts, plan.existing),
         existing.shared_engine(plan) if plan.existing else engine(plan),
+        priority(),
     ]
     return render(host=facts.hostname, parts=parts, closing='answer "$(cat "$state_dir/prepared")"')
 

@@ -12,6 +12,7 @@ daemon_json=/etc/docker/daemon.json
 firewall=/usr/local/sbin/galera-swarm-firewall
 stop_containers=/usr/local/sbin/galera-swarm-stop-containers
 virtual_ip=/usr/local/sbin/galera-swarm-virtual-ip
+priority=/usr/local/sbin/galera-swarm-priority
 
 fail() {
   echo "$*" >&2
@@ -178,6 +179,7 @@ main() {
   flock -w 600 9 || fail "a host preparation is still running"
   refuse_locked_disk
   [ ! -x "$virtual_ip" ] || "$virtual_ip" remove
+  [ ! -x "$priority" ] || "$priority" remove
   note_replaced_engine
   free_automatic_updates
   remove_swarm_objects "$@"

@@ -1,0 +1,30 @@
+"""CPU and memory priority for members and load balancers.
+
+A swarm service has no CPU weight (a reservation only places tasks), and Pulumi's Docker provider cannot set
+its OOM score. A program on each server therefore sets both whenever such a container starts.
+"""
+
+from components.host.script import Part, shell, standalone
+
+SERVICE = "galera-swarm-priority"
+#: The commands of members and of load balancers, which a busy member would otherwise starve.
+COMMANDS = ("/opt/galera-swarm.sh", "/opt/galera-swarm/serve")
+#: Docker's default is 1024.
+CPU_SHARES = 16384
+#: With -1000, a member that reaches its own memory limit would hang instead of being killed.
+OOM_SCORE = -900
+
+
+def program() -> str:
+    return standalone(
+        "#!/bin/bash",
+        "# Overwritten by galera-swarm.",
+        values={"service": SERVICE, "commands": COMMANDS, "cpu_shares": CPU_SHARES, "oom_score": OOM_SCORE},
+        body="priority_program",
+    )
+
+
+def priority() -> Part:
+    """Installs and starts that program. It also reaches running containers, without a restart."""
+    values = {"priority_service": SERVICE, "priority_program": program()}
+    return Part(values=values, functions=shell("priority"), call="set_up_priority")

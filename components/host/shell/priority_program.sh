@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
+# Raises the CPU weight and lowers the OOM score of members and load balancers. Its values stand above it.
+
+export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+
+# Prints the swarm's running containers, and then each one that starts, until Docker stops.
+started_containers() {
+  local since tasks=(--filter label=com.docker.swarm.task)
+  since="$(date +%s)"
+  docker ps -q "${tasks[@]}" &&
+    docker events --since "$since" --filter event=start "${tasks[@]}" --format '{{.Actor.ID}}'
+}
+
+prefer() { # CONTAINER
+  local pid command
+  read -r pid command < <(docker inspect -f '{{.State.Pid}} {{.Path}}' "$1") || return 0
+  [[ $pid != 0 && " ${commands[*]} " == *" $command "* ]] || return 0
+  docker update --cpu-shares "$cpu_shares" "$1" >/dev/null
+  protect "$pid" || echo "cannot lower the OOM score of the container $1" >&2
+}
+
+# The parent comes first, so that a child that starts meanwhile inherits the score.
+protect() { # PID
+  local children child
+  echo "$oom_score" 2>/dev/null >"/proc/$1/oom_score_adj" || return 1
+  children="$(grep -lsE "^PPid:\s+$1$" /proc/[0-9]*/status | cut -d / -f 3)"
+  for child in $children; do protect "$child" || true; done
+}
+
+# A call to a stopped Docker would start it through its socket unit.
+run() {
+  while :; do
+    if grep -qsx dockerd "/proc/$(cat /run/docker.pid 2>/dev/null)/comm"; then
+      started_containers | while read -r container; do prefer "$container"; done
+    fi
+    sleep 2
+  done
+}
+
+# start and stop are for servers without systemd.
+start() {
+  stop
+  setsid "$0" run >"/var/log/$service.log" 2>&1 </dev/null &
+  echo $! >"/run/$service.pid"
+}
+
+stop() {
+  local pid
+  pid="$(cat "/run/$service.pid" 2>/dev/null)" || return 0
+  if grep -qsa "$service.run" "/proc/$pid/cmdline"; then kill -- "-$pid"; fi
+  rm -f "/run/$service.pid"
+}
+
+remove() {
+  if [ -d /run/systemd/system ]; then systemctl -q disable --now "$service"; else stop; fi
+  rm -f "/etc/systemd/system/$service.service" "/etc/init.d/$service" "/var/log/$service.log" "$0"
+  [ -d /run/systemd/system ] || update-rc.d "$service" remove >/dev/null
+}
+
+case "${1:-}" in
+  run) run ;;
+  start) start ;;
+  stop) stop ;;
+  remove) remove ;;
+  *) echo "usage: $0 start | stop | remove" >&2 && exit 2 ;;
+esac
