@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from bench import event_log, phases
 from bench.backups import continuity, replay, restore_test
+from bench.busy import busy
 from bench.commands import deployed
 from bench.crowd import crowd
 from bench.database.binary_log import binary_log
@@ -155,6 +156,7 @@ ALONE = (
     Step("queries", "sysbench with and without database.queryStatistics", query_statistics),
     Step("rows", "sysbench while cluster-checks compares rows", row_comparison),
     Step("typed", "galera-swarm up without changes, beside pulumi preview; --help", typed),
+    Step("busy", "busy servers beside 0.5.0, and how long a load balancer's port is closed", busy),
     # The production profile. Steps with the same function share its one run.
     Step("deploy", "production: first up and down beside 0.3.0", deployed),
     Step("commands", "production: status and preview beside their floors; sql, ssh and logs", deployed),
