@@ -32,7 +32,9 @@ LOOPS = 'for _ in $(seq $(nproc)); do timeout 600 sh -c "while :; do :; done" & 
 
 def busy(bare: Stage) -> None:
     with sandbox_up(), tempfile.TemporaryDirectory() as place, stages.stage() as stage:
-        bring_images(*images_of(dev_config() | {"loadBalancer": {"enabled": True}}))
+        bring_images(
+            *images_of(dev_config() | {name: {"enabled": True} for name in ("loadBalancer", "backup")})
+        )
         stage.figures, stage.failures, stack = bare.figures, bare.failures, stage.stack
         today, stack.program = stack.program, checkout_of(RELEASE, Path(place))
         stack.up()
@@ -114,6 +116,12 @@ def _balancer_restarts(stage: Stage) -> None:
         clients.enter_context(Ledger(ports[1:2], password, pings=True))
         held.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         stack.up()
+    stack.set("loadBalancer.maxConnections", 1500)
+    stack.set("backup.enabled", True)
+    with _closed_times(stage, ports[:1], ["a pool, while backup services start"]), ExitStack() as clients:
+        for port in POOL_SIZE * ports[:1]:
+            clients.enter_context(connect(port, password, seconds=30))
+        stack.up()
 
 
 @contextmanager
@@ -129,7 +137,7 @@ def _closed_times(stage: Stage, ports: Sequence[Endpoint], cases: Sequence[str])
     for case, watch in zip(cases, watches, strict=True):
         gaps = watch.result()
         assert gaps, f"the load balancer with {case} did not restart"
-        each = " + ".join(f"{gap:.1f}" for gap in gaps)
+        each = " + ".join(f"{gap:.1f}" for gap in gaps) + f" = {sum(gaps):.1f} s in all"
         stage.note("busy", f"load balancer's port closed, {case}", max(gaps), target=3.0, note=each)
 
 
