@@ -11,7 +11,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from bench import stage as stages
-from bench.stage import Stage, timed
+from bench.failures import Deployed
+from bench.stage import Stage
 from bench.timeline import logged, show
 from providers.containers import list_containers, require_container
 from tests.e2e.cloud import bring_images, sandbox_up
@@ -45,9 +46,9 @@ def busy(bare: Stage) -> None:
         stack.up()
         with stage.attempt():
             _killed_member(stage, before)
-        with stage.attempt():
-            _rolling_restart(stage)
-        _balancer_restarts(stage)
+        for part in (_balancer_restarts, _rolling_restart, _restarts_with_backup_services):
+            with stage.attempt():
+                part(stage)
 
 
 @contextmanager
@@ -85,14 +86,13 @@ def _killed_member(stage: Stage, before: float) -> None:
 
 def _rolling_restart(stage: Stage) -> None:
     cluster, begun = stage.cluster, int(time.time())
-    stage.stack.set("database.myCnf", "[mariadb]\nslow_query_log_file = busy.log\n")
+    stage.stack.set("backup.enabled", True)  # the binary log restarts the members
     with _neighbours(cluster), witnessed(cluster) as witness:
-        took = timed(stage.stack.up)
+        stage.stack.up()
     losses = 0
     for member in cluster.members:
         for container in cluster.on(member, list_containers(member.service, stopped=True)).split():
             losses += lost_quorum(cluster.on(member, f"docker logs --since {begun} {container} 2>&1"))
-    stage.note("busy", "rolling restart, busy servers", took)
     stage.note("busy", "rolling restart: write pause", witness.longest_pause_seconds)
     stage.note("busy", "rolling restart: lost the quorum", losses, unit="members", target=0)
 
@@ -116,9 +116,15 @@ def _balancer_restarts(stage: Stage) -> None:
         clients.enter_context(Ledger(ports[1:2], password, pings=True))
         held.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         stack.up()
+
+
+def _restarts_with_backup_services(stage: Stage) -> None:
+    stack, password, outputs = stage.stack, stage.cluster.password, stage.stack.outputs()
+    ports = balancer_ports(outputs, "writer")
+    Deployed("busy", outputs)  # waits for the first backup and its restore test
     stack.set("loadBalancer.maxConnections", 1500)
-    stack.set("backup.enabled", True)
-    with _closed_times(stage, ports[:1], ["a pool, while backup services start"]), ExitStack() as clients:
+    stack.set("backup.keep.last", 9)
+    with _closed_times(stage, ports[:1], ["a pool, while backup services restart"]), ExitStack() as clients:
         for port in POOL_SIZE * ports[:1]:
             clients.enter_context(connect(port, password, seconds=30))
         stack.up()
