@@ -41,6 +41,7 @@ def busy(bare: Stage) -> None:
         stack.up()
         with _neighbours(stage.cluster):
             before = _kills(stage.cluster, "0.5.0, busy", KILLS)
+        stage.note("busy", "killed member back, busy servers, 0.5.0", before)
         stack.program = today
         stack.set("database.failureDetection", "tolerant")  # as in a new stack
         stack.up()
@@ -91,8 +92,10 @@ def _rolling_restart(stage: Stage) -> None:
         stage.stack.up()
     losses = 0
     for member in cluster.members:
-        for container in cluster.on(member, list_containers(member.service, stopped=True)).split():
-            losses += lost_quorum(cluster.on(member, f"docker logs --since {begun} {container} 2>&1"))
+        containers = cluster.on(member, list_containers(member.service, stopped=True)).split()
+        logs = [cluster.on(member, f"docker logs --since {begun} {one} 2>&1") for one in containers]
+        assert any("Normal shutdown" in log for log in logs), f"{member.name} logged no graceful restart"
+        losses += any(map(lost_quorum, logs))
     stage.note("busy", "rolling restart: write pause", witness.longest_pause_seconds)
     stage.note("busy", "rolling restart: lost the quorum", losses, unit="members", target=0)
 
@@ -123,7 +126,7 @@ def _restarts_with_backup_services(stage: Stage) -> None:
     ports = balancer_ports(outputs, "writer")
     Deployed("busy", outputs)  # waits for the first backup and its restore test
     stack.set("loadBalancer.maxConnections", 1500)
-    stack.set("backup.keep.last", 9)
+    stack.set("backup.memoryMb", 640)
     with _closed_times(stage, ports[:1], ["a pool, while backup services restart"]), ExitStack() as clients:
         for port in POOL_SIZE * ports[:1]:
             clients.enter_context(connect(port, password, seconds=30))
