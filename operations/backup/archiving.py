@@ -13,6 +13,7 @@ from operations.backup.listing import listed, moment, shown, stored
 from operations.errors import OperationError
 from providers.ssh import SshError
 from services.agent_common.masking import printable
+from services.backup.backup_agent.clocks import is_future
 
 #: An agent waits up to 20 s in each attempt. The pause outlasts the short desync at the end of a backup.
 _ATTEMPTS, _PAUSE_SECONDS = 3, 3.0
@@ -46,17 +47,21 @@ def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _e
     """
     if agents[0].reads_source:  # another stack writes that archive
         return ""
-    asked = _now(agents)
+    asked, began = _now(agents), time.monotonic()
     for attempt in range(_ATTEMPTS):
         if attempt:
             say("waiting for the newest writes to be archived")
             time.sleep(_PAUSE_SECONDS)
         error = request_archiving(agents)
-        if (end := read_end(agents)) >= asked:
+        end = read_end(agents)
+        is_misdated = is_future(end, asked + int(time.monotonic() - began))
+        if end >= asked and not is_misdated:
             return ""
     if not end:
         return "there is no backup yet, so the archive may lack any write"
     reason = printable(error) or "archiving did not finish in time"
+    if is_misdated:
+        return f"the archive's end is dated in the future, so it may lack the newest writes ({reason})"
     return f"any writes after {shown(moment(str(end)))} UTC are not in the archive ({reason})"
 
 

@@ -194,4 +194,8 @@ server_line() {
 pause() { # SECONDS
     [[ -n ${pause_fd-} ]] || exec {pause_fd}<> <(:)
     read -r -t "$1" -u "$pause_fd" || :
+    keep_seconds
 }
+
+# SECONDS follows the server's clock. If that is set back by a year, every wait would last a year longer.
+keep_seconds() { ((SECONDS >= ${kept_seconds:-0})) || SECONDS=${kept_seconds:-0}; kept_seconds=$SECONDS; }

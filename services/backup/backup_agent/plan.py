@@ -306,4 +306,6 @@ def described(catalogue: Catalogue, route: Route, target: Target = NEWEST) -> li
         if one.line == backup.line and backup.at <= one.at < route.until and route.logs
         if (result := catalogue.test_result_of(one)) and result.failed and (result.until or one == backup)
     ]
-    return [*lines, f"space {backup.size} {space_needed(route)}", f"until {route.until} {route.reached}"]
+    # `restore` tells by this date whether the newest writes have arrived, so it is the last one written.
+    until = route.rank[1] if target == NEWEST else route.until
+    return [*lines, f"space {backup.size} {space_needed(route)}", f"until {until} {route.reached}"]

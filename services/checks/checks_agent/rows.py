@@ -105,7 +105,8 @@ class RowCheck:
     def plan(self, tables: Sequence[str], members: Collection[str], touched: Sequence[str]) -> bool:
         """Brings the work in line with the tables that exist; both lists are sorted. True if there is any."""
         progress, self._tables, self._members = self._progress, tables, set(members)
-        if not progress.begun and time.time() >= progress.due:
+        # A pass that is due even later was planned by a wrong clock.
+        if not progress.begun and not 0 < progress.due - time.time() <= _LATEST:
             progress = self._progress = Progress(
                 begun=time.time(), members=list(members), differences=progress.differences, last=progress.last
             )

@@ -310,3 +310,14 @@ def test_disaster_recovery_names_the_end_of_the_archive_before_and_after(
     with pytest.raises(PartlyDoneError, match=loss):
         restore(OUTPUTS, world.agents, "dev", to="", backup="", confirm=lambda text, _: loss in text)
     assert world.done[-len(END) :] == END
+
+
+@pytest.mark.parametrize("days", [1, 365])
+def test_an_archive_that_ends_in_the_future_is_not_taken_for_complete(
+    monkeypatch: pytest.MonkeyPatch, days: int
+) -> None:
+    world = behind(monkeypatch, serves="yes", began=1)
+    world.now -= days * 86400
+    with pytest.raises(OperationError, match="may lack the newest writes"):
+        world.restore()
+    assert world.done == []

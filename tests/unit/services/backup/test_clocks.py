@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from services.agent_common.gtid import Gtid
 from services.backup.backup_agent import daemon, health, tidy
 from services.backup.backup_agent.catalogue import Backup, Catalogue, Keep, Log, rank_tags
-from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan
+from services.backup.backup_agent.plan import NEWEST, PlanError, Target, described, plan
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, Standing, archivers
 from tests.unit.services.backup.fakes import FakeClock, World
@@ -163,3 +163,10 @@ def test_a_moment_is_not_placed_by_dates_that_run_backwards(tags: str) -> None:
 def test_a_later_test_result_replaces_one_from_the_future() -> None:
     found = catalogue("b full name=b at=1\nq proof of=b failed=why rank=601\np proof of=b until=9")
     assert found.test_result_of(found.backups[0]) == found.parts[0]
+
+
+def test_the_newest_state_has_the_date_that_was_written_last() -> None:
+    found = catalogue(f"""b full at=9000 gtid=1-1-0 line=x.1.s
+        x logs first=0 last=9 line=x.1.s at={YEAR}
+        y logs first=9 last=18 line=x.1.s at=20000 rank={YEAR + 1}""")
+    assert described(found, plan(found, "-", NEWEST))[-1] == "until 20000 1-1-18"

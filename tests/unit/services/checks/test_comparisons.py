@@ -1,6 +1,7 @@
 """What the comparisons find and read, and how much memory they need."""
 
 import json
+import time
 import tracemalloc
 
 from services.checks.checks_agent.rows import RowCheck
@@ -50,3 +51,9 @@ def test_a_stored_pass_continues_even_if_its_table_was_dropped():
         check.plan([*map(name, numbers)], members, [])
         check.read(members, 600)
         assert (members["b"].read, check.result.whole) == (numbers[1:], 5)
+
+
+def test_a_pass_that_a_wrong_clock_has_planned_is_due():
+    for days, is_due in ((-1, True), (2, False), (365, True)):
+        check = RowCheck(json.dumps({"due": time.time() + days * 86400}))
+        assert check.plan([name(1)], "ab", []) == is_due

@@ -297,3 +297,8 @@ def test_btrfs_on_a_mapped_device(shell: Shell, tmp_path: Path, name: str, works
         (tmp_path / path).write_text(text + "\n")
     places = {"proc_dir": str(tmp_path), "block_dir": str(tmp_path), "data_dir": "/v"}
     assert shell.run("disk_before= on_disk=; disk_works; echo $?", **places) == works
+
+
+def test_a_clock_that_was_set_back_does_not_delay_a_join(shell: Shell) -> None:
+    script = "data=none; pause 0; SECONDS=-86400; pause 0; may_join && echo joins || echo waits"
+    assert shell.run(script).strip() == "joins"
