@@ -33,7 +33,7 @@ _SESSION = (
 )
 _BATCH = ("--connect-timeout=3", "--binary-mode", "--skip-reconnect", "-NB")
 #: Without "at line", so no statement has run.
-_TLS_REFUSED = re.compile(r"^ERROR 2026 \(HY000\):", re.MULTILINE)
+_TLS_REFUSED = re.compile(r"^ERROR 2026 \(HY000\):.*[Cc]ertificate", re.MULTILINE)
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"n": "\n", "t": "\t", "0": "\0"}
 _STANDING = """SELECT @@wsrep_node_name, @@timestamp,
@@ -89,15 +89,11 @@ class Client:
 
     def login(self) -> list[str]:
         """The options for another client program, with a user that the server accepts now."""
-        if self.tls and self.tls.is_excused:  # or that could end between the query and the next line
-            self.tls.examine()
         user = self.user and self.value("SET wsrep_sync_wait = 0; SELECT USER()").partition("@")[0]
         return [*self._options(), *_as(user)]
 
     def _options(self) -> Sequence[str]:
-        if self.tls and self.tls.is_excused:
-            return [f"--defaults-file={self.tls.login}", *self.options[1:]]
-        return self.options
+        return self.tls.options if self.tls and self.tls.is_needed else self.options
 
     def _query(self, statements: str, seconds: float | None, force: bool, user: str) -> Rows:
         options = self._options()
@@ -115,7 +111,8 @@ class Client:
             message = f"{self.name} did not answer within {seconds} s"
             raise SqlError(message) from exc
         errors = done.stderr.decode(errors="replace")
-        if self.tls and options == self.options and _TLS_REFUSED.search(errors) and self.tls.examine():
+        if self.tls and options == self.options and _TLS_REFUSED.search(errors):
+            self.tls.is_needed = True
             return self._query(statements, seconds, force, user)
         is_refused = not done.stdout and _refuses_session(errors)
         if is_refused or (done.returncode and not force):
@@ -176,13 +173,13 @@ class Cluster:
     """Clients for the members, from the agent beside one of them."""
 
     def __init__(self, config: Config) -> None:
-        self._config, self._unverified = config, config.login.with_suffix(".unverified.cnf")
+        self._config, self._relayed = config, config.login.with_suffix(".relayed.cnf")
         self._tls: dict[str, OutdatedTls] = {}
         self.own = self._client(config.member_host, config.member)
 
     def _client(self, host: str, name: str = "") -> Client:
         where = (f"--host={host}", f"--port={EXTRA_PORT}", "--protocol=tcp")
-        tls = OutdatedTls(host, EXTRA_PORT, self._config.secret("authority"), self._unverified)
+        tls = OutdatedTls(host, EXTRA_PORT, self._config.secret("authority"), self._relayed)
         options = (f"--defaults-file={self._config.login}", *where)
         return Client(name or host, options, AGENT_USER, self._tls.setdefault(host, tls))
 
@@ -191,10 +188,10 @@ class Cluster:
         config, authority = self._config, self._config.secret("authority")
         unverified = ["disable-ssl-verify-server-cert"]
         usual = [f"ssl-ca={authority}", "ssl-verify-server-cert"] if text_of(authority) else unverified
-        for path, lines in ((self._unverified, unverified), (config.login, usual)):
+        for path, lines in ((self._relayed, [*unverified, "skip-ssl"]), (config.login, ["ssl", *usual])):
             as_member("client_config", path, AGENT_USER, config.secrets_dir / "galera_root_password")
             with path.open("a") as file:
-                file.write("\n".join(["ssl", *lines, ""]))
+                file.write("\n".join([*lines, ""]))
 
     def others(self) -> list[Client]:
         """All members but ours. Certificates name their services, so with a CA they are reached by name."""

@@ -1,8 +1,8 @@
-"""Only the dates of a member's certificate are ever excused."""
+"""The relay excuses only the dates of a member's certificate, and sends no login to anybody else."""
 
 import socket
 import ssl
-import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
@@ -11,31 +11,50 @@ import pytest
 from services.backup.backup_agent.outdated_tls import OutdatedTls
 from tests.e2e.galera_service.authority import Authority
 
+LOGIN = bytes(32) + b"user"
+GREETING = b"\n11.8\0" + bytes(13)
+
+
+def packet(number: int, payload: bytes) -> bytes:
+    return bytes([len(payload), 0, 0, number]) + payload
+
+
+def fake_member(listener: socket.socket, certificate: Path) -> list[bytes]:
+    """Asks for another authentication method, accepts it, and answers one query. Returns what it read."""
+    context, received = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+    context.load_cert_chain(certificate)
+    with listener.accept()[0] as plain, suppress(OSError):
+        plain.sendall(packet(0, GREETING + b"\xff\xff"))
+        plain.recv(36)
+        with context.wrap_socket(plain, server_side=True) as link:
+            for answer in (packet(3, b"\xfe"), packet(5, b"\0"), packet(1, b"row")):
+                received.append(link.recv(99))
+                link.sendall(answer)
+    return received
+
 
 @pytest.mark.parametrize(
-    ("days", "name", "is_ours", "is_excused"),
-    [(-5, "m", True, True), (5, "m", True, False), (-5, "other", True, False), (-5, "m", False, False)],
+    ("address", "is_ours", "is_accepted"),
+    [("127.0.0.1", True, True), ("127.0.0.2", True, False), ("127.0.0.1", False, False)],
 )
-def test_which_certificate_is_excused(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, days: int, name: str, is_ours: bool, is_excused: bool
-) -> None:
+def test_an_expired_certificate(tmp_path: Path, address: str, is_ours: bool, is_accepted: bool) -> None:
     ours = Authority(tmp_path)
     ours.put("ca", ours.certificate)
-    (ours if is_ours else Authority(tmp_path)).lay("shown", days=days, names=(name,))
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(tmp_path / "shown")
+    (ours if is_ours else Authority(tmp_path)).lay("shown", address, days=-5)
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
+        received = pool.submit(fake_member, listener, tmp_path / "shown")
+        tls = OutdatedTls("127.0.0.1", listener.getsockname()[1], tmp_path / "ca", tmp_path / "login")
+        with socket.create_connection(("127.0.0.1", int(tls.options[-1].partition("=")[2]))) as client:
 
-    def fake_member(link: socket.socket) -> None:
-        with link, suppress(OSError):
-            link.sendall(b"\5\0\0\0hello")
-            link.recv(36)
-            context.wrap_socket(link, server_side=True).close()
+            def ask(number: int, payload: bytes) -> bytes:
+                client.sendall(packet(number, payload))
+                return client.recv(999)
 
-    def connect(*_: object) -> socket.socket:
-        near, far = socket.socketpair()
-        threading.Thread(target=fake_member, args=(far,)).start()
-        return near
-
-    monkeypatch.setattr(socket, "create_connection", connect)
-    tls = OutdatedTls("m", 1, tmp_path / "ca", tmp_path / "login")
-    assert (tls.examine(), tls.is_excused) == (is_excused, is_excused)
+            assert client.recv(99) == packet(0, GREETING + b"\xff\xf7")
+            if is_accepted:
+                answers = [ask(1, LOGIN), ask(3, b"hash"), ask(0, b"query")]
+                assert answers == [packet(2, b"\xfe"), packet(4, b"\0"), packet(1, b"row")]
+            else:
+                assert b"certificate verify failed" in ask(1, LOGIN)
+    sent = [packet(2, b"\0\x08" + LOGIN[2:]), packet(4, b"hash"), packet(0, b"query")]
+    assert received.result() == (sent if is_accepted else [])
