@@ -213,6 +213,7 @@ _ANSWERS: list[tuple[str, Callable[[FakeServer, re.Match[str], str], str]]] = [
     (r"docker info --format .*", lambda server, _f, _s: json.dumps(server.info())),
     (r"docker version --format .*", lambda server, _f, _s: f"{server.docker_version}\n"),
     (r"docker swarm init --advertise-addr (\S+).*", _init),
+    (r"docker swarm ca --rotate .*", lambda _server, _f, _s: ""),
     (
         r"docker swarm join-token -q manager && docker swarm join-token -q worker",
         lambda server, _f, _s: f"SWMTKN-manager\n{_swarm(server).token}\n",
