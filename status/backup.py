@@ -1,6 +1,5 @@
 """The age of the last backup and restore test, and how far the binary log is archived."""
 
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -12,7 +11,6 @@ from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
 from services.agent_common.masking import printable
-from services.backup.backup_agent.clocks import RUNBOOK, TOLERANCE
 from status.view import View, table_of
 
 #: How long an agent may take to answer, in seconds.
@@ -66,22 +64,10 @@ def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
 
 def _ask(session: Session, server: str, service: str, outputs: Outputs) -> AgentNow:
     answer, backup = ask_agent(session, server, service), outputs.get("backup", {})
-    answer = replace(answer, health=(*answer.health, *_clock_warning(session, server)))
     if not backup.get("ownPassword") or backup.get("passwordStored"):
         return answer
     warning = Health(what="password", at=None, state="warning", trouble=_UNSTORED)
     return replace(answer, health=(*answer.health, warning))
-
-
-def _clock_warning(session: Session, server: str) -> list[Health]:
-    """Compares the server's clock with this machine's, since a lone member's agent has no second clock."""
-    asked = time.time()
-    shown = session.run("date +%s", timeout_seconds=PATIENCE_SECONDS).stdout.strip()
-    if not shown.isdecimal() or asked - TOLERANCE <= int(shown) <= time.time() + TOLERANCE:
-        return []
-    apart = timedelta(seconds=abs(int(shown) - int(asked)))
-    text = f"the clocks of {server} and this machine differ by {apart}: see {RUNBOOK}"
-    return [Health(what="clock", at=None, state="warning", trouble=text)]
 
 
 def read_health(text: str) -> tuple[Health, ...]:

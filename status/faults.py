@@ -8,6 +8,7 @@ from client.declared import Declared
 from client.service_drift import changed_parts
 from providers.galera.accounts import POLICY_ADVICE
 from services.agent_common.masking import printable
+from status.clocks import skew
 from status.live import StackNow
 
 #: For each name in `problems`, its words in the first line of the screen.
@@ -16,13 +17,15 @@ HEADLINES = {
     "services": "a service is not running",
     "accounts": "an account or a database needs repair",
     "servers": "a server needs repair",
+    "clocks": "the servers' clocks differ",
 }
 _UP = "Run `galera-swarm up`."
 
 
 def stack_faults(now: StackNow) -> dict[str, list[str]]:
     """Sentences by their name in `problems`."""
-    found = zip(HEADLINES, (_addresses(now), _services(now), _accounts(now), _servers(now)), strict=True)
+    checked = (_addresses(now), _services(now), _accounts(now), _servers(now), skew(now.clocks))
+    found = zip(HEADLINES, checked, strict=True)
     return {name: texts for name, lines in found if (texts := [*map(printable, lines)])}
 
 

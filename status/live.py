@@ -19,10 +19,12 @@ from providers.galera.evidence import last_words
 from providers.galera.reports import DISK_FULL, Report
 from providers.replication import agent_name
 from providers.ssh import CommandTimedOutError, Session, SshError, connect
+from providers.swarm.node_certificates import are_short_lived
 from services.checks.checks_agent.report import Report as ChecksReport
 from status import checks
 from status.addresses import Probe, planned_probes, run_probes
 from status.certificates import ShownNow, ask_certificates, tls_endpoints
+from status.clocks import Clock, read_clock
 from status.costs import CostsNow
 from status.schema_change import SchemaChange, read_schema_change
 from status.services import VIEWS
@@ -79,6 +81,8 @@ class StackNow:
     certificates: tuple[ShownNow, ...] = ()
     costs: CostsNow | None = None
     upkeep: tuple[str, ...] = ()
+    clocks: tuple[Clock, ...] = ()
+    has_short_node_certificates: bool = False
     lacks_leader: bool = False
     checked: ChecksReport | None = None
     probes: tuple[Probe, ...] = ()
@@ -113,6 +117,8 @@ class _Answer:
     members: tuple[MemberNow, ...] = ()
     rows: Mapping[View, Any] = field(default_factory=dict)
     certificates: tuple[ShownNow, ...] = ()
+    clock: Clock | None = None
+    has_short_node_certificates: bool = False
     is_swarm_silent: bool = False
     checked: ChecksReport | None = None
     probes: tuple[Probe, ...] = ()
@@ -154,6 +160,8 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
         problems=(*(a.problem for a in answers if a.problem), *[_NO_LEADER] * lacks_leader),
         shown=tuple(tuple(a.rows[view] for a in answers if view in a.rows) for view in VIEWS),
         certificates=tuple(one for a in answers for one in a.certificates),
+        clocks=tuple(a.clock for a in answers if a.clock),
+        has_short_node_certificates=any(a.has_short_node_certificates for a in answers),
     )
 
 
@@ -186,6 +194,8 @@ def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
                 ),
                 rows={view: view.ask(session, hostname, place, outputs) for view, place in places.items()},
                 certificates=ask_certificates(session, hostname, endpoints),
+                clock=read_clock(session, hostname, 2 * PATIENCE_SECONDS),
+                has_short_node_certificates=bool(nodes) and are_short_lived(session, PATIENCE_SECONDS),
                 checked=checks.ask_checks(session, outputs["checks"]["service"])
                 if "checks" in outputs
                 else None,

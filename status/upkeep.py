@@ -9,6 +9,7 @@ from providers.swarm import docker_releases
 from settings import default_tls, release_series, running
 from settings.model import StackConfig
 from settings.shape import read_shape
+from status.clocks import common_offset
 from status.live import StackNow
 
 #: The key of the database image, of either flavor. Its version comes from the members, not from the tag.
@@ -30,7 +31,7 @@ def upkeep(sections: Mapping[str, Any], now: StackNow, today: date, outputs: Out
     spared = [release_series.runs(image) for image in newest]
     releases = [found for _, found in ours if found not in spared]
     old = dict.fromkeys(_concerns(releases, now, today))
-    return (*old, *_docker(now, config), *([note] if note else []))
+    return (*old, *_docker(now, config), *common_offset(now.clocks), *([note] if note else []))
 
 
 def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
@@ -39,6 +40,11 @@ def _docker(now: StackNow, config: StackConfig) -> Iterator[str]:
         yield (
             f"Docker on {', '.join(forgetful)} can lose DNS names of containers after a network outage, until"
             " they restart: upgrade it to 29.8 or newer (docs/how-to/upgrade-docker.md)"
+        )
+    if now.has_short_node_certificates:
+        yield (
+            "the swarm's node certificates last 90 days, so it may not start again after 18 days without"
+            " power: see docs/how-to/servers.md#switch-a-stack-off"
         )
     if config.network.encrypted and (odd := docker_releases.cut_off_by_encryption(versions)):
         yield (

@@ -1,11 +1,9 @@
 """Backups on the screen, and when they are a failure for scripts."""
 
 from datetime import UTC, datetime, timedelta
-from unittest.mock import Mock
 
 import pytest
 
-from providers.ssh import Completed
 from status.backup import VIEW, AgentNow, Health, read_health, summary
 
 HEALTH = "backup\t1798000000\tgood\t\nproof\t0\tnone\t\n"
@@ -62,19 +60,3 @@ def test_a_restore_test_that_failed_fails() -> None:
         [AgentNow(server="db-1", health=read_health(message.format(state)))] for state in ("good", "failed")
     ]
     assert [VIEW.fails(one) for one in rows] == [False, True]
-
-
-@pytest.mark.parametrize(
-    ("days", "line", "states"),
-    [(0, "", []), (1, "", ["warning"]), (-365, "", ["warning"]), (1, "clock\t0\tfailed\tskew\n", ["failed"])],
-)
-def test_skew_among_servers_fails_and_skew_to_this_machine_warns(
-    days: int, line: str, states: list[str]
-) -> None:
-    answers = (HEALTH + LOG + line, f"{(datetime.now(UTC) + timedelta(days=days)).timestamp():.0f}\n")
-    fake_session = Mock(
-        run=Mock(side_effect=[Completed(exit_status=0, stdout=one, stderr="") for one in answers])
-    )
-    rows = [VIEW.ask(fake_session, "db-1", "backup-1", {})]
-    assert [one.state for one in summary(rows) if one.what == "clock"] == states
-    assert VIEW.fails(rows) == bool(line)

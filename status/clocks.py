@@ -1,0 +1,42 @@
+"""Compares the servers' clocks with each other, and with this machine's."""
+
+import time
+from collections.abc import Iterator, Sequence
+from datetime import timedelta
+from typing import NamedTuple
+
+from providers.ssh import Session
+from services.backup.backup_agent.clocks import RUNBOOK, TOLERANCE
+
+
+class Clock(NamedTuple):
+    """ahead: the seconds by which a server's clock is ahead of this machine's."""
+
+    server: str
+    ahead: float
+
+    def __str__(self) -> str:
+        how = "ahead" if self.ahead >= 0 else "behind"
+        return f"{self.server} is {timedelta(seconds=round(abs(self.ahead)))} {how}"
+
+
+def read_clock(session: Session, server: str, seconds: float) -> Clock | None:
+    """Raises SshError after `seconds`, which also limits the error of the measurement."""
+    shown = session.run("date +%s", timeout_seconds=seconds).stdout.strip()
+    return Clock(server, int(shown) - time.time()) if shown.isdecimal() else None
+
+
+def skew(clocks: Sequence[Clock]) -> Iterator[str]:
+    """A fault if the servers disagree, whatever this machine's clock shows."""
+    if any(one.ahead - other.ahead > TOLERANCE for one in clocks for other in clocks):
+        yield f"The servers' clocks differ. {_described(clocks)}"
+
+
+def common_offset(clocks: Sequence[Clock]) -> Iterator[str]:
+    """Only a warning, since this machine's clock may be the wrong one."""
+    if not any(skew(clocks)) and any(abs(one.ahead) > TOLERANCE for one in clocks):
+        yield f"A clock is wrong, here or on every server. {_described(clocks)}"
+
+
+def _described(clocks: Sequence[Clock]) -> str:
+    return f"Compared with this machine, {', '.join(map(str, clocks))}. See {RUNBOOK}"
