@@ -223,7 +223,7 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
             )
         if local.state != "inactive":
             server.run("docker swarm leave --force", timeout_seconds=60)
-        if "token" in message.lower():
+        if "token" in message.lower() or "fingerprint" in message:  # a token names the swarm's CA
             token = _ask_token(manager)
         time.sleep(1.0)
 

@@ -116,7 +116,8 @@ def _join(server: FakeServer, _found: re.Match[str], stdin: str) -> str:
         server.cloud.sleep(20.0)
         return _http(503, "Timeout was reached before node joined")
     if body["JoinToken"] != swarm.token:
-        return _http(400, "invalid join token")
+        has_new_ca = swarm.token.endswith("new-ca")
+        return _http(400, "remote CA does not match fingerprint" if has_new_ca else "invalid join token")
     node = FakeNode(server.cloud.new_id("node"), f"db{server.host.rsplit('.', 1)[1]}", body["AdvertiseAddr"])
     swarm.nodes[node.node_id] = node
     server.state, server.swarm, server.node_id = "active", swarm, node.node_id

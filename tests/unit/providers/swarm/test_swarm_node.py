@@ -150,9 +150,10 @@ def test_a_living_node_of_that_name_is_refused(cloud: FakeCloud) -> None:
         SwarmNodeProvider().create(props(cloud.server(9), servers, hostname="db2"))
 
 
-def test_a_rotated_token_is_fetched_again(cloud: FakeCloud) -> None:
+@pytest.mark.parametrize("token", ["SWMTKN-rotated", "SWMTKN-new-ca"])
+def test_a_rotated_token_is_fetched_again(cloud: FakeCloud, token: str) -> None:
     swarm, servers = cloud.made(managers=1)
-    swarm.token = "SWMTKN-rotated"
+    swarm.token = token
     made = SwarmNodeProvider().create(props(cloud.server(9), servers))
     assert made.id in swarm.nodes
 
