@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from components.host.priority import CPU_SHARES
 from tests.e2e import migrations
 from tests.e2e.cloud import answers, docker, guests
 from tests.e2e.cluster import Cluster
@@ -139,6 +140,15 @@ def test_a_killed_writer_loses_no_write_and_rejoins(outputs: dict[str, Any]) -> 
         return [member["state"] for member in status["members"]] == 3 * ["Synced"] and status["healthy"]
 
     await_condition("a healthy status", is_whole, timeout=180, every=2)
+
+
+def test_only_members_and_load_balancers_have_priority(outputs: dict[str, Any]) -> None:
+    cluster = Cluster.of(outputs)
+    inspect = "docker inspect -f '{{.HostConfig.CpuShares}}{{.Name}}' $(docker ps -q) || true"
+    for number, member in enumerate(cluster.members, 1):
+        services = [line.partition(".")[0] for line in cluster.on(member, inspect).split()]
+        preferred = {one.partition("/")[2] for one in services if one.startswith(f"{CPU_SHARES}/")}
+        assert preferred == {member.service, f"load-balancer-{number}"}
 
 
 def test_a_setting_rolls_through_one_member_at_a_time(outputs: dict[str, Any]) -> None:
