@@ -6,9 +6,10 @@ HAProxy's `tcp-ut` is no substitute, because it also cuts a live client that pau
 docs/how-to/update.md repeats the values, for services that earlier releases have created.
 """
 
-#: 25 s, and 20 s if idle. The keepalive is for Percona's server; MariaDB has options for it (flavor.sh).
+#: 13 s, and 20 s if idle. That leaves time for a commit that first waits for the lost server's eviction.
+#: The keepalive is for Percona's server; MariaDB has options for it (flavor.sh).
 MEMBER_SYSCTLS = {
-    "net.ipv4.tcp_retries2": "6",
+    "net.ipv4.tcp_retries2": "5",
     "net.ipv4.tcp_keepalive_time": "10",
     "net.ipv4.tcp_keepalive_intvl": "2",
     "net.ipv4.tcp_keepalive_probes": "5",
