@@ -135,7 +135,8 @@ COMMANDS = (
     Command(
         name="down",
         summary="Destroy the stack: cancel ordered servers with their data, clean up existing ones",
-        details="Outside the sandbox it asks for the stack's name when run on a terminal.",
+        details="Outside the sandbox it asks for the stack's name when run on a terminal. First it names\n"
+        "the swarm services that the stack did not deploy, and refuses while they use the stack's network.",
         options=(
             YES,
             switch("--force", "abandon a sandbox stack that cannot be destroyed gracefully", "FORCE"),

@@ -50,6 +50,14 @@ def has_no_leader(provider_inputs: Mapping[str, Any]) -> bool:
     return done is not None and any(words in done.stderr for words in _LEADERLESS)
 
 
+def services_of(provider_inputs: Mapping[str, Any]) -> list[dict[str, Any]] | None:
+    """All services of the provider's swarm, as `docker service inspect` prints them; None if that fails."""
+    done = _run(inspect_command(("service", "ls", "--quiet"), provider_inputs))
+    if done and done.returncode == 0 and (ids := done.stdout.split()):
+        done = _run(inspect_command(("service", "inspect", *ids), provider_inputs))
+    return list(json.loads(done.stdout.strip() or "[]")) if done and done.returncode == 0 else None
+
+
 def _inspected(
     resource: Mapping[str, Any], name: Any, provider_inputs: Mapping[str, Any]
 ) -> subprocess.CompletedProcess[str] | None:

@@ -39,15 +39,20 @@ def refresh(
             raise ToolError(message, "run the command again")
 
 
+def swarm_provider(resources: Resources) -> Mapping[str, Any] | None:
+    """The inputs of the Docker provider that reaches the swarm; None before there is a swarm."""
+    providers = [one.get("inputs") or {} for one in resources if one.get("type") == "pulumi:providers:docker"]
+    return next((inputs for inputs in providers if str(inputs.get("host")).startswith("ssh://")), None)
+
+
 def await_leader(resources: Resources) -> bool:
     """Wait while the swarm has no leader; returns whether it had to. Raises ToolError."""
-    providers = [one.get("inputs") or {} for one in resources if one.get("type") == "pulumi:providers:docker"]
-    over_ssh = [inputs for inputs in providers if str(inputs.get("host")).startswith("ssh://")]
-    if not over_ssh or not has_no_leader(over_ssh[0]):
+    provider = swarm_provider(resources)
+    if not provider or not has_no_leader(provider):
         return False
     say("waiting for the swarm's managers to elect a leader")
     deadline = time.monotonic() + LEADER_SECONDS
-    while has_no_leader(over_ssh[0]):
+    while has_no_leader(provider):
         if time.monotonic() > deadline:
             message = f"the swarm has had no leader for {LEADER_SECONDS} s, so its services cannot be removed"
             raise ToolError(

@@ -2,7 +2,8 @@
 
 import shutil
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Any
 
 from client.state_file import state_directory
@@ -15,6 +16,7 @@ from operations.errors import OperationError
 from operations.guests.left import WHAT_TO_DO, left
 from operations.lifecycle import kept_data
 from operations.lifecycle.exclusive import changing
+from operations.lifecycle.other_services import name_other_services
 from tools.checkout import IS_OWN_PROGRAM, ROOT
 from tools.environment import checkout_backend, is_local
 from tools.errors import PartlyDoneError, ToolError
@@ -158,6 +160,12 @@ def _destroy(
         remedy = f"set servers.protect to false, run galera-swarm up --stack {stack.name}, then down again"
         raise ToolError(message, remedy)
     if resources:
+        if stack.local:
+            # The servers must run to leave the swarm gracefully, and after a reboot they do not.
+            sandbox("up")
+        with _offering_to_abandon(stack):
+            swarm_runs.await_leader(resources)
+        name_other_services(stack.name, resources)
         if keeps_data and not kept_data.can_start_again(resources):
             say(
                 "warning: servers were replaced or removed, so a later `up` may be unable to start from the"
@@ -169,22 +177,24 @@ def _destroy(
             stack.ask("state", "unprotect", guard, "--yes", "--stack", stack.name)
         if keeps_data:
             kept_data.keep_passwords(stack)
-        if stack.local:
-            # The servers must run to leave the swarm gracefully, and after a reboot they do not.
-            sandbox("up")
         say(f"Destroying stack {stack.name}")
-        try:
-            swarm_runs.await_leader(resources)
+        with _offering_to_abandon(stack):
             _refresh_and_destroy(stack, resources, verbose=verbose)
-        except ToolError as exc:
-            if not stack.local:
-                raise
-            remedy = f"run down again, or abandon the stack: galera-swarm down --force --stack {stack.name}"
-            raise ToolError(exc.problem, remedy) from exc
     if stack.local and stack.in_checkout:
         _remove(stack)
     elif not stack.local and not stack.has_existing_servers:
         _refuse_leftovers(stack)
+
+
+@contextmanager
+def _offering_to_abandon(stack: EngineStack) -> Iterator[None]:
+    try:
+        yield
+    except ToolError as exc:
+        if not stack.local:
+            raise
+        remedy = f"run down again, or abandon the stack: galera-swarm down --force --stack {stack.name}"
+        raise ToolError(exc.problem, remedy) from exc
 
 
 def _refuse_leftovers(stack: EngineStack) -> None:

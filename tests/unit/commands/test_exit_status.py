@@ -69,6 +69,7 @@ WARNINGS = {
     "events.RunEvents": "Pulumi's own warnings",
     "run._create": "about the leftovers of an earlier drill",
     "down._destroy": "a caution before the confirmation",
+    "other_services.name_other_services": "a caution before the confirmation",
     "exclusive._finish": "an error follows",
     "exclusive._refuse_without_access": "the lock is a safeguard, and lost servers must block nothing",
     "up._repair": "the end of the run reports what is still not repaired",
@@ -90,7 +91,8 @@ def fake_ssh(monkeypatch, tmp_path):
         message = "no route"
         raise UnreachableError(message)
 
-    for name, script in {"ssh": "touch tried; exit 255", "restic": "exit 1", "pulumi": "exit 0"}.items():
+    programs = {"ssh": "touch tried; exit 255", "restic": "exit 1", "pulumi": "exit 0", "docker": "exit 0"}
+    for name, script in programs.items():
         (tmp_path / name).write_text(f"#!/bin/sh\ncd {tmp_path}; {script}\n")
         (tmp_path / name).chmod(0o755)
     monkeypatch.chdir(tmp_path)

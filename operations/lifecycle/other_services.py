@@ -1,0 +1,59 @@
+"""The swarm's services that Pulumi did not deploy, such as the services of a Compose file."""
+
+import shlex
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from operations.deploy.docker_objects import services_of
+from operations.deploy.swarm_runs import swarm_provider
+from services.agent_common.masking import printable
+from tools.errors import ToolError
+from tools.progress import say
+
+_COMPOSE_STACK = "com.docker.stack.namespace"
+
+
+def name_other_services(stack: str, resources: Sequence[Mapping[str, Any]]) -> None:
+    """Say which services would end with the swarm. Raises ToolError if any of them uses the stack's objects.
+
+    Docker refuses to delete a network, secret or config in use, and by then the database would be gone.
+    """
+    ours = {one.get("id") for one in resources if one["type"].startswith("docker:")}
+    provider = swarm_provider(resources)
+    if not ours or not provider:
+        return
+    services = services_of(provider)
+    if services is None:
+        say("warning: the swarm's services could not be listed; any that you deployed there end with it")
+        return
+    others = [one["Spec"] for one in services if one["ID"] not in ours]
+    if not others:
+        return
+    found = f"the swarm also runs services that stack {stack} did not deploy: {_names(others)}"
+    if using := [one for one in others if ours & _used_by(one)]:
+        message = (
+            f"{found}. The stack's network, secrets or configs are in use by {_names(using)}; nothing was"
+            " changed"
+        )
+        removals = sorted({f"galera-swarm docker --stack {stack} {_removal(one)}" for one in using})
+        raise ToolError(message, f"save their data, then: {'; '.join(removals)}")
+    say(f"warning: {found}. They end with the swarm; on ordered servers, their volumes are deleted too.")
+
+
+def _used_by(spec: Mapping[str, Any]) -> set[str]:
+    task = spec["TaskTemplate"]
+    container = task.get("ContainerSpec") or {}
+    return {
+        *(one["Target"] for one in task.get("Networks") or spec.get("Networks") or ()),
+        *(one["SecretID"] for one in container.get("Secrets") or ()),
+        *(one["ConfigID"] for one in container.get("Configs") or ()),
+    }
+
+
+def _names(specs: Sequence[Mapping[str, Any]]) -> str:
+    return ", ".join(sorted(one["Name"] for one in specs))
+
+
+def _removal(spec: Mapping[str, Any]) -> str:
+    compose = (spec.get("Labels") or {}).get(_COMPOSE_STACK)
+    return f"stack rm {shlex.quote(printable(compose))}" if compose else f"service rm {spec['Name']}"
