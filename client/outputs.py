@@ -154,6 +154,8 @@ class Outputs(TypedDict, total=False):
     database: Database
     databaseRootPassword: str
     """Masked unless secrets were asked for."""
+    databaseUserPasswords: dict[str, str]
+    """By USER@HOST. Masked unless secrets were asked for."""
     loadBalancer: LoadBalancer
     backup: Backup
     replication: Replication

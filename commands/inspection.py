@@ -80,6 +80,12 @@ def _ssh(options: Namespace) -> int:
     return run_ssh(stack_of(options).outputs(), options.server, options.words)
 
 
+def _docker(options: Namespace) -> int:
+    from operations.shell.docker import run_docker
+
+    return run_docker(stack_of(options), options.words)
+
+
 def _logs(options: Namespace) -> int:
     from operations.shell.logs import parse_since, show_logs, show_server_log
 
@@ -187,6 +193,16 @@ COMMANDS = (
         ),
         is_target=False,
         run=_ssh,
+    ),
+    Command(
+        name="docker",
+        summary="Run your `docker` client against a swarm manager, for example to deploy a Compose file",
+        details="It connects over SSH to the first manager that answers, and exits with the client's code.\n"
+        "`docker stack deploy` also gets the declared users' passwords and the CA as Docker secrets\n"
+        "(docs/how-to/compose.md). Put -- before a command that starts with an option, or has --stack or --.",
+        options=(option("words", nargs=REMAINDER, metavar="COMMAND", help="such as: service ls"),),
+        is_target=False,
+        run=_docker,
     ),
     Command(
         name="logs",

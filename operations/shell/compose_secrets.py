@@ -1,0 +1,74 @@
+"""The declared users' passwords and the CA certificate, as Docker secrets for Compose files.
+
+Docker can neither change a secret nor delete it while a service uses it. So these secrets are no Pulumi
+resources, where an application would block every rotation. Each content has its own name, which a Compose
+file takes from a variable.
+"""
+
+import hashlib
+import hmac
+import re
+import sys
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from client.hosts import Host
+from client.outputs import Outputs
+from operations.errors import OperationError
+
+_LABEL = "galera-swarm.compose"
+_SECONDS = 60
+
+
+@dataclass(frozen=True)
+class Secret:
+    """variable: the environment variable that holds `name`."""
+
+    variable: str
+    name: str
+    content: str = field(repr=False)
+
+
+def secrets_of(outputs: Outputs) -> list[Secret]:
+    """From decrypted outputs. Accounts that would share a variable are left out, with a note."""
+    found = []
+    if authority := outputs["database"].get("authority"):
+        found.append(Secret("GALERA_CA_SECRET", _name("ca", authority, key=""), authority))
+    passwords = outputs.get("databaseUserPasswords") or {}
+    suffixes = {account: re.sub(r"[^A-Za-z0-9]", "_", account.removesuffix("@%")) for account in passwords}
+    uses = Counter(suffixes.values())
+    for account, suffix in suffixes.items():
+        variable, password = f"GALERA_PASSWORD_SECRET_{suffix}", passwords[account]
+        if uses[suffix] > 1:
+            print(f"note: {account} gets no secret: {variable} would name several accounts", file=sys.stderr)
+        else:
+            name = _name(f"password-{suffix}", password, key=outputs["databaseRootPassword"])
+            found.append(Secret(variable, name, password))
+    return found
+
+
+def _name(what: str, content: str, *, key: str) -> str:
+    """At most 64 characters. The key keeps the name from confirming a guessed password."""
+    digest = hmac.new(key.encode(), f"{what}\0{content}".encode(), hashlib.sha256).hexdigest()
+    return f"compose-{what[:43]}-{digest[:12]}"
+
+
+def create_missing(manager: Host, secrets: Sequence[Secret]) -> None:
+    """Earlier secrets stay, because a rollback of a service needs them. Raises OperationError or SshError."""
+    existing = _docker_secret(manager, "ls --format '{{.Name}}'").split()
+    for one in secrets:
+        if one.name not in existing:
+            _docker_secret(manager, f"create --label {_LABEL} {one.name} -", one.content)
+            print(f"Created secret {one.name} for ${one.variable}", file=sys.stderr)
+
+
+def _docker_secret(manager: Host, arguments: str, stdin: str = "") -> str:
+    done = manager.run(f"docker secret {arguments}", stdin=stdin, timeout_seconds=_SECONDS)
+    if not done.ok:
+        message = (
+            f"`docker secret {arguments}` failed on {manager.name}: {done.stderr.strip()};"
+            " nothing was deployed, so run the command again"
+        )
+        raise OperationError(message)
+    return done.stdout
