@@ -23,6 +23,7 @@ nav:
   - Tutorials:
       - tutorial/quickstart.md
       - tutorial/production.md
+      - tutorial/mediawiki.md
   - How-to guides:
       - how-to/connect.md
       - how-to/virtual-ip.md
@@ -60,6 +61,7 @@ nav:
       - how-to/consul.md
       - how-to/wordpress.md
       - how-to/aerospike.md
+      - how-to/compose.md
       - how-to/any-container.md
   - Runbooks:
       - By alert and error text: runbooks/index.md

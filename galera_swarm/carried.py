@@ -35,6 +35,7 @@ CARRIED = frozenset(
         "components",
         "constraints.txt",
         "docs",
+        "examples",
         "operations",
         "providers",
         "requirements.txt",

@@ -30,7 +30,6 @@ LEFT_THERE = frozenset(
         ".github",
         ".shellcheckrc",
         "bench",
-        "examples",
         "galera_swarm",
         "mkdocs.yml",
         "pyproject.toml",
