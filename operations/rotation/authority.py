@@ -9,7 +9,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 
 from client.stack import DeployedStack
+from operations.deploy.docker_objects import services_of
+from operations.deploy.swarm_runs import swarm_provider
 from operations.lifecycle.up import Deploy, NotSyncedError, bring_up, incomplete_last
+from operations.shell.compose_secrets import has_other_ca
 from tools.errors import PartlyDoneError, ToolError
 from tools.progress import say
 
@@ -32,6 +35,7 @@ def advance(stack: DeployedStack, *, to_the_end: bool) -> None:
 
 def _advance(stack: DeployedStack, deploy: Deploy, *, to_the_end: bool) -> None:
     before = _taken(stack)
+    again = f"galera-swarm rotate-authority{' --all' * to_the_end} --stack {stack.name}"
     # A run that still changes something may have completed an interrupted step, or only applied the stack
     # file. The state does not tell which, and one step too many would lock out clients that are not prepared.
     interrupted = next(iter(before)) if len(before) == 1 else ""
@@ -39,11 +43,25 @@ def _advance(stack: DeployedStack, deploy: Deploy, *, to_the_end: bool) -> None:
     if last == "forget" or (last and not to_the_end):
         done = "pending changes are deployed, which completes the last step if it was interrupted"
         missing = "no new rotation was begun" if last == "forget" else "the next step was not taken"
-        again = f"galera-swarm rotate-authority{' --all' * to_the_end} --stack {stack.name}"
         raise PartlyDoneError(done, [missing], f"unless you only meant to complete that step: {again}")
     left = steps_left(before)
     for step in left if to_the_end else left[:1]:
+        if step == "use" and (obstacle := _compose_obstacle(stack)):
+            remedy = f"deploy your Compose files again (docs/how-to/compose.md), then: {again}"
+            raise PartlyDoneError(STEPS["trust"], [f"step 2 was not taken: {obstacle}"], remedy)
         _take(deploy, stack.name, step)
+
+
+def _compose_obstacle(stack: DeployedStack) -> str:
+    """Why the new CA's certificates could lock out a Compose service; empty if they cannot."""
+    database, provider = stack.all_outputs().get("database") or {}, swarm_provider(stack.resources())
+    if not provider or not database.get("authority") or database.get("ownCertificate"):
+        return ""
+    services = services_of(provider)
+    if services is None:
+        return "the swarm's services could not be listed, and some may trust only the old CA"
+    names = sorted(one["Spec"]["Name"] for one in services if has_other_ca(one, database["authority"]))
+    return f"the new CA has not reached all containers of {', '.join(names)}" if names else ""
 
 
 def _take(deploy: Deploy, name: str, step: str) -> None:

@@ -10,8 +10,9 @@ import hmac
 import re
 import sys
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import Any
 
 from client.hosts import Host
 from client.outputs import Outputs
@@ -46,6 +47,18 @@ def secrets_of(outputs: Outputs) -> list[Secret]:
             name = _name(f"password-{suffix}", password, key=outputs["databaseRootPassword"])
             found.append(Secret(variable, name, password))
     return found
+
+
+def has_other_ca(service: Mapping[str, Any], authority: str) -> bool:
+    """Whether an inspected service mounts a CA secret with other certificates than `authority`.
+
+    The containers that an unfinished update has not replaced still have the previous definition.
+    """
+    is_updated = (service.get("UpdateStatus") or {}).get("State", "completed").endswith("completed")
+    specs = [service["Spec"], *([] if is_updated else [service.get("PreviousSpec") or service["Spec"]])]
+    containers = (spec["TaskTemplate"].get("ContainerSpec") or {} for spec in specs)
+    names = {one["SecretName"] for container in containers for one in container.get("Secrets") or ()}
+    return any(name.startswith("compose-ca-") for name in names - {_name("ca", authority, key="")})
 
 
 def _name(what: str, content: str, *, key: str) -> str:

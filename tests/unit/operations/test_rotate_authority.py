@@ -9,6 +9,7 @@ from commands.main import main
 from operations.lifecycle.up import NotSyncedError
 from operations.rotation import authority as rotate_authority
 from operations.rotation.authority import STEP_VARIABLE, steps_left
+from operations.shell.compose_secrets import secrets_of
 
 
 class FakeStack:
@@ -117,3 +118,35 @@ def test_a_stack_without_a_ca_is_refused(
     monkeypatch.setattr("client.stack.DeployedStack", lambda _name: stack)
     assert main(["rotate-authority"], enter=False) == 1
     assert "stack dev has no CA of its own" in capsys.readouterr().err
+
+
+def mounting(authority: str) -> dict[str, Any]:
+    secrets = [{"SecretName": one.name} for one in secrets_of({"database": {"authority": authority}})]
+    return {"Name": "shop_web", "TaskTemplate": {"ContainerSpec": {"Secrets": secrets}}}
+
+
+REDEPLOYED = {"Spec": mounting("old and new"), "PreviousSpec": mounting("old")}
+
+
+@pytest.mark.parametrize(
+    ("services", "obstacle"),
+    [
+        ([{"Spec": mounting("")}], ""),
+        ([{"Spec": mounting("old")}], "all containers of shop_web"),
+        ([{**REDEPLOYED, "UpdateStatus": {"State": "paused"}}], "all containers of shop_web"),
+        ([{**REDEPLOYED, "UpdateStatus": {"State": "completed"}}], ""),
+        (None, "could not be listed"),
+    ],
+)
+def test_the_new_ca_is_not_used_until_compose_services_trust_it(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], services: Any, obstacle: str
+) -> None:
+    stack = FakeStack("")
+    monkeypatch.setattr(stack, "all_outputs", lambda: {"database": {"authority": "old and new"}})
+    monkeypatch.setattr("client.stack.DeployedStack", lambda _name: stack)
+    monkeypatch.setattr(rotate_authority, "bring_up", stack.bring_up)
+    monkeypatch.setattr(rotate_authority, "swarm_provider", lambda _: {"host": "ssh://db-1"})
+    monkeypatch.setattr(rotate_authority, "services_of", lambda _: services)
+    assert main(["rotate-authority", "--all"], enter=False) == (5 if obstacle else 0)
+    assert stack.asked[-1] == ("trust" if obstacle else "forget")
+    assert obstacle in capsys.readouterr().err
