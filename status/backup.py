@@ -9,7 +9,7 @@ from rich.text import Text
 
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
-from providers.ssh import Session
+from providers.ssh import CommandTimedOutError, Session
 from services.agent_common.masking import printable
 from status.view import View, table_of
 
@@ -54,7 +54,10 @@ def agents(outputs: Outputs) -> dict[str, str]:
 def ask_agent(session: Session, hostname: str, service: str) -> AgentNow:
     """Query one agent inside its container."""
     command = f'{require_container(service)}; docker exec "$c" /opt/galera-swarm-backup/do ask health'
-    answer = session.run(command, timeout_seconds=PATIENCE_SECONDS)
+    try:
+        answer = session.run(command, timeout_seconds=PATIENCE_SECONDS)
+    except CommandTimedOutError:  # a busy agent says nothing about its server or its member
+        return AgentNow(server=hostname, fault=f"no answer within {PATIENCE_SECONDS:.0f} s")
     if answer.exit_status == NOT_RUNNING:
         return AgentNow(server=hostname, fault="not running")
     if not answer.ok:
