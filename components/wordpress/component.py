@@ -170,7 +170,8 @@ class WordPressSite(pulumi.ComponentResource):
                 files=files,
                 volumes=volumes,
                 remounts=service == SERVICE,
-                health=Health(command=[f"{INSIDE}/health"], start_period="30s"),
+                # The image copies WordPress before Apache starts, which is slow on a busy server.
+                health=Health(command=[f"{INSIDE}/health"], start_period="5m"),
                 memory_mb=args.site.memory_mb,
                 proof=ReadinessCheck(managers=args.managers),
             ),
