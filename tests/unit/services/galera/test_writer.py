@@ -99,10 +99,9 @@ def test_a_leaving_load_balancer_has_only_its_own_sessions_closed(shell: Shell) 
         (shell.run_dir / name).mkdir()
     answer(shell, "/writer", writer="")
     assert answer(shell, "/leaving") == "202 closing the sessions of this load balancer"
-    done = shell.run(
-        'end_sessions() { echo "ended $1"; }; see_off_leavers; wait; see_off_leavers; wait; askers'
-    )
+    done = shell.run('end_sessions() { echo "ended $1"; }; see_off_leavers; wait; see_off_leavers; wait')
     assert done == "ended 172.16.100.20:%"
+    assert (shell.run_dir / "asked" / "172.16.100.20-writer").exists(), "it needs a writer if it reopens"
 
 
 @pytest.mark.parametrize(
