@@ -142,7 +142,7 @@ backups: python ## list the backups and the moments that can be restored (FIND="
 	@$(CLI) $(call typed,FIND SINCE OWN JSON)
 
 restore: python ## restore the cluster; later writes are lost (TO="2026-12-18 16:20:05" or a GTID, BACKUP=id, ABSENT=galera-3, YES=1), or TABLE=shop.orders INTO=new_db
-	@$(CLI) $(call given,TO BACKUP ABSENT TABLE DATABASE INTO OWN RESUME) $(call typed,YES KEEP_EVENTS)
+	@$(CLI) $(call given,TO BACKUP ABSENT TABLE DATABASE INTO UPLOADS OWN RESUME) $(call typed,YES KEEP_EVENTS)
 
 verify-backup: python ## run a restore test on a scratch server (BACKUP=id)
 	@$(CLI) $(call given,BACKUP)

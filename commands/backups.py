@@ -32,11 +32,13 @@ def _readers(options: Namespace) -> Iterator[tuple["Outputs", list["Agent"]]]:
 
 def _backup(options: Namespace) -> None:
     from operations.backup.agents import agents_of, whose_turn
+    from operations.backup.uploads import back_up_uploads
 
-    with agents_of(stack_of(options).outputs()) as agents:
+    outputs = stack_of(options).outputs()
+    with agents_of(outputs) as agents:
         if options.take_over:
             whose_turn(agents).ask("take-over")
-        if missing := whose_turn(agents).run("take"):
+        if missing := whose_turn(agents).run("take") + back_up_uploads(outputs):
             done = "the backup is stored and can be restored"
             raise PartlyDoneError(done, missing, f"galera-swarm backup --stack {options.stack}")
 
@@ -87,10 +89,11 @@ def _list(options: Namespace) -> None:
         troubles,
         unreplicated,
     )
+    from operations.backup.uploads import listed_uploads, uploads_table
     from operations.errors import OperationError
 
-    with _readers(options) as (_, agents):
-        text = listed(agents)
+    with _readers(options) as (outputs, agents):
+        text, uploads = listed(agents), listed_uploads(outputs, agents)
         try:
             notes = "" if agents[0].reads_source else ask_any(agents, "notebook")
         except OperationError:  # the cluster is down, which is when the list is needed
@@ -98,10 +101,14 @@ def _list(options: Namespace) -> None:
             notes = ""
         backups, tables = stored(text, notes), unreplicated(agents) if notes else []
     if options.json:
-        print(json.dumps(document(backups, tables, troubles(notes, backups)), indent=2))
+        print(
+            json.dumps(document(backups, tables, troubles(notes, backups)) | {"uploads": uploads}, indent=2)
+        )
         return
     console = Console(highlight=False, width=None if sys.stdout.isatty() else 160)
     console.print(table(backups))
+    if uploads:
+        console.print("", uploads_table(uploads))
     for text in [*troubles(notes, backups), *([not_backed_up(tables)] if tables else [])]:
         console.print(f"\n{text}", markup=False, emoji=False)
 
@@ -132,10 +139,26 @@ def _copy(options: Namespace) -> None:
 
 
 def _restore(options: Namespace) -> None:
-    if (options.table, options.database, options.into) != (None, None, None):
+    if options.uploads:
+        _restore_uploads(options)
+    elif (options.table, options.database, options.into) != (None, None, None):
         _restore_part(options)
     else:
         _restore_cluster(options)
+
+
+def _restore_uploads(options: Namespace) -> None:
+    from operations.backup.uploads import restore_uploads
+
+    is_part = (options.table, options.database, options.into) != (None, None, None)
+    if is_part or options.absent or options.keep_events or options.resume or (options.to and options.backup):
+        message = "--uploads restores no database, and takes either --to or --backup"
+        raise ToolError(message, "leave out the other options")
+    with _readers(options) as (outputs, agents):
+        source = agents[0].reads_source
+        if missing := restore_uploads(outputs, to=options.to, backup=options.backup, reads_source=source):
+            done = "the missing uploads are restored"
+            raise PartlyDoneError(done, missing)
 
 
 def _restore_part(options: Namespace) -> None:
@@ -265,6 +288,7 @@ COMMANDS = (
                 help="restore only this database",
             ),
             option("--into", metavar="NEW_DB", variable="INTO", help="the database to create for them"),
+            switch("--uploads", "restore only WordPress's missing uploads, and no database", "UPLOADS"),
             _OWN,
             switch("--keep-events", "with backup.restoreFrom: leave the events enabled", "KEEP_EVENTS"),
             switch("--resume", "only finish a restore that was interrupted", "RESUME"),

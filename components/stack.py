@@ -87,14 +87,17 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deplo
         [one for one in servers if one.hostname not in member_servers], galera
     )
     consul = declare_consul(infra, galera) if settings.consul.enabled else None
-    balancer, clients = None, list[pulumi.Resource]()
+    balancer, uploads, clients = None, None, list[pulumi.Resource]()
     if settings.load_balancer.enabled:
         balancer = declare_load_balancer(infra, galera, site_plan(settings))
         if settings.wordpress.enabled:
-            clients.append(declare_wordpress(infra, galera, balancer))
+            clients.append(site := declare_wordpress(infra, galera, balancer))
+            uploads = site.local_uploads
     aerospike = declare_aerospike(infra) if settings.aerospike.enabled else None
     replication = declare_replication(infra, galera, sql)
-    backup = declare_backup(infra, galera, deployed, after=[replication] if replication else [])
+    backup = declare_backup(
+        infra, galera, deployed, after=[replication] if replication else [], uploads=uploads
+    )
     if trial:
         clients.append(declare_monitoring(infra, trial, galera, balancer, consul).asks_members)
     demands = demand_tls(infra, [galera, sql, *clients, *filter(None, (backup, replication, checks))])

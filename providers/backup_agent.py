@@ -10,7 +10,16 @@ NO_AGENT = 9
 _SECONDS = 150.0
 #: For commands that list the repository. The agent aborts these itself when they make no progress.
 _LISTING_SECONDS = 3600.0
-_LISTING = ("backups", "windows", "plan", "unreplicated", "take-over", "add-password", "retire-password")
+_LISTING = (
+    "backups",
+    "windows",
+    "uploads",
+    "plan",
+    "unreplicated",
+    "take-over",
+    "add-password",
+    "retire-password",
+)
 _COMMAND = """
 c=$(docker ps --format '{{{{.ID}}}} {{{{.Label "com.docker.swarm.service.name"}}}}' |
     awk '$2 ~ /^{service}$/ {{ print $1; exit }}')

@@ -5,9 +5,15 @@ from settings.model import StackConfig
 
 def outside_backups(config: StackConfig) -> str:
     """A sentence for `check`; empty if the backups contain the data of every enabled service."""
+    uploads, store, first = config.wordpress.uploads, config.backup.to, config.servers.names[0]
+    has_uploads = config.wordpress.enabled and config.backup.enabled and uploads.kind == "volume"
+    server = uploads.server or first
     data = {
         "the database (set backup.enabled)": not config.backup.enabled,
-        "WordPress's uploads": config.wordpress.enabled,
+        "WordPress's uploads": config.wordpress.enabled and not has_uploads,
+        f"WordPress's uploads once {server} is lost (it also has the repository: set backup.to)": (
+            has_uploads and store.kind == "directory" and (store.server or first) == server
+        ),
         "etcd's keys": config.etcd.enabled,
         "Consul's key-value store": config.consul.enabled,
         "Aerospike's records": config.aerospike.enabled,

@@ -19,7 +19,7 @@ PATIENCE_SECONDS = 15.0
 _STYLES = {"late": "red", "failed": "red", "good": "green", "warning": "yellow"}
 _WHAT = ("backup", "proof", "log")
 #: Shown only when an agent reports them.
-_OPTIONAL = ("binlog", "cleanup", "clock", "copy", "index", "restore", "space", "password")
+_OPTIONAL = ("uploads", "binlog", "cleanup", "clock", "copy", "index", "restore", "space", "password")
 _NEVER = datetime.min.replace(tzinfo=UTC)
 _UNSTORED = (
     "the generated backup password may exist only in this stack, and no backup can be read without it: store"

@@ -31,6 +31,7 @@ _STORE = "backup-store"
 _SOURCE = "backup-source"
 _STORE_PORT = 8000
 _ACCOUNT = "backup"
+UPLOADS_AGENT = "backup-uploads"
 #: Where agents write their metrics for Prometheus.
 FIGURES = Volume(name="backup-figures", target="/run/backup-figures")
 
@@ -46,6 +47,7 @@ class BackupArgs:
     authority: the CA certificate with which the agents verify the members.
     source: another stack's repository, to restore from. source_host: its server, if it is a directory.
     database: what the agents wait for, but their tools, files and repository do not need.
+    uploads: the server and the name of WordPress's uploads volume.
     """
 
     cluster_name: str
@@ -72,6 +74,7 @@ class BackupArgs:
     source: BackupSource | None = None
     source_host: ServiceHost | None = None
     database: Sequence[pulumi.Resource] = ()
+    uploads: tuple[ServiceHost, str] | None = None
 
 
 class Backup(pulumi.ComponentResource):
@@ -80,7 +83,7 @@ class Backup(pulumi.ComponentResource):
     password: pulumi.Output[str]
     """The repository's password, a secret."""
     services: list[SwarmService]
-    """The agents, in the order of the members."""
+    """The agents, in the order of the members, and then the agent of the uploads."""
 
     def __init__(self, name: str, args: BackupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:backup:Backup", name, None, opts)
@@ -93,7 +96,7 @@ class Backup(pulumi.ComponentResource):
         )
         self._salt = self._secret("file-salt")
         self._before_agents = list(args.database)
-        tools = {
+        tools = self._installed = {
             host.hostname: self._tools(host)
             for host in {one.hostname: one for one in self._all_hosts()}.values()
         }
@@ -106,7 +109,11 @@ class Backup(pulumi.ComponentResource):
             self._agent(index, files, tools[host.hostname]) for index, host in enumerate(args.hosts)
         ]
         if self._has_directory and args.store_host.hostname not in {host.hostname for host in args.hosts}:
-            self._disk_watch(files, tools[args.store_host.hostname])
+            # Without an agent, nothing would watch that disk. A full repository cannot even be pruned.
+            self._apart("backup-disk", "room", args.store_host, _directory(args.store, _DISK), files)
+        if args.uploads:
+            host, volume = args.uploads[0], Volume(name=args.uploads[1], target="/uploads")
+            self.services.append(self._apart(UPLOADS_AGENT, "uploads", host, volume, files))
         # A password is published only once it opens the repository, even by a run with --target.
         valid = self._password_step("retire", self.services, args.former).password
         self.password = pulumi.Output.secret(
@@ -134,6 +141,7 @@ class Backup(pulumi.ComponentResource):
         return [
             *args.hosts,
             *filter(None, (args.store_host if self._has_directory else None, args.source_host)),
+            *(args.uploads[:1] if args.uploads else ()),
         ]
 
     @property
@@ -269,16 +277,15 @@ class Backup(pulumi.ComponentResource):
         name, restore_test = agent_name(host.number), f"backup-proof-{host.number}"
         options = pulumi.ResourceOptions(parent=self, depends_on=[*host.ready, tools, self._accepted])
         SwarmService(restore_test, self._beside_member(index, restore_test, files, "prover"), options)
-        keep = args.keep
         has_store = self._has_directory and host.hostname == args.store_host.hostname
         plain = self._beside_member(index, name, files)
         agent = replace(
             plain,
             env={
                 **plain.env,
-                "BACKUP_SCHEDULE": args.schedule,
+                **self._policy(),
                 "BACKUP_VERIFY": args.verify,
-                "BACKUP_KEEP": f"{keep.last}.{keep.daily}.{keep.weekly}.{keep.monthly}",
+                **({"BACKUP_UPLOADS": "yes"} if args.uploads else {}),
             },
             volumes=[
                 *plain.volumes,
@@ -288,19 +295,29 @@ class Backup(pulumi.ComponentResource):
         )
         return SwarmService(name, agent, options)
 
-    def _disk_watch(self, files: Sequence[SwarmFile], tools: BackupTools) -> SwarmService:
-        """Watch the repository's disk on a server without an agent. A full repository cannot even be
-        pruned."""
-        host, name = self._args.store_host, "backup-disk"
-        plain = self._beside_member(0, name, files, "room")
-        watch = replace(
-            plain,
-            env={**plain.env, "GALERA_MEMBER": host.hostname, "BACKUP_MEMBER_HOST": self._args.members[0]},
-            server=host.hostname,
-            volumes=[Volume(name=_TOOLS, target="/opt/restic"), _directory(self._args.store, _DISK)],
+    def _policy(self) -> dict[str, str]:
+        keep = self._args.keep
+        return {
+            "BACKUP_SCHEDULE": self._args.schedule,
+            "BACKUP_KEEP": f"{keep.last}.{keep.daily}.{keep.weekly}.{keep.monthly}",
+        }
+
+    def _apart(
+        self, name: str, role: str, host: ServiceHost, volume: Volume, files: Sequence[SwarmFile]
+    ) -> SwarmService:
+        """Declare an agent that looks after another volume than a member's, on any server."""
+        plain = self._beside_member(0, name, files, role)
+        own = (
+            {"GALERA_MEMBER": host.hostname} if role == "room" else {"GALERA_MEMBER": name, **self._policy()}
         )
-        after = [*host.ready, tools, self._accepted]
-        return SwarmService(name, watch, pulumi.ResourceOptions(parent=self, depends_on=after))
+        spec = replace(
+            plain,
+            env={**plain.env, **own, "BACKUP_MEMBER_HOST": self._args.members[0]},
+            server=host.hostname,
+            volumes=[Volume(name=_TOOLS, target="/opt/restic"), volume],
+        )
+        after = [*host.ready, self._installed[host.hostname], self._accepted]
+        return SwarmService(name, spec, pulumi.ResourceOptions(parent=self, depends_on=after))
 
     def _beside_member(
         self, index: int, name: str, files: Sequence[SwarmFile], *arguments: str

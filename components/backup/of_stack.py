@@ -5,7 +5,7 @@ from typing import cast
 
 import pulumi
 
-from components.backup.component import Backup, BackupArgs, agent_name
+from components.backup.component import UPLOADS_AGENT, Backup, BackupArgs, agent_name
 from components.galera import Cluster
 from components.galera.ordered import Galera
 from components.galera.tls import trusted_by_own_clients
@@ -21,11 +21,13 @@ def declare_backup(
     galera: Cluster,
     deployed: pulumi.StackReference,
     after: Sequence[pulumi.Resource] = (),
+    uploads: tuple[str, str] | None = None,
 ) -> Backup | None:
     """Declare the backup agents, which start once the members are Synced.
 
     deployed: the stack as last deployed. While backups are disabled, the repository's location and password
     are carried over, so that it stays readable. after: resources that the first backup should include.
+    uploads: the server and the name of WordPress's uploads volume.
     """
     settings, section = infra.settings, infra.settings.backup
     if not section.enabled:
@@ -69,14 +71,15 @@ def declare_backup(
             source=source,
             source_host=infra.hosts.get(source_host),
             database=[galera, *after],
+            uploads=(infra.hosts[uploads[0]], uploads[1]) if uploads else None,
         ),
         pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=before)),
     )
-    _export(settings, backup, store_host, source_host)
+    _export(settings, backup, store_host, source_host, uploads[0] if uploads else "")
     return backup
 
 
-def _export(settings: Settings, backup: Backup, store_host: str, source_host: str) -> None:
+def _export(settings: Settings, backup: Backup, store_host: str, source_host: str, uploads_host: str) -> None:
     section, source = settings.backup, settings.backup.restore_from
     where = section.to.path if section.to.kind == "directory" else section.to.bucket
     pulumi.export(
@@ -91,6 +94,7 @@ def _export(settings: Settings, backup: Backup, store_host: str, source_host: st
             "ownPassword": section.password is None,
             **({"passwordStored": True} if section.password_stored else {}),
             **({"restoreFrom": _place(source, source_host)} if source else {}),
+            **({"uploads": {"server": uploads_host, "service": UPLOADS_AGENT}} if uploads_host else {}),
         },
     )
     pulumi.export("backupPassword", pulumi.Output.secret(backup.password))

@@ -61,6 +61,8 @@ class WordPressSite(pulumi.ComponentResource):
     """Password of the first administrator as it was at the installation, a secret."""
     installed: InstalledSite
     """The resource that installs the site and checks that it answers."""
+    local_uploads: tuple[str, str] | None = None
+    """The server and the name of the uploads volume, unless the uploads are on NFS or S3."""
 
     def __init__(self, name: str, args: WordPressArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("galera-swarm:wordpress:Site", name, None, opts)
@@ -114,12 +116,14 @@ class WordPressSite(pulumi.ComponentResource):
         if uploads.kind == "s3":
             plugin = self._files.must_use("uploads-on-s3.php")
             return [self._service(SERVICE, counts[SERVICE], [*files, plugin])]
+        volume = self._volume({})
+        self.local_uploads = self._args.files_server, volume.name
         files_replica = self._service(
             FILES_SERVICE,
             counts[FILES_SERVICE],
             files,
             server=self._args.files_server,
-            volumes=[self._volume({})],
+            volumes=[volume],
         )
         no_uploads = self._files.must_use("uploads-elsewhere.php")
         others = self._service(

@@ -25,7 +25,7 @@ _CHATTER = re.compile(r"\d{4}-\d\d-\d\d +\d+:\d\d:\d\d \d+ \[(Note|Warning)\]")
 #: How long a job's server may be unreachable before the wait ends.
 _LOST_SECONDS = 300.0
 #: The jobs and queries that can read the repository of `backup.restoreFrom`.
-_OF_SOURCE = re.compile(r"backups|windows|plan|fetch|find|extract-\w+")
+_OF_SOURCE = re.compile(r"backups|windows|plan|fetch|find|(restore_)?uploads|extract-\w+")
 OUTDATED = "it is of an earlier release; `galera-swarm up` updates it"
 
 

@@ -13,6 +13,7 @@ from typing import Any
 from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
 from services.backup.backup_agent.owner import seen_by
 from services.backup.backup_agent.retention import expired
+from services.backup.backup_agent.upload_catalogue import read_uploads
 
 #: An element of `restic snapshots --json`.
 Snapshot = Mapping[str, Any]
@@ -74,7 +75,8 @@ def to_copy(
         earliest = 0 if "logs" in tags else max(receipts, default=0) - _SLACK
         name = tags.get("of") or tags.get("name", "")
         is_second = name in complete and ("end" in tags or "full" in tags)
-        if is_second or not earliest <= int(tags.get("at", now)) <= now + _SLACK:
+        dates = [int(tags.get("at", now)), *([files.at] if (files := read_uploads(one, tags)) else [])]
+        if is_second or not all(earliest <= at <= now + _SLACK for at in dates):
             refused.add(one["id"])
             names |= {name} - complete - {""}
     new = [one for one in new if one["id"] not in refused and names.isdisjoint(_tags(one).values())]
@@ -91,6 +93,7 @@ def to_forget(copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int) -> s
     now = min(now, max((one.at for one in [*catalogue.backups, *catalogue.logs]), default=0))
     cutoff = now - max(keep.daily, 1) * _DAY
     since = max((one.at + 1 for one in catalogue.backups if one.keep not in (None, keep)), default=0)
+    since = max([since, *(one.at + 1 for one in catalogue.uploads if one.keep != str(keep))])
     gone = expired(catalogue, keep, now=now, since=since, running_from=now - _DAY)
     gone -= {log.id for log in catalogue.logs if log.at >= cutoff - _DAY}
     latest: dict[tuple[str, ...], Snapshot] = {}

@@ -155,12 +155,12 @@ groups:
       # One agent archives the log, and the others report it as late. Agents with stale metrics are ignored.
       - alert: BackupOverdue
         expr: >-
-          min by (what) (galera_swarm_backup_late
+          min by (what) ((galera_swarm_backup_failed{what="uploads"} > 0 or galera_swarm_backup_late)
           unless on (instance) time() - node_textfile_mtime_seconds{file=~".*/backup.prom"} > 900) > 0
           or time() - max(node_textfile_mtime_seconds{file=~".*/backup.prom"}) > 900
         for: 10m
         annotations:
-          summary: "{{ with $labels.what }}Overdue: {{ . }} of the database{{ else }}No backup agent is reporting{{ end }}"
+          summary: "{{ if eq $labels.what `uploads` }}WordPress's uploads lack a current backup, or need a restore{{ else if $labels.what }}Overdue: {{ $labels.what }} of the database{{ else }}No backup agent is reporting{{ end }}"
           help: docs/runbooks/backup.md#a-backup-is-overdue
       - alert: BackupKeepsFailing
         expr: >-

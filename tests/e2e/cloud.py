@@ -2,6 +2,7 @@
 
 import fcntl
 import json
+import os
 import subprocess
 import sys
 import urllib.request
@@ -120,6 +121,19 @@ def ordered(prefix: str) -> dict[str, int]:
     """How often each server with this name prefix was ever ordered, by host name."""
     counts: dict[str, int] = control("orders")["orderedByName"]
     return {name.split(".")[0]: count for name, count in counts.items() if name.startswith(prefix)}
+
+
+def cancel_by_hand(guest: object) -> None:
+    """Cancel a server behind the stack's back, which deletes its disks."""
+    done = subprocess.run(
+        [str(ROOT / ".venv" / "bin" / "slcli"), "-y", "vs", "cancel", str(guest)],
+        env={**os.environ, "SLCLI_CONFIG": str(ROOT / ".sandbox" / "slcli.conf")},
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def guests(prefix: str) -> list[str]:

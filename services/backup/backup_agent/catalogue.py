@@ -6,6 +6,7 @@ rows   of gtid                           its tables' row counts and checksums (t
 logs   line member first last at [seqno point local]   binary log files with transactions first+1 to last
 proof  of until gtid [failed retry partial]   how far a restore test got from that backup, and why no further
 owner  turn uuid switch [others]         the cluster that writes here (owner.py)
+uploads  number volumes keep             WordPress's uploads (upload_catalogue.py)
 
 `logs` may name a `marker` in them (peers.py), and `unknown` transactions that they may lack (skips.py).
 `end`, `rows` and `logs` have a tag `foreign` if there are foreign domains (gtid.py): where they end in those.
@@ -27,6 +28,7 @@ from urllib.parse import unquote
 from services.agent_common.gtid import Gtid, parse_gtid, parse_gtids
 
 from .errors import BackupError
+from .upload_catalogue import Uploads, read_uploads
 
 STREAM = "galera.xbstream.zst"
 #: The first letter of a timeline that a restore began.
@@ -170,6 +172,7 @@ class Catalogue:
     backups: list[Backup] = field(default_factory=list)
     logs: list[Log] = field(default_factory=list)
     parts: list[Part] = field(default_factory=list)
+    uploads: list[Uploads] = field(default_factory=list)
     owner: Owner | None = None
     is_shared: bool = False
 
@@ -253,7 +256,10 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
             )
     claims = (tags for _, tags in tagged if "owner" in tags)
     owners = (Owner(int(one["turn"]), one["uuid"], one["switch"], one.get("others", "")) for one in claims)
-    return Catalogue(backups=backups, logs=logs, parts=parts, owner=max(owners, default=None))
+    uploads = sorted(filter(None, (read_uploads(*one) for one in tagged)))
+    return Catalogue(
+        backups=backups, logs=logs, parts=parts, uploads=uploads, owner=max(owners, default=None)
+    )
 
 
 def _log(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> Log:

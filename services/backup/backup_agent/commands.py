@@ -2,6 +2,7 @@
 
 do start JOB [WORD...]      begin a job: take | prove BACKUP | fetch UUID BACKUP TARGET [no-events]
                             | extract-ID BACKUP TARGET REQUEST | find WORDS SINCE
+                            | save_uploads | restore_uploads BACKUP UNTIL
 do stop JOB                 interrupt it
 do look JOB BYTE            its state, and its output from that byte on
 do ask QUESTION [WORD...]   answer at once
@@ -20,7 +21,7 @@ from pathlib import Path
 
 from services.agent_common.waiting import wait_for
 
-from . import daemon, jobs, keys, prover, restore, space, tables, windows
+from . import daemon, jobs, keys, prover, restore, space, tables, uploads, windows
 from .agent import Agent, connect
 from .archive import ARCHIVED, WAKE, archiving_member
 from .config import read_config
@@ -78,6 +79,10 @@ def _serve(agent: Agent, role: str) -> None:
         prover.serve_one(agent, lambda words, data: _outcome(lambda: _in_prover(agent, words, data)))
     elif role == "room":
         daemon.repeat(lambda: daemon.watch_room(agent))
+    elif role == "uploads":
+        with suppress(SqlError):
+            agent.notebook.release_all()
+        daemon.repeat(lambda: uploads.poll(agent))
     else:
         daemon.serve(agent)
 
@@ -137,6 +142,8 @@ _JOBS: Mapping[str, Callable[..., object]] = {
     "fetch": restore.fetch,
     "extract": request_extract,
     "find": search,
+    "save_uploads": uploads.take,
+    "restore_uploads": uploads.restore,
 }
 _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     "turn": lambda agent: [agent.whose_turn() or _nobody()],
@@ -148,6 +155,9 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     ],
     "backups": _backups,
     "windows": lambda agent: _backups(agent, with_tests=True),
+    "uploads": lambda agent: [
+        f"{one.id[:8]} {one.at} {one.size}" for one in agent.repository.catalogue().uploads
+    ],
     "plan": _plan,
     "archive": _archive,
     "keep-state": keep_state,

@@ -25,6 +25,8 @@ class Config:
     source_s3_region: str = ""
     source_cluster: str = ""
     """The cluster to restore from the repository of `backup.restoreFrom`; empty if it has only one."""
+    uploads: str = ""
+    """Set if the service `backup-uploads` should be backing up WordPress's uploads."""
 
     archive_seconds: int = 20
     """The interval between checks for new transactions."""
@@ -41,6 +43,7 @@ class Config:
     """Temporary files, which are lost with the container."""
     store_dir: Path = Path("/opt/backup-store")
     """The repository, on the server that has it."""
+    uploads_dir: Path = Path("/uploads")
     metrics_dir: Path = Path("/run/backup-figures")
 
     @property

@@ -268,6 +268,8 @@ def health_now(agent: Agent) -> list[health.Health]:
     if clocks.is_outvoted(0, offsets):  # this agent cannot tell what is late
         return local
     lines = health.of_backups(notes, now(), schedule=config.schedule, verify=config.verify) + local
+    if config.uploads:
+        lines.append(health.of_uploads(notes, now(), config.schedule))
     if (config.backup_dir / UNTIDY).exists() and (error := text_of(config.spool / _TIDY_ERROR)):
         lines.append(health.Health("cleanup", 0, "failed", error))
     if warning := text_of(config.spool / purge.WARNING):

@@ -20,7 +20,8 @@ _TOO_SLOW = {
 
 
 class Health(NamedTuple):
-    """what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, restore or space.
+    """what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, restore, space or
+    uploads.
 
     at: 0 for never. state: good, none, late or failed; or warning, which fails nothing.
     """
@@ -67,6 +68,18 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
         old = copy._replace(state="warning", trouble="`galera-swarm backup-copy` has not succeeded since")
         lines.append(old if now - copy.at > _GRACE_COPY else copy)
     return lines
+
+
+def of_uploads(notes: Notes, now: int, schedule: str) -> Health:
+    """The health of the backups of WordPress's uploads (uploads.py)."""
+    last = notes["uploads"]
+    at = last.at if last.number else 0
+    lost = "the uploads volume is new, and lacks the earlier files: run `galera-swarm restore --uploads`"
+    if trouble := "; ".join(filter(None, (notes["lostuploads"].text and lost, notes["nouploads"].text))):
+        return Health("uploads", at, "failed", trouble)
+    if (last.at or notes["born"].at) < latest_due(now - GRACE_BACKUP, schedule):
+        return Health("uploads", at, "late", "see `galera-swarm logs backup-uploads`")
+    return Health("uploads", at, "good" if at else "none")
 
 
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:

@@ -23,6 +23,9 @@ partial   the last one that passed compared only some tables: REASON
 due       a backup is due at once: REASON
 unlogged  a checksum of what the binary log does not record (plugins.py)
 copied    `backup-copy` has copied everything until: TIME
+uploads   WordPress's uploads were backed up: 1 SUBJECT; or 0, and their first backup became due (uploads.py)
+nouploads   their last backup failed: REASON
+lostuploads   their volume lacks the files of these backups: IDS
 free-ID   free space in a member's volume: BYTES
 checked   the part of the repository that was read last
 job, store, tidy, reading   claims: a backup, `restic init`, restic's exclusive lock, a restore or its test
@@ -46,8 +49,9 @@ from .system import new_id, now
 TABLE = "mysql.galera_swarm_backup"
 _RENEWAL = 10
 _READERS = "what LIKE 'reading-%'"
+_OF_UPLOADS = ("uploads", "nouploads", "lostuploads")
 #: Rows that describe the stack and its repository, and not the data: a restore leaves them as they are.
-_OF_THE_STACK = ("born", "place", "proof", "unproven", "partial", "checked", "copied")
+_OF_THE_STACK = ("born", "place", "proof", "unproven", "partial", "checked", "copied", *_OF_UPLOADS)
 
 
 class TakenError(BackupError):

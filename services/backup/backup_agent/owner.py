@@ -42,6 +42,7 @@ def seen_by(catalogue: Catalogue, switch: str) -> Catalogue:
         backups=[one for one in catalogue.backups if not one.line.endswith(others)],
         logs=[one for one in catalogue.logs if not one.line.endswith(others)],
         parts=[one for one in catalogue.parts if one.of not in names and not one.line.endswith(others)],
+        uploads=catalogue.uploads,
         owner=catalogue.owner,
         is_shared=catalogue.is_shared or bool(others),
     )

@@ -30,7 +30,7 @@ from .system import locked, note, now, output_of, remove, say, text_of
 
 T = TypeVar("T")
 
-_AGENT_HOST = re.compile(r"backup-\d+")
+_AGENT_HOST = re.compile(r"backup-(\d+|uploads)")
 #: Agents of earlier releases lock without the claim. In an upgrade they are gone after this many seconds.
 _UNCLAIMED_SECONDS = 45
 _LOCK_SECONDS = 600

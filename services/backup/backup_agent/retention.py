@@ -3,10 +3,12 @@
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cache
 from itertools import pairwise
 
-from .catalogue import Backup, Catalogue, Keep, Log, series
+from .catalogue import Backup, Catalogue, Keep, Log, parse_keep, series
 from .plan import Route, walk
+from .upload_catalogue import Uploads
 
 _DAY = 86400
 #: A backup's recorded time is a little after the moment of its data.
@@ -44,6 +46,7 @@ def expired(
     names = {one.name for one in catalogue.backups if one.id not in gone}
     latest = {result.id for one in catalogue.backups if (result := catalogue.test_result_of(one))}
     gone |= {part.id for part in catalogue.parts if part.kind == "proof"} - latest
+    gone |= _expired_uploads(catalogue.uploads, keep, now, since)
     return gone | {
         part.id
         for part in catalogue.parts
@@ -84,7 +87,20 @@ def _outside(catalogue: Catalogue, cutoff: int, kept: set[str]) -> set[str]:
     return {one.id for one in [*catalogue.backups, *catalogue.logs]} - kept
 
 
-def _by_calendar(backups: Sequence[Backup], keep: Keep) -> set[str]:
+def _expired_uploads(backups: Sequence[Uploads], keep: Keep, now: int, since: int) -> set[str]:
+    """Only backups that the newest backup continues expire, so a lost volume's stay until it is restored."""
+    older = [one for one in backups if backups[-1].continues(one)]
+    line = [*older, *backups[-1:]]
+
+    @cache
+    def kept_by(policy: Keep) -> set[str]:
+        return _by_calendar(line, policy) | _by_calendar([one for one in line if one.at <= now], policy)
+
+    inherited = {one.id for one in older if one.at < since and one.id in kept_by(parse_keep(one.keep))}
+    return {one.id for one in older} - kept_by(keep) - inherited
+
+
+def _by_calendar(backups: Sequence[Backup | Uploads], keep: Keep) -> set[str]:
     """The newest backups, and the newest of each of the last days, weeks and months that have any."""
     kept = {one.id for one in backups[::-1][: keep.last]}
     for count, period in ((keep.daily, "%Y-%j"), (keep.weekly, "%G-%V"), (keep.monthly, "%Y-%m")):

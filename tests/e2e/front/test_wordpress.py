@@ -1,6 +1,8 @@
 """The WordPress site in a real browser: log in, write, see it through every server, also with one down."""
 
 import contextlib
+import json
+import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from typing import Any
@@ -8,10 +10,11 @@ from typing import Any
 import pytest
 from selenium.common.exceptions import WebDriverException
 
+from settings.model.backup import Backup
 from settings.model.load_balancer import LoadBalancer
 from settings.model.wordpress import WordPress
 from tests.e2e.browser import Browser, browser
-from tests.e2e.cloud import bring_images, docker, node_container, on_node, seen_on
+from tests.e2e.cloud import bring_images, cancel_by_hand, docker, guests, node_container, on_node, seen_on
 from tests.e2e.cluster import Cluster
 from tests.e2e.doors import balancer_ports, writers
 from tests.e2e.ledger import Ledger
@@ -207,6 +210,57 @@ def test_servers_and_replicas_come_and_go_under_clients(stack: Stack, outputs: d
 
 
 @pytest.mark.long
+def test_the_uploads_are_restored_after_their_server_is_lost(stack: Stack, outputs: dict[str, Any]) -> None:
+    """The site gets its backups only now. The file is the upload of an earlier test."""
+    lost, backup = outputs["servers"][0], Backup()
+    bring_images(backup.image, backup.store_image, backup.agent_image)
+    stack.set("backup", {"enabled": True, "to": {"server": outputs["servers"][2]["hostname"]}})
+    stack.up(timeout=1500)
+    await_condition("the first backup", lambda: uploads_backup(stack) == "good", timeout=400, every=10)
+    taken = stack.make("backup")
+    assert "the uploads are in backup" in taken.stderr, taken.stderr
+    newest = json.loads(stack.make("backups", "JSON=1").stdout)["uploads"][0]
+    assert newest["id"] in taken.stderr
+
+    cancel_by_hand(lost["id"])
+    await_condition("the end of the server", lambda: not guests(lost["hostname"]), timeout=120)
+    stack.run("refresh", "--yes", "--skip-preview", "--target", f"**VirtualGuest::{lost['hostname']}")
+    stack.up(timeout=1500)
+    outputs.update(stack.outputs())
+    cluster = Cluster.of(outputs)
+    attached = "SELECT meta_value FROM wordpress.wp_postmeta WHERE meta_key = '_wp_attached_file'"
+    ((name,),) = cluster.ask(cluster.members[1], attached)
+    addresses = [f"{page}/wp-content/uploads/{name}" for page in pages(outputs)]
+    await_condition("a report of the loss", lambda: uploads_backup(stack) == "failed", timeout=400, every=10)
+    assert content_at(addresses[1]) != b"a text from the browser"
+
+    restored = stack.make("restore", "UPLOADS=1")
+    assert restored.returncode == 0, restored.stderr
+    assert {content_at(address) for address in addresses} == {b"a text from the browser"}
+    assert uploads_backup(stack) == "good"
+    assert newest["id"] in restored.stderr
+    assert stack.changes() == {}
+
+
+def uploads_backup(stack: Stack) -> str:
+    """The state that `status` shows for the backup of the uploads."""
+    status = json.loads(stack.make("status", "JSON=1").stdout)
+    state = str(status["backup"].get("uploads", {}).get("state"))
+    assert state != "failed" or "backup" in status["problems"]
+    return state
+
+
+def content_at(address: str) -> bytes:
+    """The body of the answer, whatever its status."""
+    try:
+        with urllib.request.urlopen(address, timeout=60) as answer:
+            return bytes(answer.read())
+    except urllib.error.HTTPError as answer:
+        with answer:
+            return answer.read()
+
+
+@pytest.mark.long
 def test_switching_the_site_off_keeps_the_posts_and_the_uploads(
     stack: Stack, outputs: dict[str, Any]
 ) -> None:
@@ -214,6 +268,7 @@ def test_switching_the_site_off_keeps_the_posts_and_the_uploads(
     stack.set("loadBalancer", {"enabled": False})
     stack.up()
     assert not {"wordpress", "loadBalancer"} & set(stack.outputs())
+    assert "uploads" not in stack.outputs().get("backup", {})
     for server, kept in zip(outputs["servers"], (["wordpress-uploads"], [], []), strict=True):
         left = on_node(server["hostname"], "docker ps -a --format '{{.Names}}'; docker volume ls -q").split()
         assert [name for name in left if name.startswith(("wordpress", "load-balancer"))] == kept

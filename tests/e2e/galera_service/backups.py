@@ -96,7 +96,7 @@ class Agents:
             docker("stop", "--time", "20", self.name(n), self.prover(n), check=False)
             docker("rm", "-f", self.name(n), self.prover(n), check=False)
             self.started.add(n)
-            beside = self._beside(n, more)
+            beside = self.beside(n, more)
             label = f"--label=com.docker.swarm.service.name={self.name(n)}"
             docker("run", f"--name={self.name(n)}", f"--hostname=backup-{n}", label, *beside)
             # Restarted as in a swarm, except that the container is reused.
@@ -104,7 +104,7 @@ class Agents:
         for n in numbers:
             eventually(f"backup-{n} answers", functools.partial(self.answers, n), 60)
 
-    def _beside(self, n: int, more: Sequence[str]) -> list[str]:
+    def beside(self, n: int, more: Sequence[str]) -> list[str]:
         """The arguments of `docker run` that agent and prover share."""
         of = self.members
         return [

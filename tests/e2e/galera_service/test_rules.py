@@ -267,6 +267,10 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {**_REPLICATING, f"galera_swarm_replication_lag_seconds{_AGENT}": "0x580 90x20"},
         {"ReplicationLagging"},
     ),
+    "the backup of the uploads fails": (
+        {_LATE.format(1, "uploads"): "0x600", _LATE.format(1, "uploads").replace("late", "failed"): "1x600"},
+        {"BackupOverdue"},
+    ),
     "no word of any agent": (
         {_FILE_TIME.format(n): "0x600" for n in (1, 2, 3)},
         {"BackupOverdue"},

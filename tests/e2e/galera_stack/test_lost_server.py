@@ -3,14 +3,11 @@
 The first is the hardest to lose, since Pulumi reaches the swarm through it. Recovery follows the runbooks.
 """
 
-import os
-import subprocess
-
 import pytest
 
-from tests.e2e.cloud import guests, on_node, ordered
+from tests.e2e.cloud import cancel_by_hand, guests, on_node, ordered
 from tests.e2e.cluster import Cluster
-from tests.e2e.stack import ROOT, Stack, await_condition
+from tests.e2e.stack import Stack, await_condition
 from tests.e2e.witness import witnessed
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
@@ -25,7 +22,7 @@ def test_the_first_server_is_lost_permanently_and_another_takes_its_place(stack:
     staying = Cluster(members=cluster.members[1:], password=cluster.password, uuid=cluster.uuid)
     since = {member.name: _started(member.hostname) for member in staying.members}
     with witnessed(staying) as witness:
-        _cancel_by_hand(before["servers"][0]["id"])
+        cancel_by_hand(before["servers"][0]["id"])
         await_condition("the end of the server", lambda: LOST not in guests("spine-"), timeout=120)
         witness.await_writes()
         stack.run("refresh", "--yes", "--skip-preview", "--target", f"**VirtualGuest::{LOST}")
@@ -52,7 +49,7 @@ def test_two_of_three_servers_are_replaced_around_the_survivor(stack: Stack) -> 
     survivor = cluster.members[-1]
     cluster.ask(survivor, "CREATE OR REPLACE TABLE demo.survived (n INT PRIMARY KEY)")
     for server in lost:
-        _cancel_by_hand(server["id"])
+        cancel_by_hand(server["id"])
     await_condition("the end of two servers", lambda: guests("spine-") == [kept["hostname"]], timeout=120)
     await_condition(
         "the loss of the quorum", lambda: cluster.status(survivor).get("wsrep_cluster_size") == "1", 90
@@ -74,18 +71,6 @@ def test_two_of_three_servers_are_replaced_around_the_survivor(stack: Stack) -> 
     assert [now.ask(member, "SELECT n FROM demo.survived") for member in now.members] == [[(1,)]] * 3
     now.await_managers()
     assert stack.changes() == {}
-
-
-def _cancel_by_hand(guest: object) -> None:
-    done = subprocess.run(
-        [str(ROOT / ".venv" / "bin" / "slcli"), "-y", "vs", "cancel", str(guest)],
-        env={**os.environ, "SLCLI_CONFIG": str(ROOT / ".sandbox" / "slcli.conf")},
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def _started(hostname: str) -> str:

@@ -220,3 +220,18 @@ def test_agents_start_only_once_the_directory_is_served(stacks: Stacks) -> None:
     for number in (1, 2, 3):
         before = engine.before(engine[SERVICE, f"backup-{number}"])
         assert any(urn.endswith("::backup-store-running") for urn in before)
+
+
+def test_a_site_that_comes_later_gets_an_agent_beside_its_volume(stacks: Stacks) -> None:
+    backups = {**ON, "backup.to.server": "db-1"}
+    site = {"enabled": True, "adminEmail": "a@example.com", "uploads": {"kind": "volume", "server": "db-4"}}
+    before = stacks.deployed(backups)
+    after = stacks.deployed({**backups, "loadBalancer.enabled": True, "wordpress": site}, previous=before)
+    assert touched(after)[f"{SERVICE} backup-uploads"] == "create"
+    own, files, agent = (
+        after[SERVICE, name].plain["taskSpec"] for name in ("backup-uploads", "wordpress-files", "backup-1")
+    )
+    assert own["placement"] == files["placement"]
+    assert own["containerSpec"]["mounts"][1]["source"] == files["containerSpec"]["mounts"][0]["source"]
+    assert after[TOOLS, "backup-tools-db-4"].urn in after.before(after[SERVICE, "backup-uploads"])
+    assert agent["containerSpec"]["env"]["BACKUP_UPLOADS"], "the members' agents report on it"

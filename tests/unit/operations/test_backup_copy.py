@@ -61,6 +61,7 @@ def test_only_what_is_new_ours_and_not_expired_is_copied() -> None:
     [
         backup("backdated", 9 * DAY + 80000),
         backup("future", 20 * DAY),
+        [snapshot("files", f"uploads number=9 volumes=a keep={KEEP} at={NOW}", 9 * DAY)],
         [snapshot("end", f"end of=b9 at={NOW} gtid=1-1-1")],
         [snapshot("log", f"logs line=x.1.s first=0 last=99999999 at={20 * DAY}")],
     ],

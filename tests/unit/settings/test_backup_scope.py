@@ -21,3 +21,20 @@ def test_every_service_with_data_is_named(service: str) -> None:
 def test_check_names_a_database_without_backups(capsys: pytest.CaptureFixture[str]) -> None:
     assert validate("dev", Path(__file__).parents[3], None) == 0
     assert "in no backup: the database (set backup.enabled)" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("kind", "backup", "named"),
+    [
+        ("volume", {"enabled": True, "to": {"server": "db-2"}}, ""),
+        ("volume", {"enabled": True}, "uploads once db-1 is lost"),
+        ("volume", {}, "uploads."),
+        ("nfs", {"enabled": True}, "uploads."),
+    ],
+)
+def test_uploads_are_named_unless_a_backup_outlives_them(kind: str, backup: object, named: str) -> None:
+    site, servers = {"enabled": True, "uploads": {"kind": kind}}, {"hostnamePrefix": "db"}
+    sentence = outside_backups(
+        StackConfig.model_validate({"backup": backup, "wordpress": site, "servers": servers})
+    )
+    assert named in sentence if named else not sentence

@@ -1,0 +1,117 @@
+"""Unpacks a tar stream into the uploads of a running site, without replacing anything.
+
+`restic restore --overwrite never` would take the half-written files of an interrupted run for complete
+files. Here a file gets its name only when it is complete. This runs as root in directories that the site can
+change, so it follows no symbolic link.
+"""
+
+import os
+import shutil
+import stat
+import tarfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path, PurePosixPath
+from typing import IO
+
+from .errors import BackupError, NoSpaceError
+
+#: Bytes that stay free, since a member usually shares the disk.
+_RESERVE = 1 << 30
+_CHUNK = 1 << 20
+
+
+class CutOffError(BackupError):
+    """The stream ended in the middle of an entry."""
+
+
+@dataclass
+class Unpacked:
+    """The numbers of files that were added or already there, and the names that hold something else."""
+
+    added: int = 0
+    present: int = 0
+    differing: list[str] = field(default_factory=list)
+
+
+def unpack(stream: IO[bytes], root: Path) -> Unpacked:
+    """Raises BackupError or OSError."""
+    found = Unpacked()
+    try:
+        with tarfile.open(fileobj=stream, mode="r|") as archive:
+            while entry := archive.next():
+                archive.members.clear()  # type: ignore[attr-defined]  # it would remember every entry
+                try:
+                    _place(entry, archive.extractfile(entry) if entry.isfile() else None, root, found)
+                except (NotADirectoryError, FileExistsError):
+                    found.differing.append(entry.name)
+    except tarfile.TarError as exc:
+        raise CutOffError(str(exc)) from exc
+    return found
+
+
+def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, found: Unpacked) -> None:
+    *parents, name = parts = PurePosixPath(entry.name).parts
+    if ".." in parts or entry.name.startswith("/"):
+        message = f"the backup has a file outside the uploads, {entry.name!a}: choose another with --backup"
+        raise BackupError(message)
+    with _directory(root, parents) as parent:
+        try:
+            there = os.lstat(name, dir_fd=parent)
+        except FileNotFoundError:
+            _create(entry, content, name, parent)
+            found.added += not entry.isdir()
+            return
+        if entry.isdir() and stat.S_ISDIR(there.st_mode):
+            if there.st_uid == 0:  # an interrupted run may have created it
+                os.chown(name, entry.uid, entry.gid, dir_fd=parent, follow_symlinks=False)
+        elif (content and stat.S_ISREG(there.st_mode) and _has_content(name, parent, content)) or (
+            stat.S_ISLNK(there.st_mode) and os.readlink(name, dir_fd=parent) == entry.linkname
+        ):
+            found.present += 1
+        else:
+            found.differing.append(entry.name)
+
+
+@contextmanager
+def _directory(root: Path, names: Sequence[str]) -> Iterator[int]:
+    """Raises NotADirectoryError for a symbolic link on the way."""
+    opened = [os.open(root, os.O_DIRECTORY)]
+    try:
+        for name in names:
+            opened.append(os.open(name, os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=opened[-1]))
+        yield opened[-1]
+    finally:
+        for one in opened:
+            os.close(one)
+
+
+def _create(entry: tarfile.TarInfo, content: IO[bytes] | None, name: str, parent: int) -> None:
+    if content is None:
+        if entry.isdir():
+            os.mkdir(name, entry.mode & 0o777, dir_fd=parent)
+        else:
+            os.symlink(entry.linkname, name, dir_fd=parent)
+        os.chown(name, entry.uid, entry.gid, dir_fd=parent, follow_symlinks=False)
+        return
+    if shutil.disk_usage(parent).free < entry.size + _RESERVE:
+        message = "the disk with the uploads has less than 1 GiB left: free some space, and restore again"
+        raise NoSpaceError(message)
+    unnamed = os.open(".", os.O_TMPFILE | os.O_WRONLY, 0o600, dir_fd=parent)
+    with os.fdopen(unnamed, "wb") as file:
+        shutil.copyfileobj(content, file, _CHUNK)
+        file.flush()
+        os.fchown(unnamed, entry.uid, entry.gid)
+        os.fchmod(unnamed, entry.mode & 0o777)
+        os.utime(unnamed, (entry.mtime, entry.mtime))
+        os.fsync(unnamed)
+        os.link(f"/proc/self/fd/{unnamed}", name, dst_dir_fd=parent)
+
+
+def _has_content(name: str, parent: int, content: IO[bytes]) -> bool:
+    with os.fdopen(os.open(name, os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent), "rb") as file:
+        while chunk := content.read(_CHUNK):
+            if file.read(len(chunk)) != chunk:
+                return False
+        return not file.read(1)

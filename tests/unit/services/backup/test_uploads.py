@@ -1,0 +1,119 @@
+"""Which backups of the uploads are restored and kept, their health, and how their files are unpacked."""
+
+import io
+import json
+import os
+import tarfile
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from services.backup.backup_agent import upload_files
+from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
+from services.backup.backup_agent.errors import BackupError
+from services.backup.backup_agent.health import of_uploads
+from services.backup.backup_agent.retention import expired
+from services.backup.backup_agent.schedule import Note, Notes
+from services.backup.backup_agent.upload_files import CutOffError, Unpacked, unpack
+from services.backup.backup_agent.uploads import chosen
+
+DAY = 86400
+
+
+def listed(history: str) -> Catalogue:
+    """A backup for each word, which has its volumes and may end in `@DAY`. IDs and days count from 1."""
+    snapshots = []
+    for number, word in enumerate(history.split(), 1):
+        volumes, _, day = word.partition("@")
+        tags = ["uploads", f"number={number}", f"volumes={volumes}", "keep=1.3.0.0"]
+        time = datetime.fromtimestamp(int(day or number) * DAY, UTC).isoformat()
+        snapshots.append({"id": str(number), "time": time, "tags": tags})
+    return read_catalogue(json.dumps([*snapshots, {"id": "the operator's", "tags": ["uploads"]}]), "galera")
+
+
+@pytest.mark.parametrize(
+    ("history", "restored", "gone"),
+    [
+        ("a a a a", "4", "12"),
+        ("a a a b b b", "63", "4"),
+        ("a b c", "321", ""),
+        ("a a b a+b", "4", "12"),
+        ("a a+b a", "32", ""),  # the site has moved back to its first volume
+        ("a@900 a@901 a a", "4", ""),
+        ("a a a@0", "3", ""),
+    ],
+)
+def test_what_is_restored_and_what_expires(history: str, restored: str, gone: str) -> None:
+    found = listed(history)
+    assert found == Catalogue(uploads=found.uploads), "the database's backups see nothing of them"
+    assert [one.id for one in chosen(found.uploads, "-", "-")] == list(restored)
+    assert expired(found, Keep(1, 2, 0, 0), now=100 * DAY, since=0, running_from=0) == set(gone)
+
+
+def test_another_stacks_backups_follow_its_policy() -> None:
+    assert expired(listed("a a a a"), Keep(1, 0, 0, 0), now=9 * DAY, since=4 * DAY, running_from=0) == {"1"}
+
+
+@pytest.mark.parametrize(("wanted", "until"), [("9", "-"), ("-", "5")])
+def test_no_other_backup_is_taken_for_a_missing_one(wanted: str, until: str) -> None:
+    with pytest.raises(BackupError, match="has no backup of the uploads"):
+        chosen(listed("a a").uploads, wanted, until)
+
+
+@pytest.mark.parametrize(
+    ("rows", "state"),
+    [
+        ({}, "late"),
+        ({"uploads": (9, "0")}, "none"),
+        ({"uploads": (7, "0")}, "late"),
+        ({"uploads": (9, "1 x")}, "good"),
+        ({"uploads": (7, "1 x")}, "late"),
+        ({"uploads": (9, "1 x"), "nouploads": (9, "no reply")}, "failed"),
+        ({"uploads": (9, "1 x"), "lostuploads": (9, "0a1b2c3d")}, "failed"),
+    ],
+)
+def test_health(rows: dict[str, tuple[int, str]], state: str) -> None:
+    notes = Notes({key: Note("", day * DAY, text) for key, (day, text) in {"born": (1, ""), **rows}.items()})
+    assert of_uploads(notes, 9 * DAY, "0 3 * 1 *").state == state
+
+
+def archive(*names: str) -> bytes:
+    """Names that end in a slash are directories."""
+    with tarfile.open(fileobj=(stream := io.BytesIO()), mode="w") as tar:
+        for name in names:
+            entry = tarfile.TarInfo(name)
+            entry.uid, entry.gid, entry.mode = os.getuid(), os.getgid(), 0o755
+            entry.type, entry.size = (tarfile.DIRTYPE, 0) if name.endswith("/") else (tarfile.REGTYPE, 2048)
+            tar.addfile(entry, io.BytesIO(b"x" * entry.size))
+    return stream.getvalue()
+
+
+@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="the agents run on Linux")
+class TestUnpacking:
+    @pytest.fixture(autouse=True)
+    def _any_disk(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(upload_files, "_RESERVE", 0)
+
+    def test_an_interrupted_run_leaves_no_partial_file(self, tmp_path: Path) -> None:
+        whole = archive("d/", "d/a", "d/b")
+        with pytest.raises(CutOffError):
+            unpack(io.BytesIO(whole[:4000]), tmp_path)
+        assert [one.name for one in (tmp_path / "d").iterdir()] == ["a"]
+        assert unpack(io.BytesIO(whole), tmp_path) == Unpacked(added=1, present=1)
+
+    def test_nothing_is_replaced_or_written_outside(self, tmp_path: Path) -> None:
+        (root := tmp_path / "uploads").mkdir()
+        (root / "d").symlink_to(tmp_path)
+        (root / "link").symlink_to(tmp_path / "target")
+        (root / "longer").write_bytes(b"x" * 2049)
+        found = unpack(io.BytesIO(archive("d/", "d/a", "link", "longer")), root)
+        assert found == Unpacked(differing=["d", "d/a", "link", "longer"])
+        with pytest.raises(BackupError, match="outside the uploads"):
+            unpack(io.BytesIO(archive("../a")), root)
+        assert list(tmp_path.iterdir()) == [root]
+
+    def test_the_disk_is_not_filled(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(upload_files, "_RESERVE", 1 << 60)
+        with pytest.raises(BackupError, match="free some space"):
+            unpack(io.BytesIO(archive("a")), tmp_path)
