@@ -92,6 +92,7 @@ class Backup(TypedDict, total=False):
     place: str
     ownPassword: bool
     passwordStored: bool
+    uploads: dict[str, str]
     restoreFrom: str
 
 

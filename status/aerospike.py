@@ -2,12 +2,13 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from rich.table import Table
 
 from client.outputs import Outputs
-from providers.aerospike.info_protocol import InfoError
-from providers.aerospike.nodes import look
+from providers.aerospike.info_protocol import InfoError, namespaces
+from providers.aerospike.nodes import look, over
 from providers.ssh import Session, UnreachableError
 from status.view import View, table_of
 
@@ -24,6 +25,8 @@ class AerospikeNow:
     size: str = "-"
     key: str = "-"
     to_move: str = "-"
+    full: tuple[str, ...] = ()
+    """The namespaces in which it refuses writes."""
 
     def is_in_cluster_of(self, nodes: int) -> bool:
         """Whether it has joined a cluster of at least that many nodes."""
@@ -42,6 +45,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
     name, port = node
     try:
         view = look(session, port, name)
+        spaces = namespaces(partial(over, session, port, name))
     except (InfoError, UnreachableError):
         return AerospikeNow(server=hostname, node=name, state="does not answer")
     return AerospikeNow(
@@ -53,6 +57,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
         size=str(view.size),
         key=view.key,
         to_move=str(view.remaining),
+        full=tuple(space for space, facts in spaces.items() if facts.get("stop_writes") == "true"),
     )
 
 
@@ -73,7 +78,8 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
         one["node"]: f"{one['host']}:{int(one['port'])}" for one in outputs["aerospike"].get("endpoints", ())
     }
     for now in nodes:
-        row = [now.node, now.server, now.state, now.id, now.size, now.key, now.to_move, now.version]
+        state = f"refuses writes to {', '.join(now.full)}" if now.full else now.state
+        row = [now.node, now.server, state, now.id, now.size, now.key, now.to_move, now.version]
         table.add_row(*row, endpoints.get(now.node, "-"))
     return table
 
@@ -84,5 +90,5 @@ VIEW = View(
     ask=lambda session, server, node, _: ask_aerospike(session, server, node),
     silent=lambda server, node: AerospikeNow(server=server, node=node[0]),
     table=aerospike_table,
-    fails=lambda nodes: not all(one.is_in_cluster_of(len(nodes)) for one in nodes),
+    fails=lambda nodes: not all(one.is_in_cluster_of(len(nodes)) and not one.full for one in nodes),
 )

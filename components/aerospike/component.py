@@ -43,6 +43,12 @@ _SECRETS = "/run/secrets"
 
 #: The first nodes are the mesh seeds. They are removed last, and with two of them one may fail.
 SEEDS = 2
+#: Where the discovery agent serves the nodes' metrics, on the overlay network.
+METRICS_PORT = 9145
+_OPTIONS = ("--config-file", f"{_SECRETS}/aerospike.conf")
+#: The server needs 15,000 open files. Docker 29 allows 1,024 until a process asks for more, and the Docker
+#: provider cannot set a service's limits. The image's entrypoint adds `--fgdaemon` only to a bare `asd`.
+NODE_COMMAND = ("sh", "-c", 'ulimit -Sn "$(ulimit -Hn)"; exec asd "$@" --fgdaemon', "asd", *_OPTIONS)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -52,7 +58,7 @@ class AerospikeArgs:
     image: Aerospike 7.0 or newer. agent_image: needs `python3`. hosts: one per node, in order.
     managers: SSH to the swarm's managers. port: the client port on each server.
     discovery_seconds: the agent's polling interval. timeout_seconds: the longest wait without progress.
-    watch: the nodes as they are deployed.
+    watch: the nodes as they are deployed. changes_namespaces: this run restarts every node for that.
     """
 
     cluster_name: str
@@ -65,6 +71,7 @@ class AerospikeArgs:
     namespaces: Sequence[NamespaceConf]
     watch: RestartWatch
     expires_all: bool = True
+    changes_namespaces: bool = False
     port: int = 3000
     memory_mb: int | None = None
     discovery_seconds: int = 5
@@ -137,6 +144,7 @@ class Aerospike(pulumi.ComponentResource):
                 service_name=name,
                 image=args.agent_image,
                 command=[script, "--name", args.cluster_name, "--interval", str(args.discovery_seconds)],
+                arguments=["--metrics-port", str(METRICS_PORT)],
                 network_id=args.network_id,
                 search_domains=args.search_domains,
                 files=[
@@ -181,7 +189,7 @@ class Aerospike(pulumi.ComponentResource):
         spec = SwarmServiceArgs(
             service_name=node,
             image=args.image,
-            arguments=["--config-file", f"{_SECRETS}/aerospike.conf"],
+            arguments=self._arguments(node),
             hostname=node,
             server=host.hostname,
             network_id=args.network_id,
@@ -219,6 +227,13 @@ class Aerospike(pulumi.ComponentResource):
             ),
             pulumi.ResourceOptions(parent=self, depends_on=list(before)),
         )
+
+    def _arguments(self, node: str) -> Sequence[str]:
+        """A node that has started without raising its limit of open files is not restarted to raise it."""
+        state = self._args.watch.state
+        has_run = f"{node}-joined" in state.all(":JoinedNode")
+        keeps = has_run and tuple(state.container(node).get("args") or ()) == _OPTIONS
+        return _OPTIONS if keeps and not self._args.changes_namespaces else NODE_COMMAND
 
     def _has_metadata_volume(self) -> bool:
         """Nodes with in-memory namespaces are not restarted to gain it, but keep it once they have it."""
@@ -280,7 +295,8 @@ class Aerospike(pulumi.ComponentResource):
 def declare_aerospike(infra: Infrastructure) -> Aerospike:
     """Declare the Aerospike cluster on the first servers, and export its output."""
     settings = infra.settings
-    section = settings.aerospike
+    section, running = settings.aerospike, State(settings.deployed).running.get("aerospike", {})
+    changes_namespaces = running.get("namespaces") != wanted(settings)["aerospike"]["namespaces"]
     cluster = Aerospike(
         section.cluster_name,
         AerospikeArgs(
@@ -302,7 +318,9 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
                 for one in section.effective_namespaces
             ],
             watch=aerospike_nodes(settings),
-            expires_all=_expires_all(settings),
+            # Running nodes are not restarted to gain this, since a restart can lose or revive records.
+            expires_all=changes_namespaces or running["expiresAll"],
+            changes_namespaces=changes_namespaces,
             port=section.port,
             memory_mb=section.memory_mb,
             discovery_seconds=section.discovery_seconds,
@@ -321,16 +339,6 @@ def declare_aerospike(infra: Infrastructure) -> Aerospike:
         },
     )
     return cluster
-
-
-def _expires_all(settings: Settings) -> bool:
-    """Running nodes are not restarted to gain this, since a restart can lose or revive records."""
-    running = State(settings.deployed).running.get("aerospike")
-    return (
-        not running
-        or running["expiresAll"]
-        or running["namespaces"] != wanted(settings)["aerospike"]["namespaces"]
-    )
 
 
 def kept_copies(settings: Settings) -> dict[str, KeptCopies]:

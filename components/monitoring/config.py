@@ -113,6 +113,7 @@ class Targets:
     place: the server with Prometheus, which counts as reachable while Prometheus runs.
     members_alias: the name on the overlay network that resolves to every member.
     checks: the name of the service `cluster-checks`, if the stack has it.
+    aerospike_agent: `host:port` of the discovery agent, which queries Aerospike's nodes by their names.
     """
 
     members: Sequence[Target]
@@ -125,6 +126,8 @@ class Targets:
     etcd: Sequence[Target] = ()
     consul: Sequence[Target] = ()
     checks: str = ""
+    aerospike: Sequence[Target] = ()
+    aerospike_agent: str = ""
 
 
 def configuration(targets: Targets, alertmanager: str) -> str:
@@ -143,6 +146,7 @@ def configuration(targets: Targets, alertmanager: str) -> str:
         {"job_name": "server", "static_configs": _static(targets.servers)},
         {"job_name": "engine", "static_configs": _static(targets.engines), **_only(_DOCKER_METRICS)},
         *_services(targets),
+        {"job_name": "aerospike", **_through(targets.aerospike_agent, targets.aerospike)},
         {"job_name": "prometheus", "basic_auth": login, "static_configs": _static([own])},
         {
             "job_name": "alertmanager",
@@ -172,10 +176,16 @@ def _members(targets: Targets) -> dict[str, Any]:
         "metrics_path": "/probe",
         "params": {"collect[]": ["global_status", "global_variables", _QUERIES]},
         "metric_relabel_configs": [{"source_labels": ["__name__"], "regex": _UNUSED, "action": "drop"}],
-        "static_configs": _static(targets.members),
+        **_through(targets.exporter, targets.members),
+    }
+
+
+def _through(exporter: str, targets: Sequence[Target]) -> dict[str, Any]:
+    return {
+        "static_configs": _static(targets),
         "relabel_configs": [
             {"source_labels": ["__address__"], "target_label": "__param_target"},
-            {"target_label": "__address__", "replacement": targets.exporter},
+            {"target_label": "__address__", "replacement": exporter},
         ],
     }
 

@@ -9,7 +9,7 @@ from settings.receivers import Receiver, receivers
 
 #: Inhibit rules as (cause, suppressed alerts, labels that must match), so that one incident notifies once.
 _INHIBITS: Sequence[tuple[str, Sequence[str], Sequence[str]]] = (
-    ("ServerSilent", ("MemberDown", "LoadBalancerDown"), ("server",)),
+    ("ServerSilent", ("MemberDown", "LoadBalancerDown", "AerospikeNodeDown"), ("server",)),
     ("NoPrimary", ("MemberDown", "ClusterTooSmall", "NoWriter", "BackupOverdue", "SiteDown"), ()),
     ("NoPrimary", ("ReplicationStopped", "ClusterUnchecked"), ()),
     ("WritesBlocked", ("WritesWait",), ()),

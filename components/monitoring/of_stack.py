@@ -6,6 +6,7 @@ from dataclasses import replace
 import pulumi
 
 from components import cluster_checks
+from components.aerospike.component import METRICS_PORT as AEROSPIKE_PORT
 from components.consul import Consul
 from components.etcd import CLIENT_PORT as ETCD_PORT
 from components.galera import Cluster
@@ -126,6 +127,8 @@ def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
                 "load-balancer", STATS_PORT, numbers if settings.load_balancer.enabled else {}
             ),
             etcd=numbered("etcd", ETCD_PORT, {name: at for at, name in enumerate(voters, 1)}),
+            aerospike=_aerospike_nodes(infra),
+            aerospike_agent=f"{settings.aerospike.cluster_name}-discovery:{AEROSPIKE_PORT}",
             # Consul's agents use the host network.
             consul=[
                 Target(
@@ -145,6 +148,13 @@ def _targets(infra: Infrastructure, galera: Cluster) -> pulumi.Output[Targets]:
     return pulumi.Output.all(galera.endpoints, addresses).apply(
         lambda known: targets([f"{one['host']}:{one['port']}" for one in known[0]], known[1])
     )
+
+
+def _aerospike_nodes(infra: Infrastructure) -> list[Target]:
+    section = infra.settings.aerospike
+    servers = [*infra.hosts][: section.replicas] if section.enabled else []
+    nodes = {f"{section.cluster_name}-{number}": server for number, server in enumerate(servers, 1)}
+    return [Target(name=node, server=server, address=node) for node, server in nodes.items()]
 
 
 def _account(infra: Infrastructure, galera: Cluster) -> pulumi.Output[str]:

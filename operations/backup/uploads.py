@@ -18,7 +18,15 @@ from providers.ssh import SshError
 def _agent(outputs: Outputs, *, reads_source: bool = False) -> "closing[Agent]":
     place = outputs["backup"]["uploads"]
     target = targets(outputs)[place["server"]]
-    return closing(Agent(member="uploads", **place, target=target, reads_source=reads_source))
+    return closing(
+        Agent(
+            member="uploads",
+            server=place["server"],
+            service=place["service"],
+            target=target,
+            reads_source=reads_source,
+        )
+    )
 
 
 def back_up_uploads(outputs: Outputs) -> list[str]:

@@ -6,7 +6,7 @@ one command in each line. The answer has the same form, with "<command> TAB <val
 The standard library only, since the discovery agent carries this file into its container as it is.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
 VERSION = 2
@@ -131,6 +131,14 @@ def seeds(network: str) -> list[tuple[str, int]]:
         if key == "heartbeat.mesh-seed-address-port" and host and port.isdecimal():
             found.append((host.strip("[]"), int(port)))
     return found
+
+
+def namespaces(talk: Callable[..., Mapping[str, str]]) -> dict[str, dict[str, str]]:
+    """The statistics of each namespace of a node. talk: sends commands to it. Raises InfoError."""
+    names = checked("namespaces", talk("namespaces")["namespaces"]).split(";")
+    commands = {name: f"namespace/{name}" for name in names}
+    found = talk(*commands.values())
+    return {name: pairs(checked(command, found[command])) for name, command in commands.items()}
 
 
 def number(facts: Mapping[str, str], key: str, default: int = 0) -> int:

@@ -290,6 +290,22 @@ groups:
         annotations:
           summary: Consul has no leader and rejects writes
           help: docs/runbooks/services.md#consul-has-no-leader
+      # The discovery agent queries the nodes. Nodes that all answer can still form separate clusters.
+      - alert: AerospikeNodeDown
+        expr: >-
+          up{job="aerospike"} == 0
+          or galera_swarm_aerospike_cluster_size < scalar(sum(up{job="aerospike"}))
+        for: 5m
+        annotations:
+          summary: "{{ $labels.instance }} on {{ $labels.server }} does not answer, or is cut off from other nodes"
+          help: docs/runbooks/services.md#a-service-is-down
+      # The server refuses writes from 70 % on.
+      - alert: AerospikeFillsUp
+        expr: galera_swarm_aerospike_data_used_percent >= 60 or galera_swarm_aerospike_stop_writes == 1
+        for: 1m
+        annotations:
+          summary: "The namespace {{ $labels.namespace }} on {{ $labels.instance }} refuses writes, or soon will"
+          help: docs/runbooks/services.md#aerospike-is-full
       # A new service gets an hour to pull its images, unless it has already answered.
       - alert: SiteDown
         expr: >-

@@ -126,6 +126,7 @@ MODULES = (
     ),
     Module("galera_service/client_address", 4, 14, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
     Module("galera_service/logs", 6, 23, f"{_members('slow_log')} settings/logs.py operations/shell/logs.py"),
+    Module("galera_service/aerospike_alerts", 2, 32, "components/aerospike/ services/aerospike/"),
     Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),

@@ -15,6 +15,7 @@ RULES = ROOT / "services" / "monitoring" / "alerts.yml"
 _MEMBERS, _STACK = "galera_service/test_monitoring.py", "services/test_alerts.py"
 _CHECKS = "galera_service/test_checks.py"
 _REPLICA = "galera_service/test_replication_mysql.py"
+_AEROSPIKE = ("galera_service/test_aerospike_alerts.py", "test_a_full_namespace_and_a_lost_node_fire_alerts")
 _GAP = (
     "galera_service/test_backup_continuity.py",
     "test_a_gap_that_no_member_can_fill_is_reported_and_not_crossed",
@@ -95,6 +96,8 @@ FIRED = {
         "test_what_surrounds_the_members",
     ),
     "ConsulWithoutLeader": ("the power of two servers off", _STACK, "test_two_of_three_servers_lost"),
+    "AerospikeNodeDown": ("a node stopped", *_AEROSPIKE),
+    "AerospikeFillsUp": ("a namespace reaches its limit", *_AEROSPIKE),
     "SiteDown": ("all replicas of the site stopped", _STACK, "test_services_that_fail"),
     "KeepsRestarting": ("etcd killed five times, one after another", _STACK, "test_services_that_fail"),
     "CertificateEnds": ("a certificate that ends in 20 days", _MEMBERS, "test_what_surrounds_the_members"),

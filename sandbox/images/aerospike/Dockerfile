@@ -12,7 +12,7 @@ RUN apt-get update \
 
 COPY standin /opt/aerospike-fake/standin
 COPY entrypoint /entrypoint
-COPY asinfo /usr/bin/asinfo
+COPY asd asinfo /usr/bin/
 
 LABEL galera-swarm.fake="a cluster view and the info protocol of Aerospike; keeps no data"
 

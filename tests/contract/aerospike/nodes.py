@@ -22,6 +22,7 @@ _CONF = """
 service {{
   cluster-name unit
   node-id {identity}
+  proto-fd-max 256
   work-directory {work}
 }}
 network {{

@@ -317,6 +317,15 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {_ADDRESS: "1x600", "up{server='db-1',job='load-balancer'}": "0x600"},
         {"LoadBalancerDown"},
     ),
+    "Aerospike almost full": ({"galera_swarm_aerospike_data_used_percent": "60x600"}, {"AerospikeFillsUp"}),
+    "two clusters of Aerospike": (
+        {
+            f"{metric}{{job='aerospike',instance='aerospike-{n}'}}": "1x600"
+            for metric in ("up", "galera_swarm_aerospike_cluster_size")
+            for n in (1, 2)
+        },
+        {"AerospikeNodeDown"},
+    ),
     "etcd almost full": ({"etcd_mvcc_db_total_size_in_bytes{instance='etcd-1'}": "81x600"}, {"EtcdFillsUp"}),
     "a certificate near its end": (
         {"galera_swarm_certificate_end_seconds{certificate='etcd-1'}": "2000000x600"},

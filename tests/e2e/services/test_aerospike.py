@@ -41,6 +41,7 @@ def stack(running_sandbox: None, tmp_path_factory: pytest.TempPathFactory) -> It
         "database__users": [],
         "database__databases": [],
         "aerospike__enabled": True,
+        "aerospike__image": FIRST,
         "aerospike__replicas": 2,
         "aerospike__discoverySeconds": 2,
         "aerospike__timeoutSeconds": 300,

@@ -134,6 +134,19 @@ def test_running_nodes_gain_expiry_only_with_a_change_of_their_namespaces(stacks
     assert "nsup-period" in text_of(changed(stacks, old, RECORDS | {SIZE: 2048})[0], "aerospike-1-conf")
 
 
+def test_only_new_or_restarting_nodes_begin_to_raise_their_limit_of_open_files(stacks: Stacks) -> None:
+    def raising(engine: FakeEngine, nodes: int) -> list[bool]:
+        return ["ulimit" in str(engine[SERVICE, f"aerospike-{n + 1}"].plain) for n in range(nodes)]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(aerospike, "NODE_COMMAND", ["--config-file", "/run/secrets/aerospike.conf"])
+        old = run(lambda: deploy(stacks.settings(RECORDS)))
+    assert raising(changed(stacks, old, RECORDS | {"aerospike.replicas": 3})[0], 3) == [False, False, True]
+    larger = changed(stacks, old, RECORDS | {SIZE: 2048})[0]
+    assert raising(larger, 2) == [True, True]
+    assert restarted(changed(stacks, larger, RECORDS | {SIZE: 2048})[0]) == []
+
+
 def test_each_place_of_the_uploads_has_its_own_volume(stacks: Stacks) -> None:
     start_empty, local = {"wordpress.uploads.startEmpty": True}, stacks.deployed(VOLUME)
     moved, asked = changed(stacks, local, NFS | start_empty)

@@ -8,7 +8,7 @@ from rich.console import Console
 
 from providers.aerospike.info_protocol import framed
 from providers.ssh import Session, UnreachableError
-from status.aerospike import AerospikeNow, aerospike_nodes, aerospike_table, ask_aerospike
+from status.aerospike import VIEW, AerospikeNow, aerospike_nodes, aerospike_table, ask_aerospike
 
 OUTPUTS: dict[str, Any] = {
     "aerospike": {
@@ -44,6 +44,8 @@ class FakeChannel(io.BytesIO):
             "build": "8.1.2.3",
             "edition": "Aerospike Community Edition",
             "statistics": statistics,
+            "namespaces": "shop",
+            "namespace/shop": statistics,
             "get-config:context=network": "",
         }
         super().__init__(framed("".join(f"{key}\t{value}\n" for key, value in answers.items()).encode()))
@@ -75,6 +77,12 @@ def test_which_server_carries_which_node() -> None:
 def test_what_a_node_says(statistics: str | None, state: str, size: str) -> None:
     seen = ask_aerospike(FakeServer(statistics), "db-1", ("aerospike-1", 3000))
     assert (seen.state, seen.size) == (state, size)
+
+
+@pytest.mark.parametrize("stopped", ["true", "false"])
+def test_a_node_that_refuses_writes_fails(stopped: str) -> None:
+    server = FakeServer(f"{STATISTICS.format('true')};stop_writes={stopped}")
+    assert VIEW.fails([ask_aerospike(server, "db-1", ("aerospike-1", 3000))]) == (stopped == "true")
 
 
 def test_the_table_has_a_line_for_each_node() -> None:

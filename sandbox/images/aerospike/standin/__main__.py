@@ -3,6 +3,7 @@
 import argparse
 import asyncio
 import os
+import resource
 import signal
 import socket
 import sys
@@ -33,6 +34,9 @@ def main() -> int:
         metadata = Metadata(conf.work_directory)
     except (ConfError, OSError, ValueError, IndexError) as fault:
         print(f"asd: {options.config_file}: {fault}", file=sys.stderr)
+        return 1
+    if 0 <= (limit := resource.getrlimit(resource.RLIMIT_NOFILE)[0]) < conf.open_files:
+        print(f"asd: needs {conf.open_files} file descriptors, and may open {limit}", file=sys.stderr)
         return 1
     asyncio.run(_serve(conf, metadata))
     return 0

@@ -22,6 +22,7 @@ class Commands:
         self._build, self._edition = build, edition
         self._began = time.monotonic()
         self._alumni: dict[int, str] = {}
+        self._stopped: set[str] = set()
         simple: dict[str, Callable[[], str]] = {
             "status": lambda: "ok",
             "node": lambda: f"{cluster.own.node:X}",
@@ -45,6 +46,7 @@ class Commands:
             "namespace": self._namespace,
             "get-config": self._config,
             "config-get": self._config,
+            "set-config": self._set_config,
             "cluster-stable": self._stable,
             "tip": self._tip,
             "tip-clear": self._tip_clear,
@@ -121,6 +123,8 @@ class Commands:
             "dead_partitions": 0,
             "unavailable_partitions": 0,
             "objects": 0,
+            "data_used_pct": 0,
+            "stop_writes": _flag(name in self._stopped),
             "pending_quiesce": _flag(self._cluster.own.is_quiescing),
             "effective_is_quiesced": _flag(self._cluster.own.node in made.quiesced),
             "nodes_quiesced": len(made.quiesced),
@@ -143,6 +147,14 @@ class Commands:
             f"heartbeat.timeout={conf.timeout_intervals}",
         ]
         return ";".join(lines)
+
+    def _set_config(self, parameters: str) -> str:
+        """No namespace has all of its storage available, so a limit of 100 % stops its writes."""
+        space, limit = _parameter(parameters, "namespace"), _parameter(parameters, "stop-writes-avail-pct")
+        if self._find(space) is None or not limit.isdecimal():
+            return _error(PARAMETER, "this fake sets only a namespace's stop-writes-avail-pct")
+        (self._stopped.add if limit == "100" else self._stopped.discard)(space)
+        return "ok"
 
     def _stable(self, parameters: str) -> str:
         cluster = self._cluster

@@ -46,6 +46,7 @@ class Conf:
 
     cluster_name: str = ""
     node_id: int = 0
+    open_files: int = 15000
     work_directory: Path = Path("/opt/aerospike")
     service_address: str = "any"
     service_port: int = 3000
@@ -114,6 +115,8 @@ def _take(conf: Conf, context: str, words: list[str]) -> None:
         conf.cluster_name = value
     elif key == "service node-id":
         conf.node_id = int(value, 16)
+    elif key == "service proto-fd-max":
+        conf.open_files = int(value)
     elif key == "service work-directory":
         conf.work_directory = Path(value)
     elif key == "network service address":

@@ -60,7 +60,7 @@ def test_a_node_is_pinned_reachable_by_the_common_name_and_known_by_its_own(stac
     assert task["networksAdvanceds"][0]["aliases"] == ["aerospike"]
     assert spec["endpointSpec"]["mode"] == "dnsrr"
     assert inside["hostname"] == "aerospike-2"
-    assert inside["args"] == ["--config-file", "/run/secrets/aerospike.conf"]
+    assert inside["args"][-2:] == ["--config-file", "/run/secrets/aerospike.conf"]
     assert "commands" not in inside, "the image's own entrypoint stays"
     assert inside["healthcheck"]["tests"] == ["CMD", "asinfo", "-v", "status"]
     assert {mount["source"]: mount["target"] for mount in inside["mounts"]} == {
