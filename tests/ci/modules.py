@@ -130,7 +130,7 @@ MODULES = (
     Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
-    Module("galera_service/backup_uploads", 3, 2, _AGENT),
+    Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
     Module(
@@ -262,7 +262,7 @@ MODULES = (
     Module(
         "front/wordpress",
         9,
-        15,
+        35,
         f"{_WORDPRESS} operations/backup/uploads.py",
         "front",
         alone=True,

@@ -76,6 +76,7 @@ def await_whole(stack: Stack) -> None:
 def test_everything_is_up_and_on_one_screen(stack: Stack, outputs: dict[str, Any]) -> None:
     assert set(SERVICES) <= set(outputs)
     assert synced(endpoints_of(outputs), outputs["databaseRootPassword"])
+    await_whole(stack)  # the first backup of the uploads follows the site's start
     shown = status(stack)
     assert is_whole(shown), shown.stdout + shown.stderr
     assert "3 of 3 members Synced" in shown.stdout
@@ -126,6 +127,8 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
 ) -> None:
     """The first server is the hardest: Pulumi reaches the swarm through it, and it holds the uploads."""
     before, password = stack.outputs(), outputs["databaseRootPassword"]
+    if number == 1:  # the repository is new since the second server was replaced
+        assert "the uploads are in backup" in stack.make("backup").stderr
     hostname = before["servers"][number - 1]["hostname"]
     kept = [one for index, one in enumerate(endpoints_of(before)) if index != number - 1]
     stack.set(f"servers.overrides.{hostname}", {"datacenter": "dal13"})
@@ -143,5 +146,8 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     shown = status(stack).stdout
     assert "3 of 3 members Synced" in shown, shown
     assert not _UNWELL.search(re.sub(r"(?m)^log +none .*", "", shown)), shown
+    if number == 1:
+        restored = stack.make("restore", "UPLOADS=1")
+        assert restored.returncode == 0, restored.stderr
     await_whole(stack)
     assert stack.changes() == {}
