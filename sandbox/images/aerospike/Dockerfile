@@ -20,7 +20,7 @@ LABEL galera-swarm.fake="a cluster view and the info protocol of Aerospike; keep
 ARG IMAGE=aerospike/aerospike-server
 ENV STANDIN_IMAGE=$IMAGE PYTHONUNBUFFERED=1
 
-EXPOSE 3000 3001 3002 3003
+EXPOSE 3000 3001 3002
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/bin/tini", "--", "/entrypoint"]
 CMD ["asd"]

@@ -99,18 +99,18 @@ def test_a_quiesced_node_hands_everything_over_at_the_next_recluster(tmp_path: P
         assert lost(nodes[1:]) == 0, "one copy each, and none was lost"
 
 
-def test_the_text_port_speaks_text_and_the_binary_form_too(tmp_path: Path) -> None:
+def test_it_answers_and_listens_as_the_real_server_does(tmp_path: Path) -> None:
     with cluster(tmp_path, "127.11.8", 1) as (only,):
         eventually("a cluster of one", lambda: is_one([only]))
-        with socket.create_connection((only.address, 3003), timeout=20) as stream:
-            stream.sendall(b"status\nnamespaces\nnonsense\n")
-            lines = stream.makefile().readline
-            assert [lines(), lines(), lines()] == ["ok\n", "test\n", "ERROR:4:unrecognized command\n"]
-        with socket.create_connection((only.address, 3003), timeout=20) as stream:
-            assert ask(stream, "status", "service-clear-alt") == {
-                "status": "ok",
-                "service-clear-alt": "10.0.0.1",
-            }
+        expected = {
+            "service-clear-alt": "10.0.0.1:3000",
+            "namespace/other": "type=unknown",
+            "nonsense": "ERROR:4:unrecognized command",
+        }
+        with socket.create_connection((only.address, 3000), timeout=20) as stream:
+            assert ask(stream, *expected) == expected
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection((only.address, 3003), timeout=20)
 
 
 @pytest.mark.parametrize("noise", [b"\x02\x03\x00\x00\x00\x00\x00\x01x", b"\x02\x01" + b"\xff" * 6, b"GET /"])

@@ -48,7 +48,7 @@ async def _serve(conf: Conf, metadata: Metadata) -> None:
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stop.set)
     beat, service = _address(conf.heartbeat_address), _address(conf.service_address)
-    shown = conf.access_address or (beat if service == "0.0.0.0" else service)  # noqa: S104
+    shown = _address(conf.access_address or (beat if service == "0.0.0.0" else service))  # noqa: S104
     node = Pulse(
         node=conf.node_id,
         incarnation=time.time_ns(),
@@ -70,7 +70,6 @@ async def _serve(conf: Conf, metadata: Metadata) -> None:
     commands = Commands(conf, cluster, mesh, build=BUILD, edition=edition)
     await loop.create_datagram_endpoint(lambda: mesh, local_addr=(beat, conf.heartbeat_port))
     await asyncio.start_server(partial(server.binary, commands=commands), service, conf.service_port)
-    await asyncio.start_server(partial(server.text, commands=commands), service, conf.text_port)
     beating = loop.create_task(mesh.run())
     print(f"fake Aerospike {edition} Edition {BUILD}: keeps no data, node {conf.node_id:X}", flush=True)
     waiting = loop.create_task(stop.wait())

@@ -33,7 +33,7 @@ class Commands:
             "cluster-name": lambda: conf.cluster_name,
             "namespaces": lambda: ";".join(one.name for one in conf.namespaces),
             "service-clear-std": lambda: cluster.own.service,
-            "service-clear-alt": lambda: conf.alternate,
+            "service-clear-alt": lambda: f"{conf.alternate}:{conf.alternate_port or conf.service_port}",
             "peers-clear-std": self._peers,
             "alumni-clear-std": self._known,
             "services-alumni-reset": self._forget,
@@ -111,7 +111,7 @@ class Commands:
     def _namespace(self, name: str) -> str:
         found, made = self._find(name), self._cluster.made
         if found is None:
-            return _error(NAMESPACE, "namespace not found on node")
+            return "type=unknown"
         coming, going = self._cluster.remaining()
         active = len(made.members) - len(made.quiesced)
         facts = {
@@ -172,6 +172,8 @@ class Commands:
     def _recluster(self) -> str:
         if self._cluster.principal != self._cluster.own.node:
             return "ignored-by-non-principal"
+        if not self._is_allowed():
+            return "ERROR::unknown"
         self._cluster.recluster()
         return "ok"
 

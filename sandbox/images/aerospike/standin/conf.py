@@ -52,7 +52,7 @@ class Conf:
     service_port: int = 3000
     access_address: str = ""
     alternate: str = ""
-    text_port: int = 3003
+    alternate_port: int = 0
     heartbeat_address: str = "any"
     heartbeat_port: int = 3002
     seeds: list[tuple[str, int]] = field(default_factory=list)
@@ -127,8 +127,8 @@ def _take(conf: Conf, context: str, words: list[str]) -> None:
         conf.access_address = value
     elif key == "network service alternate-access-address":
         conf.alternate = value
-    elif key in ("network admin port", "network info port"):
-        conf.text_port = int(value)
+    elif key == "network service alternate-access-port":
+        conf.alternate_port = int(value)
     elif key == "network heartbeat address":
         conf.heartbeat_address = value
     elif key == "network heartbeat port":

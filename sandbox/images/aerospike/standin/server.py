@@ -1,4 +1,4 @@
-"""The listeners: the binary info protocol on the service port, and both its forms on port 3003."""
+"""The listener: the info protocol on the service port."""
 
 import asyncio
 
@@ -26,40 +26,3 @@ async def binary(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, com
         return
     finally:
         writer.close()
-
-
-async def text(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, commands: Commands) -> None:
-    """One command in each line and its value in the answer's, as servers before 8.1 speak on port 3003.
-
-    A client whose first byte is the binary protocol's version gets that protocol, as from 8.1's admin port.
-    """
-    try:
-        first = await reader.readexactly(1)
-        if first == b"\x02":
-            await binary(_Again(first, reader), writer, commands)
-            return
-        rest = await reader.readline()
-        line = first + rest
-        while line:
-            asked = line.decode(errors="replace").strip()
-            if asked:
-                writer.write(f"{commands.answer(asked)}\n".encode())
-                await writer.drain()
-            line = await reader.readline()
-    except (asyncio.IncompleteReadError, ConnectionError, ValueError):
-        return
-    finally:
-        writer.close()
-
-
-class _Again(asyncio.StreamReader):
-    """A stream whose first byte was read already."""
-
-    def __init__(self, first: bytes, rest: asyncio.StreamReader) -> None:
-        super().__init__()
-        self._first, self._rest = first, rest
-
-    async def readexactly(self, n: int) -> bytes:
-        """The first byte comes again, once."""
-        first, self._first = self._first, b""
-        return first + await self._rest.readexactly(n - len(first))
