@@ -84,19 +84,20 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         print(docker("logs", agents.name(UPLOADS), check=False))
 
 
-def test_an_unreadable_file_fails_the_backup_until_it_can_be_read(site: Site) -> None:
-    site.start_with(FILES)
+def test_an_unreadable_file_fails_the_backup_until_it_can_be_read(site: Site, tmp_path: Path) -> None:
+    limited = tmp_path / "restic"  # run by a root to whom file permissions apply
+    limited.write_text('#!/bin/sh\nexec setpriv --bounding-set=-dac_override /opt/restic/restic "$@"\n')
+    limited.chmod(0o755)
+    site.start_with(FILES, f"--volume={limited}:/restic:ro", "--env=BACKUP_RESTIC=/restic")
     site.becomes("good")
     before = site.backups()
     (site.root / "style.css").chmod(0)
-    # The same job, by a root that file permissions apply to. The member's user owns the login file.
-    limited = "chmod -R o+rX /dev/shm/galera-swarm; setpriv --bounding-set=-dac_override,-dac_read_search"
-    job = f"{limited} /opt/galera-swarm-backup/do start save_uploads"
-    docker("exec", site.agents.name(UPLOADS), "sh", "-c", job)
-    site.becomes("failed")
-    assert "could not be read" in site.agents.do(UPLOADS, "look", "save_uploads", "1")
+    assert site.agents.run(UPLOADS, "save_uploads")[0] == "1"
+    found = site.health()
+    assert (found.state, "could not be read" in found.trouble) == ("failed", True), found
+    (site.root / "style.css").chmod(0o644)
     site.becomes("good")
-    assert len(site.backups()) == len(before) + 1, "the incomplete snapshot is gone"
+    assert len(site.backups()) == len(before) + 1, "the incomplete snapshots are gone"
 
 
 def test_a_new_volume_neither_expires_nor_hides_the_lost_files(site: Site) -> None:
