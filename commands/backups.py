@@ -197,6 +197,11 @@ def _restore_cluster(options: Namespace) -> None:
             disables_events=agents[0].reads_source and not options.keep_events,
             resumes=options.resume,
         )
+    if "uploads" in outputs.get("backup", {}):
+        print(
+            "WordPress's uploads are unchanged; `galera-swarm restore --uploads` restores them",
+            file=sys.stderr,
+        )
 
 
 _BACKUP = option(

@@ -77,7 +77,8 @@ def of_uploads(notes: Notes, now: int, schedule: str) -> Health:
     lost = "the uploads volume is new, and lacks the earlier files: run `galera-swarm restore --uploads`"
     if trouble := "; ".join(filter(None, (notes["lostuploads"].text and lost, notes["nouploads"].text))):
         return Health("uploads", at, "failed", trouble)
-    if (last.at or notes["born"].at) < latest_due(now - GRACE_BACKUP, schedule):
+    since = last.at or notes["born"].at
+    if is_future(since, now) or since < latest_due(now - GRACE_BACKUP, schedule):
         return Health("uploads", at, "late", "see `galera-swarm logs backup-uploads`")
     return Health("uploads", at, "good" if at else "none")
 

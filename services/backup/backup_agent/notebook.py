@@ -23,7 +23,7 @@ partial   the last one that passed compared only some tables: REASON
 due       a backup is due at once: REASON
 unlogged  a checksum of what the binary log does not record (plugins.py)
 copied    `backup-copy` has copied everything until: TIME
-uploads   WordPress's uploads were backed up: 1 SUBJECT; or 0, and their first backup became due (uploads.py)
+uploads   WordPress's uploads were backed up: TIME SUBJECT; or their first backup became due: 0
 nouploads   their last backup failed: REASON
 lostuploads   their volume lacks the files of these backups: IDS
 free-ID   free space in a member's volume: BYTES

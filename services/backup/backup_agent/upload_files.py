@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
+from tempfile import SpooledTemporaryFile
 from typing import IO
 
 from .errors import BackupError, NoSpaceError
@@ -35,15 +36,18 @@ class Unpacked:
     differing: list[str] = field(default_factory=list)
 
 
-def unpack(stream: IO[bytes], root: Path) -> Unpacked:
-    """Raises BackupError or OSError."""
+def unpack(stream: IO[bytes], root: Path, mark: str) -> Unpacked:
+    """A file whose name is taken by other content gets `mark` before its extension.
+
+    Raises BackupError or OSError.
+    """
     found = Unpacked()
     try:
         with tarfile.open(fileobj=stream, mode="r|") as archive:
             while entry := archive.next():
                 archive.members.clear()  # type: ignore[attr-defined]  # it would remember every entry
                 try:
-                    _place(entry, archive.extractfile(entry) if entry.isfile() else None, root, found)
+                    _place(entry, archive.extractfile(entry) if entry.isfile() else None, root, mark, found)
                 except (NotADirectoryError, FileExistsError):
                     found.differing.append(entry.name)
     except tarfile.TarError as exc:
@@ -51,7 +55,7 @@ def unpack(stream: IO[bytes], root: Path) -> Unpacked:
     return found
 
 
-def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, found: Unpacked) -> None:
+def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, mark: str, found: Unpacked) -> None:
     *parents, name = parts = PurePosixPath(entry.name).parts
     if ".." in parts or entry.name.startswith("/"):
         message = f"the backup has a file outside the uploads, {entry.name!a}: choose another with --backup"
@@ -66,12 +70,26 @@ def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, found:
         if entry.isdir() and stat.S_ISDIR(there.st_mode):
             if there.st_uid == 0:  # an interrupted run may have created it
                 os.chown(name, entry.uid, entry.gid, dir_fd=parent, follow_symlinks=False)
-        elif (content and stat.S_ISREG(there.st_mode) and _has_content(name, parent, content)) or (
-            stat.S_ISLNK(there.st_mode) and os.readlink(name, dir_fd=parent) == entry.linkname
-        ):
+        elif content and stat.S_ISREG(there.st_mode):
+            with SpooledTemporaryFile(16 * _CHUNK) as copy:
+                shutil.copyfileobj(content, copy, _CHUNK)
+                copy.seek(0)
+                if _has_content(name, parent, copy):
+                    found.present += 1
+                    return
+                copy.seek(0)
+                _create(entry, copy, _marked(name, mark), parent)
+                found.differing.append(entry.name)
+        elif stat.S_ISLNK(there.st_mode) and os.readlink(name, dir_fd=parent) == entry.linkname:
             found.present += 1
         else:
             found.differing.append(entry.name)
+
+
+def _marked(name: str, mark: str) -> str:
+    """A name has at most 255 bytes. Its end is kept, where the sizes of an image differ."""
+    path = PurePosixPath(name)
+    return os.fsdecode(os.fsencode(f"{path.stem}{mark}{path.suffix}")[-255:])
 
 
 @contextmanager

@@ -12,12 +12,13 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from .agent import Agent
+from .clocks import RUNBOOK, TOLERANCE, is_future
 from .config import Config
 from .errors import OMITTED, BackupError
 from .health import room_left
 from .repository import SourceRepository, summary_of
 from .restic import ResticError, end
-from .schedule import latest_due
+from .schedule import Notes, clock_offsets, latest_due
 from .sql import SqlError
 from .system import locked, new_id, note, now, output_of, say, text_of
 from .upload_catalogue import Uploads, last_states
@@ -37,12 +38,12 @@ def poll(agent: Agent) -> float:
         notes = agent.notebook.read()
         if "uploads" not in notes:
             agent.notebook.write("uploads", "0")
-        last = notes["uploads"]
-        is_current = last.reason == _subject(config) and last.at >= latest_due(now(), config.schedule)
-        # Docker fills a volume from WordPress's image only while it is empty, so WordPress goes first.
-        is_unused = config.uploads_dir.stat().st_uid == 0 and not any(config.uploads_dir.iterdir())
         has_repository = notes["place"].text == text_of(config.secret("place"))
-        if (is_current and "nouploads" not in notes) or is_unused or not has_repository:
+        if (
+            not has_repository
+            or _is_unused(config)
+            or not is_due(notes, _subject(config), config.schedule, now())
+        ):
             return _POLL_SECONDS
         try:
             _take(agent)
@@ -52,8 +53,27 @@ def poll(agent: Agent) -> float:
     return _POLL_SECONDS
 
 
+def is_due(notes: Notes, subject: str, schedule: str, at: int) -> bool:
+    """Goes by the time in the row's text, since other agents redate the row if this clock is ahead."""
+    last = notes["uploads"]
+    is_old = last.number < latest_due(at, schedule) or is_future(last.number, at)
+    return is_old or last.reason != subject or "nouploads" in notes
+
+
+def _is_unused(config: Config) -> bool:
+    """Docker fills a volume from WordPress's image only while it is empty, so WordPress goes first."""
+    return config.uploads_dir.stat().st_uid == 0 and not any(config.uploads_dir.iterdir())
+
+
+def _require_site(config: Config) -> None:
+    if _is_unused(config):
+        message = "WordPress has not started on this volume yet: run `galera-swarm up` first"
+        raise BackupError(message)
+
+
 def take(agent: Agent) -> None:
     """Takes a backup now."""
+    _require_site(agent.config)
     with locked(agent.config.spool / "uploads"):
         _take(agent)
 
@@ -72,7 +92,7 @@ def _take(agent: Agent) -> None:
     except (BackupError, OSError) as exc:
         notebook.write("nouploads", str(exc))
         raise
-    notebook.write("uploads", f"1 {subject}", instead_of="nouploads")
+    notebook.write("uploads", f"{now()} {subject}", instead_of="nouploads")
     say(f"the uploads are in backup {snapshot[:8]}")
 
 
@@ -84,7 +104,8 @@ def _save(agent: Agent, volumes: frozenset[str], earlier: Sequence[Uploads]) -> 
     words = [*repository.backup_words(tags), f"--exclude={config.uploads_dir / MARKER}"]
     if shortage():
         raise BackupError(shortage())
-    repository.remove_own_locks()
+    if _clocks_agree(agent):
+        repository.remove_own_locks()
     try:
         with agent.reading():  # a cleanup would fail on this backup's lock
             output, _ = repository.unblocked(
@@ -100,6 +121,15 @@ def _save(agent: Agent, volumes: frozenset[str], earlier: Sequence[Uploads]) -> 
             repository.exclusively("forget", partial["snapshot_id"], harms_readers=False)
         raise BackupError(shortage() or str(exc)) from exc
     return str(summary_of(output)["snapshot_id"])
+
+
+def _clocks_agree(agent: Agent) -> bool:
+    """Locks expire by the clock. Cleanups pause if the members' clocks differ, but know no other clock."""
+    agreeing = [abs(one) <= TOLERANCE for one in clock_offsets(agent.cluster.standings()).values()]
+    if agreeing and not any(agreeing):
+        message = f"the clock of the server with the uploads differs from the members' clocks: see {RUNBOOK}"
+        raise BackupError(message)
+    return all(agreeing)
 
 
 def _shortage(agent: Agent) -> Callable[[], str]:
@@ -149,6 +179,7 @@ def chosen(backups: Sequence[Uploads], wanted: str, until: str) -> list[Uploads]
 def restore(agent: Agent, wanted: str, until: str) -> None:
     """Adds the files that the volume lacks. It replaces and deletes nothing, so it can be repeated."""
     config = agent.config
+    _require_site(config)
     with locked(config.spool / "uploads"):
         with agent.reading():
             backups = agent.repository.catalogue().uploads
@@ -175,7 +206,7 @@ def _fetch(agent: Agent, backup: Uploads) -> Unpacked:
         process, found = restic.start(words, stdout=subprocess.PIPE, stderr=errors), None
         try:
             with suppress(CutOffError):  # restic knows why
-                found = process.stdout and unpack(process.stdout, directory)
+                found = process.stdout and unpack(process.stdout, directory, f".from-{backup.id[:8]}")
             process.communicate()
         finally:
             end(process)
@@ -190,6 +221,6 @@ def _report(backup: Uploads, found: Unpacked) -> None:
     if found.differing:
         say(
             f"{OMITTED}{len(found.differing)} files differ from the backup and were kept:"
-            f" {', '.join(ascii(one) for one in found.differing[:_NAMED])}. To get a file's earlier content,"
-            f" move it away and run `galera-swarm restore --uploads --backup {backup.id[:8]}`"
+            f" {', '.join(ascii(one) for one in found.differing[:_NAMED])}. Where a file was in the way,"
+            f" the backup's version is beside it, with .from-{backup.id[:8]} in its name"
         )

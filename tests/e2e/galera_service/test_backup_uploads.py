@@ -118,6 +118,7 @@ def test_a_new_volume_neither_expires_nor_hides_the_lost_files(site: Site) -> No
         path = site.root / name
         assert path.read_bytes() == content
         assert path.stat().st_uid == path.parent.stat().st_uid == WEB_USER
+    assert (site.root / f"style.from-{before[-1]}.css").read_bytes() == b"old"
     assert site.health().state == "good"
 
 

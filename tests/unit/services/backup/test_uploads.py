@@ -6,17 +6,20 @@ import os
 import tarfile
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from services.backup.backup_agent import upload_files
 from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
+from services.backup.backup_agent.config import Config
 from services.backup.backup_agent.errors import BackupError
 from services.backup.backup_agent.health import of_uploads
 from services.backup.backup_agent.retention import expired
-from services.backup.backup_agent.schedule import Note, Notes
+from services.backup.backup_agent.schedule import Note, Notes, Standing
 from services.backup.backup_agent.upload_files import CutOffError, Unpacked, unpack
-from services.backup.backup_agent.uploads import chosen
+from services.backup.backup_agent.uploads import chosen, is_due, take
 
 DAY = 86400
 
@@ -65,6 +68,7 @@ def test_no_other_backup_is_taken_for_a_missing_one(wanted: str, until: str) -> 
     ("rows", "state"),
     [
         ({}, "late"),
+        ({"uploads": (400, "1 x")}, "late"),
         ({"uploads": (9, "0")}, "none"),
         ({"uploads": (7, "0")}, "late"),
         ({"uploads": (9, "1 x")}, "good"),
@@ -76,6 +80,32 @@ def test_no_other_backup_is_taken_for_a_missing_one(wanted: str, until: str) -> 
 def test_health(rows: dict[str, tuple[int, str]], state: str) -> None:
     notes = Notes({key: Note("", day * DAY, text) for key, (day, text) in {"born": (1, ""), **rows}.items()})
     assert of_uploads(notes, 9 * DAY, "0 3 * 1 *").state == state
+
+
+@pytest.mark.parametrize(
+    ("day", "subject", "due"), [(9, "x", False), (8, "x", True), (400, "x", True), (9, "new", True)]
+)
+def test_a_backup_is_due_by_this_clock_whatever_the_rows_date(day: int, subject: str, due: bool) -> None:
+    notes = Notes(uploads=Note("", DAY, f"{day * DAY} x"))
+    assert is_due(notes, subject, "0 3 * 1 *", 9 * DAY) == due
+
+
+@pytest.mark.parametrize(
+    ("ahead", "notes", "reason"),
+    [(3600, Notes(), "the clock of"), (0, Notes(room=Note("", 1 << 40, "3 nearly full")), "nearly full")],
+)
+def test_a_wrong_clock_or_a_full_repository_fails_the_backup(
+    tmp_path: Path, ahead: int, notes: Notes, reason: str
+) -> None:
+    (tmp_path / "photo.jpg").touch()
+    paths: dict[str, Any] = {"spool": tmp_path, "uploads_dir": tmp_path, "secrets_dir": tmp_path}
+    agent = Mock(config=Config(member="m", cluster="c", peers="p", member_host="m", **paths))
+    agent.repository.owned.return_value, agent.repository.backup_words.return_value = Catalogue(), []
+    agent.cluster.standings.return_value = [Standing("galera-1", "", 4, ahead)]
+    agent.notebook.read.return_value = notes
+    with pytest.raises(BackupError, match=reason) as caught:
+        take(agent)
+    agent.notebook.write.assert_called_once_with("nouploads", str(caught.value))
 
 
 def archive(*names: str) -> bytes:
@@ -98,22 +128,24 @@ class TestUnpacking:
     def test_an_interrupted_run_leaves_no_partial_file(self, tmp_path: Path) -> None:
         whole = archive("d/", "d/a", "d/b")
         with pytest.raises(CutOffError):
-            unpack(io.BytesIO(whole[:4000]), tmp_path)
+            unpack(io.BytesIO(whole[:4000]), tmp_path, ".old")
         assert [one.name for one in (tmp_path / "d").iterdir()] == ["a"]
-        assert unpack(io.BytesIO(whole), tmp_path) == Unpacked(added=1, present=1)
+        assert unpack(io.BytesIO(whole), tmp_path, ".old") == Unpacked(added=1, present=1)
 
     def test_nothing_is_replaced_or_written_outside(self, tmp_path: Path) -> None:
         (root := tmp_path / "uploads").mkdir()
         (root / "d").symlink_to(tmp_path)
         (root / "link").symlink_to(tmp_path / "target")
         (root / "longer").write_bytes(b"x" * 2049)
-        found = unpack(io.BytesIO(archive("d/", "d/a", "link", "longer")), root)
+        found = unpack(io.BytesIO(archive("d/", "d/a", "link", "longer")), root, ".old")
         assert found == Unpacked(differing=["d", "d/a", "link", "longer"])
+        assert [(root / name).stat().st_size for name in ("longer", "longer.old")] == [2049, 2048]
+        assert unpack(io.BytesIO(archive("longer")), root, ".old") == Unpacked(differing=["longer"])
         with pytest.raises(BackupError, match="outside the uploads"):
-            unpack(io.BytesIO(archive("../a")), root)
+            unpack(io.BytesIO(archive("../a")), root, ".old")
         assert list(tmp_path.iterdir()) == [root]
 
     def test_the_disk_is_not_filled(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(upload_files, "_RESERVE", 1 << 60)
         with pytest.raises(BackupError, match="free some space"):
-            unpack(io.BytesIO(archive("a")), tmp_path)
+            unpack(io.BytesIO(archive("a")), tmp_path, ".old")
