@@ -71,6 +71,11 @@ _COPY = " ".join(
     for name in ("catalog", "compare", "copying", "definitions", "schema_changes", "snapshot", "wire")
 )
 _MANAGED = " ".join(f"services/replication/replication_agent/{name}" for name in ("fence", "snapshot"))
+_COMPOSE = (
+    "examples/mediawiki/ docs/tutorial/mediawiki.md sandbox/images/mediawiki/ sandbox/images/caddy/"
+    " operations/shell/docker.py operations/shell/compose_secrets.py operations/lifecycle/other_services.py"
+    " tests/e2e/wiki.py"
+)
 _ALERTS = "services/monitoring/alerts.yml"
 _MONITORING = "components/monitoring/ providers/monitoring/ services/monitoring/"
 _DIAGNOSIS = (
@@ -237,6 +242,7 @@ MODULES = (
     ),
     Module("production_example", 7, 26, "Pulumi.prod.yaml.example tests/production_example.py"),
     Module("ended_program", 2, 20, "providers/ssh/key_server.py"),
+    Module("tutorial", 16, 35, _COMPOSE, browser=True),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.

@@ -83,7 +83,7 @@ class Browser:
 
 
 @contextmanager
-def browser(profile: Path) -> Iterator[Browser]:
+def browser(profile: Path, *switches: str) -> Iterator[Browser]:
     """A browser with an empty profile, ended at the end. Raises NoBrowserError where there is none."""
     program = shutil.which("chromium") or shutil.which("chromium-browser")
     driver_program = shutil.which("chromedriver")
@@ -100,6 +100,7 @@ def browser(profile: Path) -> Iterator[Browser]:
         "disable-background-networking",
         "no-proxy-server",
         f"user-data-dir={profile}",
+        *switches,
     ):
         options.add_argument(f"--{word}")
     driver = webdriver.Chrome(options=options, service=Service(driver_program))
