@@ -242,7 +242,7 @@ MODULES = (
     ),
     Module("production_example", 7, 26, "Pulumi.prod.yaml.example tests/production_example.py"),
     Module("ended_program", 2, 20, "providers/ssh/key_server.py"),
-    Module("tutorial", 16, 35, _COMPOSE, browser=True),
+    Module("tutorial", 16, 35, _COMPOSE, alone=True, browser=True),
     Module("team", 7, 17, f"{_STATE_COPY} providers/ssh/ components/existing_servers.py"),
     Module("recover_state", 4, 6, f"{_STATE_COPY} operations/rotation/ssh_key.py"),
     # Stacks with further services.

@@ -112,12 +112,11 @@ def containers(name: str) -> set[str]:
 
 
 def share_the_machine(reader: Reader) -> None:
-    """All that differs from the page: the project shares the sandbox, Go's cache and the CPU."""
+    """All that differs from the page: the project shares the tests' sandbox and Go's cache."""
     (reader.project / ".sandbox").symlink_to((ROOT / ".sandbox").resolve())
     (reader.project / ".tools").mkdir(exist_ok=True)
     (reader.project / ".tools/go").symlink_to(ROOT / ".tools/go")
     reader.shell(f"galera-swarm config set servers.hostnamePrefix {NAME}")
-    reader.shell("galera-swarm config set database.failureDetection tolerant")
 
 
 @pytest.fixture(scope="module")
@@ -227,7 +226,6 @@ def test_a_restore_undoes_a_deletion_and_keeps_every_earlier_edit(reader: Reader
     reader.wiki.change("delete", title="Main Page")
     assert reader.wiki.history("Main Page") == {}
     reader.follow("Undo a deletion")
-    await_condition("the wiki", reader.wiki.answers, 120, every=2)
     assert reader.wiki.history("Main Page") == history != {}
     assert [editor.lost() for editor in reader.editors] == [set(), set()]
     saved = {(number,) for editor in reader.editors for number, _ in editor.saved}
@@ -244,7 +242,9 @@ def test_a_new_password_arrives_with_the_next_deploy(reader: Reader) -> None:
         ask(member, old, "DO 1", user="wiki")
     assert not reader.wiki.answers()
     reader.shell("galera-swarm docker stack deploy -c compose.yaml wiki")
-    await_condition("the wiki", lambda: all(reader.wiki.answers() for _ in range(5)), 400, every=3)
+    state = "docker service inspect -f '{{json .UpdateStatus}}' wiki_mediawiki"
+    await_condition("the wiki", reader.wiki.answers, 400, every=3)
+    await_condition("the last container", lambda: '"completed"' in on_node(SERVERS[0], state), 400, every=3)
 
 
 def test_restore_works_in_a_users_own_program(reader: Reader, tmp_path: Path) -> None:

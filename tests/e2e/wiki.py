@@ -8,7 +8,7 @@ import threading
 import time
 from collections import Counter, deque
 from collections.abc import Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from itertools import count, pairwise
 from pathlib import Path
 from typing import Any, Self
@@ -74,7 +74,21 @@ class Wiki:
         return self.call(action, seconds, **fields, **{"assert": "user"}, token=self._token)
 
     def history(self, title: str) -> dict[int, str]:
-        """The text of each revision of a page, by its ID; empty if there is no such page."""
+        """The text of each revision of a page, by its ID; empty if there is no such page.
+
+        A failed request is repeated, since a container may just be starting.
+        """
+        answers: list[dict[int, str]] = []
+
+        def is_read() -> bool:
+            with suppress(WikiError):
+                answers.append(self._history(title))
+            return bool(answers)
+
+        await_condition(f"an answer about {title}", is_read, 180, every=2)
+        return answers[0]
+
+    def _history(self, title: str) -> dict[int, str]:
         found: dict[int, str] = {}
         fields = {"prop": "revisions", "rvprop": "ids|content", "rvslots": "main", "rvlimit": "max"}
         while True:
@@ -87,7 +101,7 @@ class Wiki:
 
     def answers(self) -> bool:
         try:
-            self.history("Main Page")
+            self._history("Main Page")
         except WikiError:
             return False
         return True
