@@ -10,6 +10,7 @@ from typing import Any
 from tests.e2e.cluster import Member
 from tests.e2e.doors import writers
 from tests.e2e.stack import await_condition
+from tests.faults.soak import absence
 from tests.faults.soak.clients import Clients
 from tests.faults.soak.site import PATIENCE_SECONDS, Server, Site, processes
 
@@ -23,7 +24,10 @@ _SCRATCH_SERVER = r"^(mbstream -x -C|mariadb-backup --prepare|mariadbd --default
 
 @dataclass
 class Scene:
-    """held: what the activity holds until the fault is over. needs_up: the configuration has changed."""
+    """held: what the activity holds until the fault is over. needs_up: the configuration has changed.
+
+    absent: a member that stays away until the others have recovered, and their archive has been checked.
+    """
 
     site: Site
     clients: Clients
@@ -31,6 +35,7 @@ class Scene:
     held: ExitStack = field(default_factory=ExitStack)
     work: Future[Any] | None = None
     needs_up: bool = False
+    absent: Member | None = None
 
     def command(self, *words: str) -> None:
         self.work = self.pool.submit(self.site.command, *words, seconds=PATIENCE_SECONDS)
@@ -121,6 +126,18 @@ def feature(scene: Scene) -> Sign:
     return scene.change("monitoring.enabled", (True, False), r"^\S*haproxy ")
 
 
+def member_down(scene: Scene) -> Sign:
+    scene.absent = scene.reader()
+    scene.site.cluster.stop(scene.absent)
+    return scene.running(_MEMBER)
+
+
+def member_parked(scene: Scene) -> Sign:
+    scene.absent = scene.reader()
+    absence.park(scene.site.cluster, scene.absent)
+    return scene.running(_MEMBER)
+
+
 _ALL = (
     ddl,
     ddl_and_dump,
@@ -133,5 +150,7 @@ _ALL = (
     rolling_up,
     scaling,
     feature,
+    member_down,
+    member_parked,
 )
 ACTIVITIES: dict[str, Callable[[Scene], Sign]] = {one.__name__.replace("_", "-"): one for one in _ALL}

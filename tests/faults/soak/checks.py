@@ -18,6 +18,7 @@ from tests.faults.soak.record import Record
 from tests.faults.soak.site import PATIENCE_SECONDS, Site, say
 
 _PATIENCE_SECONDS = PATIENCE_SECONDS // 2
+_PROMISED_SECONDS = 60
 _COPY = "soak_restored"
 #: An interrupted partial restore may still be creating its tables.
 _DEFINITIONS = f"""
@@ -148,10 +149,27 @@ def restore(site: Site, record: Record, chance: random.Random, begun: float, hea
     since = begun if chance.random() < 0.75 else record.writes[0].begun
     seconds = sorted({second for span in spans for second in span if since <= second <= healed + 5})
     second = chance.choice(seconds or [max((span[-1] for span in spans if span), default=0)])
-    if second < record.writes[0].begun:
-        return
+    if second >= record.writes[0].begun:
+        yield from restores_exactly(site, record, second)
+
+
+def archives(site: Site, moment: float, seconds: int = _PROMISED_SECONDS) -> Iterator[str]:
+    """The moment is restorable that much later. A slow poll is no fault: only its start counts."""
+    while True:
+        waited = time.time() - moment
+        if any(span.stop > moment for span in offered(site)):
+            say(f"  archived within {time.time() - moment:.0f} s")
+            return
+        if waited > seconds:
+            yield f"a write is not restorable after {waited:.0f} s"
+            return
+        time.sleep(5)  # each poll runs restic on a server
+
+
+def restores_exactly(site: Site, record: Record, second: int) -> Iterator[str]:
     moment = f"{datetime.fromtimestamp(second, UTC):%Y-%m-%d %H:%M:%S}"
-    endpoint, password = site.cluster.endpoints[0], site.cluster.password
+    members, password = site.cluster.members, site.cluster.password
+    endpoint = next(filter(site.cluster.status, members), members[0]).endpoint
     ask(endpoint, password, f"DROP DATABASE IF EXISTS {_COPY}", _PATIENCE_SECONDS)
     done = site.command(
         "restore", "--to", moment, "--database", "soak", "--into", _COPY, seconds=PATIENCE_SECONDS

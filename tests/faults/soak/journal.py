@@ -9,7 +9,9 @@ from pathlib import Path
 from tests.faults.soak.activities import ACTIVITIES
 from tests.faults.soak.faults import FAULTS
 
-PAIRS = list(itertools.product(ACTIVITIES, FAULTS))
+#: The recovery from a full disk may need `up`, which cannot finish while a member stays away.
+_IMPOSSIBLE = {("member-down", "full-disk"), ("member-parked", "full-disk")}
+PAIRS = [pair for pair in itertools.product(ACTIVITIES, FAULTS) if pair not in _IMPOSSIBLE]
 EXTENTS = {"one": 1, "two": 2, "all": None}
 
 

@@ -5,13 +5,15 @@ import time
 from collections.abc import Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 
 import pymysql
 
+from tests.e2e.cluster import Member
 from tests.e2e.doors import balancer_ports
 from tests.e2e.pools import LEADER, Pools, create_account, double_holders
 from tests.e2e.stack import ROOT, await_condition
-from tests.faults.soak import checks
+from tests.faults.soak import absence, checks
 from tests.faults.soak.activities import ACTIVITIES, Scene, Sign
 from tests.faults.soak.clients import TIMEOUT_SECONDS, Clients
 from tests.faults.soak.faults import DATABASE_SERVER, FAULTS, undo
@@ -29,6 +31,8 @@ def prepare(site: Site, journal: Journal) -> list[str]:
     """Deploy or resume the stack. Returns the damage to its data that no round has checked for."""
     undo(site.servers())
     site.deploy()
+    if not site.cluster.synced():
+        absence.end(site.cluster)
     await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
     record = Record(site.directory / "writes.jsonl")
     if not record.writes:
@@ -61,7 +65,10 @@ class Round:
                 pools.await_commits(pools.locks, PATIENCE_SECONDS)
                 begun, scene = self._await_writes(), Scene(self.site, clients, pool)
                 with scene.held:
-                    self._disturb(scene, ACTIVITIES[self.plan.activity](scene))
+                    sign = ACTIVITIES[self.plan.activity](scene)
+                    if scene.absent:
+                        self._find("archive", checks.archives(self.site, self._await_writes()))
+                    self._disturb(scene, sign)
                 healed = self._heal(scene)
                 if healed:
                     self._await_leader(pools)
@@ -167,6 +174,9 @@ class Round:
         if self._green[-1].done():
             self._green.append(scene.pool.submit(self._green_status))
         try:
+            if scene.absent:
+                self._check_without(scene.absent)
+                absence.end(site.cluster)
             has_failed = scene.work and scene.work.result().returncode
             if (scene.needs_up and has_failed) or (
                 self.plan.fault == "full-disk" and site.has_stopped_manager()
@@ -194,6 +204,19 @@ class Round:
         except AssertionError as error:
             self._find("healing", [str(error)])
             return None
+
+    def _check_without(self, absent: Member) -> None:
+        """The other members recover, keep archiving, and their archive has every write of the round."""
+        site, cluster = self.site, self.site.cluster
+        others = replace(cluster, members=[one for one in cluster.members if one != absent])
+        await_condition("the other members Synced", others.synced, PATIENCE_SECONDS, every=2)
+        others.await_recovered(PATIENCE_SECONDS)
+        # After a bootstrap, the present may need a new backup.
+        self._find("archive", checks.archives(site, self._await_writes(), PATIENCE_SECONDS))
+        moment = self._await_writes()
+        self._find("archive", checks.archives(site, moment))
+        self._find("archive", checks.restores_exactly(site, self.record, int(moment)))
+        assert not cluster.status(absent), f"{absent.name} did not stay away"
 
     def _check_status(self) -> None:
         for begun, ended in filter(None, (one.result() for one in self._green)):
