@@ -107,10 +107,33 @@ have_time_zones() { # needs client and login
     local known
     if [[ ! -e $keep_dir/zones ]]; then
         known=$(timeout 10 "$client" --defaults-file="$login" -NBe 'SELECT COUNT(*) FROM mysql.time_zone_name') || return 1
-        [[ $known == 0 ]] || return 0
+        [[ $known == 0 ]] || { update_time_zones; return; }
     fi
     note_durably "$keep_dir/zones" begun &&
         { printf 'SET SESSION wsrep_on = OFF, sql_log_bin = OFF;\n' && time_zone_statements; } |
         timeout 120 "$client" --defaults-file="$login" mysql >/dev/null &&
         rm -f "$keep_dir/zones" && say "Loaded the image's time zones"
+}
+
+# Loads the zones again when the image brings other rules than at the last start. Clients are connected, and
+# a server does not start without its default zone. So nothing is truncated: a name moves to its new rules
+# once they are complete.
+update_time_zones() { # needs client and login
+    local release named session='SET SESSION wsrep_on = OFF, sql_log_bin = OFF, autocommit = 1;'
+    local -a sql=(timeout 600 "$client" --defaults-file="$login" -NB mysql)
+    release=$(noted /usr/share/zoneinfo/tzdata.zi unknown)
+    if [[ $(noted "$keep_dir/tzdata" "$release") != "$release" ]]; then
+        time_zone_statements | awk -v session="$session" '
+            BEGIN { print session }
+            /^INSERT INTO time_zone / { print held }
+            /^INSERT INTO time_zone_name/ { held = "REPLACE" substr($0, 7); next }
+            /^INSERT|^SET @time_zone_id/, /;$/ { print }
+            END { print held }' | "${sql[@]}" || return 1
+        # MariaDB refuses a subquery in a statement that changes these tables.
+        named=$("${sql[@]}" -e 'SELECT Time_zone_id FROM time_zone_name LIMIT 1000000') || return 1
+        printf "$session DELETE FROM %s WHERE Time_zone_id NOT IN (${named//$'\n'/,});\n" \
+            time_zone{,_transition,_transition_type} | "${sql[@]}" || return 1
+        say "Updated the time zones; those already in use keep their old rules until the next restart"
+    fi
+    note "$keep_dir/tzdata" "$release"
 }

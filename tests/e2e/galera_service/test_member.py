@@ -180,7 +180,7 @@ def test_killed_during_the_initial_bootstrap(members: Members, after: float) -> 
     # `born` appears before the permit is deleted, and a kill during the deletion leaves an empty `birth`.
     used = f"cat {NOTES}/born; ls {NOTES}/birth 2>/dev/null"
     eventually("the permit is used up", lambda: members.inside(1, used, check=False) == "permit-1")
-    optional = {"birth", "lineage", "quiet", "scheduler", "schema-synced"}
+    optional = {"birth", "lineage", "quiet", "scheduler", "schema-synced", "tzdata"}
     expected = {"born", "lock", "peers", "reserve", "server", "view"}
     eventually("no leftovers", lambda: set(members.inside(1, f"ls {NOTES}").split()) - optional == expected)
 
@@ -240,6 +240,20 @@ def test_a_cluster_created_without_time_zones_loads_them(members: Members) -> No
         # The server remembers a zone that it has read, even of tables that are half loaded.
         eventually("they are loaded", lambda n=n: has_all_zones(members, n))
         assert members.sql(n, zone) == (("2024-01-15 13:00:00",),)
+
+
+def test_time_zones_are_updated_when_the_image_has_other_rules(members: Members) -> None:
+    members.bootstrap(1)
+    eventually("the rules' release is noted", lambda: "tzdata" in members.inside(1, f"ls {NOTES}").split())
+    summed = """SELECT COUNT(*), SUM(CRC32(CONCAT(Name, Transition_time)))
+        FROM mysql.time_zone_transition LEFT JOIN mysql.time_zone_name USING (Time_zone_id)"""
+    complete = members.sql(1, summed, seconds=120)
+    members.root_client(1, "SET wsrep_on = OFF; DELETE FROM mysql.time_zone_transition LIMIT 500")
+    members.inside(1, f"echo '# version 2020a' >{NOTES}/tzdata")
+    members.stop(1)
+    members.start(1)
+    eventually("the update", lambda: "Updated the time zones" in members.log(1), 300)
+    assert members.sql(1, summed, seconds=120) == complete
 
 
 def has_all_zones(members: Members, n: int) -> bool:
