@@ -195,14 +195,6 @@ groups:
           summary: The second copy of the backups is more than two days old
           help: docs/runbooks/backup.md#a-backup-is-overdue
       # The metrics' age is measured with a clock too, but an agent that agrees with Prometheus also reports the skew.
-      - alert: ClockSkew
-        expr: >-
-          max(galera_swarm_backup_failed{what="clock"}
-          unless on (instance) abs(time() - node_textfile_mtime_seconds{file=~".*/backup.prom"}) > 900) > 0
-        for: 5m
-        annotations:
-          summary: The members' clocks differ by more than a minute, so old backups are not removed
-          help: docs/runbooks/backup.md#a-clock-is-wrong
   - name: replication
     rules:
       # Every agent reports that it exists; the one whose member replicates also reports whether that has failed.
@@ -236,6 +228,12 @@ groups:
         annotations:
           summary: "{{ $labels.server }} has no host metrics because {{ $labels.instance }} is down"
           help: docs/runbooks/services.md#a-service-is-down
+      - alert: ClockSkew
+        expr: abs(galera_swarm_clock_seconds - timestamp(galera_swarm_clock_seconds)) > 60
+        for: 5m
+        annotations:
+          summary: The clocks of {{ $labels.instance }} and the monitoring server differ by more than a minute
+          help: docs/runbooks/backup.md#a-clock-is-wrong
       - alert: SwarmWithoutQuorum
         expr: >-
           sum(galera_swarm_server_answers and on (server) up{manager="yes"}) <= count(up{manager="yes"}) / 2

@@ -138,6 +138,7 @@ MODULES = (
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
+    Module("galera_service/clock_jumps", 7, 35, "services/backup/backup_agent/clocks.py"),
     Module(
         "galera_service/backup_exact",
         12,

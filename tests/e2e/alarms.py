@@ -77,9 +77,9 @@ FIRED = {
     "BackupKeepsFailing": ("three failed backups are noted", *_GAP),
     "BackupCopyStale": ("an old copy is noted", *_GAP),
     "ClockSkew": (
-        "a member's clock is a year ahead",
-        "galera_service/test_backup_degraded.py",
-        "test_a_member_with_a_wrong_clock_is_reported_and_dates_nothing",
+        "a member's clock is a day behind",
+        "galera_service/test_clock_jumps.py",
+        "test_the_alert_needs_no_backup_agent",
     ),
     "ReplicationStopped": ("the source killed", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),
     "ReplicationLagging": ("a replicated table locked", _REPLICA, "test_lag_and_a_lost_source_fire_alerts"),

@@ -5,7 +5,7 @@ The tests share one cluster and run in order.
 
 import time
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
@@ -14,14 +14,12 @@ from bench.database import sysbench
 from operations.backup.target import planned
 from settings.model.backup import Backup
 from settings.model.database import Database
-from tests.e2e.alarms import Diary
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.members import NOTES, Members, docker
 from tests.e2e.galera_service.random_sql import rows
 from tests.e2e.galera_service.test_backup_proof import run
-from tests.e2e.galera_service.watching import Watching
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1200)]
 
@@ -38,12 +36,13 @@ decompressor='sh /run/secrets/held'
 # For the test's own client.
 disable-ssl-verify-server-cert
 """
-YEAR_AHEAD = ["LD_PRELOAD=/run/secrets/libfaketimeMT.so.1", "FAKETIME=+365d", "DONT_FAKE_MONOTONIC=1"]
+PRELOAD = ["LD_PRELOAD=/run/secrets/libfaketimeMT.so.1", "DONT_FAKE_MONOTONIC=1"]
+YEAR_AHEAD = [*PRELOAD, "FAKETIME=+365d"]
 
 
-@pytest.fixture(scope="module")
-def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
-    """The members' certificate expired a year ago."""
+@contextmanager
+def prepared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
+    """Members and agents that have yet to start. The members' certificate expired a year ago."""
     build_image(image := Database().effective_image)
     sysbench.build(FAKETIME, Path(__file__).with_name("faketime"))
     scratch, authority = tmp_path_factory.mktemp("degraded"), Authority(tmp_path_factory.mktemp("tls"))
@@ -60,14 +59,20 @@ def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
         docker("run", "--rm", f"--volume={scratch}/secrets:/to", FAKETIME, "sh", "-c", copy)
         made.secret("authority", authority.certificate)
         try:
-            members.bootstrap(*ALL)
-            run(members, "CREATE DATABASE d", CREATE)
-            made.start(*ALL, more=SETTINGS)
-            made.await_first_test()
             yield made
         finally:
             for n in sorted(members.started):
                 print(f"--- {n}\n{members.log(n)[-3000:]}\n{docker('logs', '-t', made.name(n), check=False)}")
+
+
+@pytest.fixture(scope="module")
+def agents(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
+    with prepared(tmp_path_factory) as made:
+        made.members.bootstrap(*ALL)
+        run(made.members, "CREATE DATABASE d", CREATE)
+        made.start(*ALL, more=SETTINGS)
+        made.await_first_test()
+        yield made
 
 
 def writes_are_archived(agents: Agents) -> None:
@@ -105,23 +110,13 @@ def test_desynced_members_archive(agents: Agents) -> None:
         agents.members.sql(n, "SET GLOBAL wsrep_desync = OFF")
 
 
-def test_a_member_with_a_wrong_clock_is_reported_and_dates_nothing(agents: Agents, tmp_path: Path) -> None:
-    members, metrics = agents.members, agents.members.scratch / "store/metrics"
+def test_a_member_with_a_wrong_clock_is_reported_and_dates_nothing(agents: Agents) -> None:
     restart(agents, 3, YEAR_AHEAD)
-    metrics.mkdir()
-    agents.start(1, more=[*SETTINGS, "BACKUP_METRICS_DIR=/store/metrics"])
     agents.until(
         "the report", lambda: "failed\tthe clock of galera-3 is 36" in agents.do(3, "ask", "health"), 120
     )
     writes_are_archived(agents)
     assert agents.reach().timestamp() <= time.time()
-    mount = f"--volume={metrics}:/run/backup-figures:ro"
-    with closing(Watching(members, tmp_path, metrics=[mount], runs_etcd=False)) as seen:
-        seen.start(1)
-        agents.until("monitoring", lambda: 1.0 in seen.up(), 300)
-        diary = Diary(seen.alarms)
-        diary.caused("a member's clock is a year ahead", "ClockSkew")
-        diary.await_came("ClockSkew")
 
 
 def test_a_member_with_parked_peers_archives(agents: Agents) -> None:

@@ -31,6 +31,7 @@ _FILE_TIME = (
     "node_textfile_mtime_seconds{{instance='monitoring-server-{}',file='/run/backup-figures/backup.prom'}}"
 )
 _PLANNED = "galera_swarm_planned_until_seconds{instance='monitoring-server-3'}"
+_CLOCK = "galera_swarm_clock_seconds{instance='galera-1'}"
 _AGENT = "{instance='monitoring-server-1'}"
 _FAILED, _REPORTED = (
     f"galera_swarm_replication_failed{_AGENT}",
@@ -59,6 +60,7 @@ WELL = {
     **{f"up{one}": "1x600" for one in _CONSUL},
     **{f"mysql_global_status_uptime{one}": "0+60x600" for one in _MEMBERS},
     _STARTED: "1000x600",
+    _CLOCK: "5+60x600",
     f"node_filesystem_avail_bytes{_DISK}": "50x600",
     f"node_filesystem_free_bytes{_DISK}": "50x600",
     f"node_filesystem_size_bytes{_DISK}": "100x600",
@@ -255,10 +257,11 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
             ("backup", "failed", "BackupKeepsFailing"),
             ("cleanup", "failed", "BackupKeepsFailing"),
             ("log", "failed", "ArchiveHasGap"),
-            ("clock", "failed", "ClockSkew"),
             ("copy", "warning", "BackupCopyStale"),
         )
     },
+    "a clock ahead": ({_CLOCK: "86400+60x600"}, {"ClockSkew"}),
+    "a clock behind": ({_CLOCK: "-90+60x600"}, {"ClockSkew"}),
     "replication runs": (_REPLICATING, set()),
     "replication has failed": ({**_REPLICATING, _FAILED: "0x590 1x10"}, {"ReplicationStopped"}),
     "no agent replicates": ({**_REPLICATING, _FAILED: "0x590 _x10"}, {"ReplicationStopped"}),
