@@ -194,7 +194,6 @@ groups:
         annotations:
           summary: The second copy of the backups is more than two days old
           help: docs/runbooks/backup.md#a-backup-is-overdue
-      # The metrics' age is measured with a clock too, but an agent that agrees with Prometheus also reports the skew.
   - name: replication
     rules:
       # Every agent reports that it exists; the one whose member replicates also reports whether that has failed.

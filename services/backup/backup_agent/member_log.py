@@ -64,7 +64,7 @@ class MemberLog:
         """Rotates the log, which ends the round of `ddl`."""
         self._agent, self._line, self._ddl = agent, line, ddl or DdlCount()
         self._directory = log_directory(agent)
-        rows = agent.cluster.own.query(peers.ROTATE, 60)
+        rows = peers.rotate(agent.cluster.own)
         self.names = [row[0] for row in rows]
         self._ddl.end_round(self._directory, self.names, line.domain)
 

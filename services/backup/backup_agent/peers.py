@@ -6,6 +6,7 @@ of a transaction. So an agent writes a marker, a row with a random token, and lo
 
 import shutil
 import tempfile
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -21,15 +22,34 @@ from .errors import BackupError, NoSpaceError
 from .notebook import replacing
 from .schedule import Note
 from .space import SPARE_BYTES
-from .sql import Client, SqlError
+from .sql import Client, Rows, SqlError
 from .system import new_id, now, say
 
-ROTATE = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS; SHOW BINARY LOGS"
 #: The prefix of temporary directories in the volume, which an agent removes when it starts.
 SCRATCH = "logs-"
 _APPLY_SECONDS = 10
 _WAITING = """SELECT 1 FROM information_schema.processlist
     WHERE time >= 9 AND info LIKE '%.galera_swarm_backup VALUES (_count%'"""
+
+
+def rotate(member: Client) -> Rows:
+    """Begins a new log file, and returns the names and sizes of all files. Raises SqlError.
+
+    That waits until InnoDB flushes its redo log. Without writes it does so once a second by the server's
+    clock, and so not at all after the clock was set back (srv_sync_log_buffer_in_background).
+    """
+    over = threading.Event()
+
+    def flush_redo_log() -> None:
+        with suppress(SqlError):
+            while not over.wait(3):
+                member.query("FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS")
+
+    threading.Thread(target=flush_redo_log, daemon=True).start()
+    try:
+        return member.query("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS; SHOW BINARY LOGS", 60)
+    finally:
+        over.set()
 
 
 def write_marker(agent: Agent) -> Marker:
@@ -88,7 +108,7 @@ def files_between(agent: Agent, other: Client, domain: int, after: int, until: i
     """
     if number_in(parse_position(other.value("SELECT @@gtid_binlog_pos")), domain) <= until:
         return
-    for name, size, *_ in reversed(other.query(ROTATE, 60)[:-1]):
+    for name, size, *_ in reversed(rotate(other)[:-1]):
         start = parse_position(other.value(f"SELECT BINLOG_GTID_POS({literal(name)}, 4)")).get(domain)
         if not start or start.number < until:
             require_space(agent.config.data_dir, 2 * int(size))

@@ -1,6 +1,7 @@
 """A server's clock jumps, and is corrected, under a running member and its agent.
 
-The member is alone, so no other clock overrules the wrong one. libfaketime cannot shift restic's clock.
+The member is alone, so no other clock overrules the wrong one. libfaketime shifts neither restic's clock nor
+the times of files. A backup's snapshot takes its date from a file, so only the unit tests misdate that.
 """
 
 import time
@@ -64,7 +65,7 @@ def jump(agents: Agents, days: int) -> None:
     agents.until("the cleanup", lambda: bool(agents.members.inside(1, tidied)), 300)
 
 
-@pytest.mark.parametrize("error", [-365, 365, -1, 1])
+@pytest.mark.parametrize("error", [-365, 1])  # with the corrections, a year and a day in each direction
 def test_nothing_stops_and_every_write_stays_restorable(
     agents: Agents, monkeypatch: pytest.MonkeyPatch, error: int
 ) -> None:
