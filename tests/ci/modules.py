@@ -292,6 +292,7 @@ MODULES = (
     Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
     Module("rejoin", 14, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh client/server_survey.sh"),
+    Module("aged", 7, 35, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),

@@ -109,6 +109,7 @@ class Stack:
         file = self.config_file.with_suffix(".state.json")
         file.write_text(json.dumps(document))
         self.run("import", "--file", str(file))
+        file.unlink()
 
     def take_away(self) -> None:
         """Destroy and forget it, also when a run of it was killed."""
