@@ -9,7 +9,7 @@ readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 p
 
 watch_server() { # runs in the background until it is killed
     local result now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
-    local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported=""
+    local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported="" exchange="" exchange_since=0
     watch_given_transfers &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
@@ -28,6 +28,7 @@ watch_server() { # runs in the background until it is killed
         [[ $now == primary || $now == stopping ]] || consider_restarting
         ((tick % 3)) || consider_split "$now"
         ((tick % 3)) || consider_stranding
+        ((tick % 5)) || [[ $now != joining ]] || consider_hung_exchange
         ((tick % 5)) || consider_mute "$now"
         ((tick % 5)) || [[ $now != @(primary|nonprimary) ]] || renew_certificates
         ((tick % 5)) || [[ $now != primary ]] || demand_tls
@@ -143,6 +144,25 @@ consider_joining_again() {
     : >"$run_dir/step_down"
     kill -KILL "$server_pid" 2>/dev/null
     return 1
+}
+
+# After each membership change, the members exchange their states, and writes wait for that. The first message is
+# dropped if large writes fill its sender's queue, and Galera repeats it only at the next membership change. So a joiner
+# causes such a change by restarting. Each joiner waits for a different time, because two leaving together can cost the
+# quorum. Joiners whose state transfer may have begun wait longest.
+consider_hung_exchange() { # keeps exchange (the log line that began it) and exchange_since for the next call
+    local last turn size
+    last=$(grep -aE 'New COMPONENT: |Quorum results' "$log_file" | tail -n 1)
+    if [[ $last != "$exchange" ]]; then
+        exchange=$last exchange_since=$SECONDS
+    fi
+    [[ $last =~ 'primary = yes'.*'my_idx = '([0-9]+)', memb_num = '([0-9]+) ]] || return 0
+    turn=${BASH_REMATCH[1]} size=${BASH_REMATCH[2]}
+    if met_primary; then turn=$((turn + size)); fi
+    if ((SECONDS - exchange_since < 10 + 20 * turn)); then return 0; fi
+    say "Galera's state exchange hangs, which blocks all writes; joining again"
+    : >"$run_dir/step_down"
+    kill -KILL "$server_pid" 2>/dev/null
 }
 
 # Has any member restarted that was Primary when this member began to join? A component without quorum recovers by

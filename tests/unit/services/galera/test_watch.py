@@ -203,6 +203,33 @@ def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str,
     assert shell.run(f"void_since=0\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
 
 
+def component(index: int, primary: str = "yes") -> str:
+    return f"WSREP: New COMPONENT: primary = {primary}, bootstrap = no, my_idx = {index}, memb_num = 3\n"
+
+
+QUORUM = "WSREP: Quorum results:\n"
+
+
+@pytest.mark.parametrize(
+    ("log", "meanwhile", "ends"),
+    [
+        ("", "", ""),
+        (component(0, "no"), "", ""),
+        (component(1) + QUORUM + MET, "", ""),
+        (component(0), "", "killed after 12 s"),
+        (component(0, "no") + component(2), "", "killed after 52 s"),
+        (component(1) + QUORUM + MET + component(0), "", "killed after 156 s"),
+        (component(2), QUORUM, ""),
+        (component(2), component(0), "killed after 52 s"),
+    ],
+)
+def test_a_joiner_ends_a_state_exchange_that_hangs(shell: Shell, log: str, meanwhile: str, ends: str) -> None:
+    shell.log.write_text(log)
+    tick = f"consider_hung_exchange; ((tick != 10)) || echo '{meanwhile}' >>$log_file"
+    ticks = TICKS.format(answers="").replace("consider_giving_up", tick)
+    assert shell.run(f"exchange=\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
+
+
 @pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "unlimited")])
 def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, given: str) -> None:
     shell.log.write_text(f"WSREP: Shifting OPEN -> CLOSED (TO: 3)\n{log}\n")
