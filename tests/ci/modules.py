@@ -138,7 +138,7 @@ MODULES = (
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
-    Module("galera_service/clock_jumps", 7, 35, "services/backup/backup_agent/clocks.py"),
+    Module("galera_service/clock_jumps", 7, 10, "services/backup/backup_agent/clocks.py"),
     Module(
         "galera_service/backup_exact",
         12,
@@ -269,7 +269,7 @@ MODULES = (
     Module(
         "front/wordpress",
         9,
-        35,
+        31,
         f"{_WORDPRESS} operations/backup/uploads.py",
         "front",
         alone=True,
@@ -290,9 +290,10 @@ MODULES = (
         "config", 1, 16, "commands/configuration.py operations/stack_file/ operations/deploy/stack_config.py"
     ),
     Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
-    Module("rejoin", 14, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
+    Module("rejoin", 16, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
+    Module("rejoin_existing", 8, 34, "operations/repair/rejoin.py"),
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh client/server_survey.sh"),
-    Module("aged", 7, 35, "providers/swarm/node_certificates.py"),
+    Module("aged", 7, 16, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),

@@ -57,7 +57,20 @@ BY_UP = {
         UP,
         on_peer=_ROLL_BACK,
     ),
+    "demoted-and-unlabelled": State(
+        "is a worker, but should be a manager",
+        UP,
+        on_peer="docker node update --role worker --label-rm galera-swarm.server $node",
+    ),
 }
+UNMOUNTABLE = State(
+    "the disk of /var/lib/docker is not mounted",
+    REJOIN,
+    # The superblock stays, and the chunk tree behind it is lost.
+    while_stopped(
+        "cd / && umount /var/lib/docker && dd if=/dev/zero of=/dev/xvdc bs=1M seek=1 count=62 conv=fsync"
+    ),
+)
 #: Each state adds its damage to the earlier ones, and hides them. A single `rejoin` must undo them all.
 BY_REJOIN = {
     "layers": State(
@@ -85,3 +98,12 @@ BY_REJOIN = {
         "unable to configure the Docker daemon", REJOIN, while_stopped("echo '{' >/etc/docker/daemon.json")
     ),
 }
+LOCKED = State(
+    "'locked'",
+    REJOIN,
+    "docker swarm update --autolock >/dev/null\n"
+    "until grep -q ENCRYPTED /var/lib/docker/swarm/certificates/swarm-node.key; do sleep 1; done"
+    + while_stopped(":"),
+    "until docker swarm update --autolock=false; do sleep 1; done",
+)
+HUNG = State("has not answered", REJOIN, "kill -STOP $(cat /run/docker.pid)")

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e.broken_servers import BY_REJOIN, BY_UP, RESET, State
+from tests.e2e.broken_servers import BY_REJOIN, BY_UP, RESET, UNMOUNTABLE, State
 from tests.e2e.cluster import VOLUME
 from tests.e2e.ledger import ask, endpoints_of, synced
 from tests.e2e.stack import await_condition
@@ -119,3 +119,23 @@ def test_one_rejoin_ends_them_all(site: Site, before: list[str]) -> None:
     await_rows(site)
     assert_three_managers(site)
     assert untouched(site) == before
+
+
+def test_a_disk_that_does_not_mount_is_erased_only_on_request(site: Site) -> None:
+    victim, peer, _ = site.servers()
+    filesystem, engine = victim.run("blkid -p /dev/xvdc"), peer.run("cat /run/docker.pid")
+    cause(site, UNMOUNTABLE)
+    assert "cannot rejoin now" in run(site, f"rejoin --server {peer.name} --erase-disk --yes", 1)
+    assert peer.run("cat /run/docker.pid") == engine
+    assert "give up its data with --erase-disk" in run(site, "rejoin --server {} --yes", 1)
+    assert victim.run("blkid -p /dev/xvdc") == filesystem
+    run(site, "rejoin --server {} --erase-disk --yes")
+    await_rows(site)
+    assert_three_managers(site)
+
+    def only_the_backups_are_lost() -> bool:
+        print(text := site.command("status", "--json").stdout)
+        return json.loads(text)["problems"] == ["backup"] and "is gone" in text
+
+    await_condition("status to report only the lost backups", only_the_backups_are_lost, 420, every=5)
+    assert "would change nothing" in run(site, "preview")

@@ -1,0 +1,89 @@
+"""`rejoin` on existing servers. The broken server boots systemd, and its Docker is its owner's."""
+
+import json
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from sandbox.nodes.docker_cli import Docker
+from sandbox.nodes.layout import checkout_layout
+from sandbox.nodes.plain import plain_servers
+from settings.model.backup import Backup
+from settings.model.database import Database
+from tests.e2e.broken_servers import HUNG, LOCKED
+from tests.e2e.cloud import bring_images, sandbox
+from tests.e2e.stack import EngineRun, dev_config
+from tests.e2e.test_rejoin import TABLE_FILE, assert_three_managers, await_rows, cause, run, write
+from tests.faults.soak.site import Server, Site
+
+pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
+
+NAME = "test-rejoin-own"
+SHAPES = {f"{NAME}-1": ("--systemd", "--docker", "--user=deploy"), f"{NAME}-2": (), f"{NAME}-3": ()}
+OWNERS_APP = (
+    "docker network create owners && docker run -d --name owners-app --network owners --entrypoint sleep"
+    " $(docker inspect -f '{{.Image}}' $(docker ps -aqf name=galera-1 | head -n 1)) infinity"
+)
+
+
+class ExistingSite(Site):
+    def deploy(self) -> None:
+        key, entries, dev = self.directory / "key", [], dev_config()
+        key.unlink(missing_ok=True)
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(key)], check=True)
+        bring_images(Database().effective_image, Backup().agent_image)
+        for number, (name, shape) in enumerate(SHAPES.items(), 1):
+            done = sandbox("plain", "add", name, f"--key={key}.pub", "--reinstall", *shape)
+            assert done.returncode == 0, done.stderr
+            entries.append({**json.loads(done.stdout), "name": f"db-{number}", "keyFile": str(key)})
+        self.stack.config = {"host": dev["host"], "database": dev["database"]}
+        self.stack.set("servers.existing", entries)
+        run(self, "up")
+        self.outputs = self.stack.outputs()
+
+    def servers(self) -> list[Server]:
+        known = plain_servers(Docker(), layout := checkout_layout())
+        ids = (known[name].guest_id for name in SHAPES)
+        return [Server(f"db-{number}", one, layout.container(one)) for number, one in enumerate(ids, 1)]
+
+    def remove(self) -> None:
+        self.stack.run("rm", "--yes", "--force", check=False)
+        self.stack.config_file.unlink(missing_ok=True)
+        sandbox("plain", "remove", *SHAPES)
+
+
+@pytest.fixture
+def site(running_sandbox: None, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+    monkeypatch.setenv("GALERA_SWARM_BACKEND", "file")
+    made = ExistingSite(NAME)
+    try:
+        made.deploy()
+        write(made)
+        yield made
+    finally:
+        made.remove()
+
+
+def test_a_server_rejoins_after_a_killed_run_and_keeps_what_is_its_owners(site: Site) -> None:
+    victim = site.servers()[0]
+    victim.run(OWNERS_APP)
+    table = victim.run(TABLE_FILE)
+    cause(site, LOCKED)
+    victim.run("docker start owners-app")
+    assert "stop your own containers" in run(site, "rejoin --server db-1 --yes", 1)
+    victim.run("docker kill owners-app")
+    assert "would delete your own containers" in run(site, "rejoin --server db-1 --reset-docker --yes", 1)
+
+    cause(site, HUNG)
+    killed = EngineRun([sys.executable, "-m", "galera_swarm", "rejoin", "--server=db-1", "--yes", "-s", NAME])
+    killed.wait_for("the host's preparation", lambda: killed.has_printed("preparing the host"))
+    killed.kill(signal.SIGKILL)
+    run(site, "rejoin --server db-1 --yes")
+
+    await_rows(site)
+    assert_three_managers(site)
+    assert victim.run(TABLE_FILE) == table
+    victim.run("docker start owners-app")
