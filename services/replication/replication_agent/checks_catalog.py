@@ -9,8 +9,10 @@ from typing import Any
 from services.agent_common.quoting import identifier
 
 from .accounts import copyable
+from .accounts_reading import known_privileges, read_mariadb
 from .checks_facts import TYPES, UNREADABLE, Cluster, readable
 from .errors import SqlError
+from .grants import ALL
 from .server import SYSTEM_DATABASES, Server, user_databases
 from .statements import words
 
@@ -52,6 +54,7 @@ class Schema:
     types, collations, functions: only those that the cluster lacks. features: see checks_schema.FEATURES.
     outside: by the database that they refer to, which is not replicated.
     definers: by an account that the cluster will lack.
+    unprivileged: triggers and events, by a definer that exists on the cluster but may not run them.
     bound_accounts: copied users that may connect only from certain addresses.
     """
 
@@ -62,6 +65,7 @@ class Schema:
     features: Uses = field(default_factory=dict)
     outside: Uses = field(default_factory=dict)
     definers: Uses = field(default_factory=dict)
+    unprivileged: Uses = field(default_factory=dict)
     bound_accounts: list[str] = field(default_factory=list)
 
 
@@ -73,6 +77,7 @@ def read_schema(source: Server, member: Server, wanted: Sequence[str], cluster: 
         reader.tables()
         reader.references()
         reader.accounts(member, wanted)
+        reader.unprivileged_definers(member)
         if source.is_mysql and source.version >= (8,):
             reader.mysql_features()
     return schema
@@ -177,6 +182,17 @@ class _Reader:
             for database, name, definer in self.rows(view, f"{prefix}_schema", f"{prefix}_name, definer"):
                 if definer.removesuffix("@") not in accounts:
                     _add(self.schema.definers, definer, f"{database}.{name}")
+
+    def unprivileged_definers(self, member: Server) -> None:
+        """A declared user keeps its declared privileges. The usual list has neither TRIGGER nor EVENT."""
+        present = read_mariadb(member, known_privileges(member)).accounts
+        for kind in ("trigger", "event"):
+            for database, name, definer in self.rows(f"{kind}s", f"{kind}_schema", f"{kind}_name, definer"):
+                if definer in present and not any(
+                    one.privilege in (kind.upper(), ALL) and one.target.covers(database)
+                    for one in present[definer].privileges
+                ):
+                    _add(self.schema.unprivileged, definer, f"{database}.{name}")
 
     def mysql_features(self) -> None:
         features = self.schema.features

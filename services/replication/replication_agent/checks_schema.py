@@ -76,6 +76,13 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
             f" {listed(names)}. Declare the account in database.users, or give them another DEFINER.",
             is_warning=True,
         )
+    for definer, names in sorted(schema.unprivileged.items()):
+        yield Finding(
+            f"The definer {listed([definer])} lacks TRIGGER or EVENT on the cluster, so these will fail after"
+            f" the cutover, and so will the writes that fire them: {listed(names)}. Give them another"
+            " DEFINER, or add the privilege in database.users.",
+            is_warning=True,
+        )
     if schema.bound_accounts:
         yield Finding(
             f"These accounts are limited to certain hosts: {listed(schema.bound_accounts)}. Members see"

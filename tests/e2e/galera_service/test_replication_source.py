@@ -113,6 +113,9 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
             "CREATE TABLE bad.history (id INT PRIMARY KEY, s BIGINT UNSIGNED AS ROW START,"
             " e BIGINT UNSIGNED AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)) WITH SYSTEM VERSIONING",
             "CREATE DEFINER = gone@localhost VIEW bad.view AS SELECT * FROM other.parent",
+            "CREATE DEFINER = app@'%' TRIGGER bad.fires BEFORE INSERT ON bad.child FOR EACH ROW DO 1",
+            "CREATE DEFINER = app@'%' EVENT bad.daily ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1",
+            "CREATE DEFINER = root@'%' TRIGGER bad.roots AFTER INSERT ON bad.child FOR EACH ROW DO 1",
             "CHANGE MASTER TO MASTER_HOST = '127.0.0.1'",
             "REVOKE RELOAD, REPLICATION SLAVE, SUPER ON *.* FROM migrate",
             "CREATE USER site@localhost",
@@ -122,7 +125,10 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
             "SET DEFAULT ROLE replicator FOR migrate",
         )
         with source.login.connect() as theirs, session(pair, 1) as ours:
+            ours.rows("CREATE USER app")
+            ours.rows("GRANT INSERT, EVENT ON bad.* TO app")
             findings = examine(theirs, ours, ["bad", "typo"])
+            ours.rows("DROP USER app")
     for part, is_warning in {
         "binlog_format is MIXED": False,
         "does not log changes to bad": False,
@@ -141,6 +147,8 @@ def test_all_problems_of_a_source_are_reported_at_once(pair: Members) -> None:
         "sync_binlog = 1": True,
         "certain hosts: site@localhost.": True,
         "definer gone@localhost": True,
+        "lacks TRIGGER or EVENT": True,
+        "fire them: bad.fires.": True,
     }.items():
         assert [one.is_warning for one in findings if part in one.text] == [is_warning], (part, findings)
 
