@@ -29,11 +29,15 @@ class CutOffError(BackupError):
 
 @dataclass
 class Unpacked:
-    """The numbers of files that were added or already there, and the names that hold something else."""
+    """The numbers of files that were added or already there, and the names that hold something else.
+
+    size: the bytes of all files in the stream.
+    """
 
     added: int = 0
     present: int = 0
     differing: list[str] = field(default_factory=list)
+    size: int = field(default=0, compare=False)
 
 
 def unpack(stream: IO[bytes], root: Path, mark: str) -> Unpacked:
@@ -46,6 +50,7 @@ def unpack(stream: IO[bytes], root: Path, mark: str) -> Unpacked:
         with tarfile.open(fileobj=stream, mode="r|") as archive:
             while entry := archive.next():
                 archive.members.clear()  # type: ignore[attr-defined]  # it would remember every entry
+                found.size += entry.size
                 try:
                     _place(entry, archive.extractfile(entry) if entry.isfile() else None, root, mark, found)
                 except (NotADirectoryError, FileExistsError):

@@ -213,6 +213,12 @@ def _fetch(agent: Agent, backup: Uploads) -> Unpacked:
         if process.returncode or not found:
             errors.seek(0)
             raise restic.fault(process.returncode, errors.read().decode(errors="replace"))
+    if found.size < backup.size:  # restic before 0.19 silently skips a directory that it cannot read
+        message = (
+            f"backup {backup.id[:8]} is damaged: only {found.size} of {backup.size} bytes could be read."
+            " Restore another backup with --backup"
+        )
+        raise BackupError(message)
     return found
 
 

@@ -7,7 +7,7 @@ import tarfile
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -19,7 +19,7 @@ from services.backup.backup_agent.health import of_uploads
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, Standing
 from services.backup.backup_agent.upload_files import CutOffError, Unpacked, unpack
-from services.backup.backup_agent.uploads import chosen, is_due, take
+from services.backup.backup_agent.uploads import chosen, is_due, restore, take
 
 DAY = 86400
 
@@ -149,3 +149,13 @@ class TestUnpacking:
         monkeypatch.setattr(upload_files, "_RESERVE", 1 << 60)
         with pytest.raises(BackupError, match="free some space"):
             unpack(io.BytesIO(archive("a")), tmp_path, ".old")
+
+
+def test_a_stream_that_lacks_files_fails_the_restore(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(upload_files, "_RESERVE", 0)
+    (tmp_path / "index.php").touch()
+    fake_agent = MagicMock(config=Mock(uploads_dir=tmp_path, spool=tmp_path))
+    fake_agent.repository.catalogue().uploads = [listed("a").uploads[0]._replace(size=10**9)]
+    fake_agent.repository.restic.start.return_value = Mock(stdout=io.BytesIO(archive("a")), returncode=0)
+    with pytest.raises(BackupError, match=r"damaged: only [1-9]\d* of 1000000000 bytes"):
+        restore(fake_agent, "-", "-")
