@@ -23,7 +23,7 @@ $wgDBservers = [ [
 ] ];
 
 // Any container may get any request, so everything that they share has to be in the database.
-$wgMainCacheType = CACHE_NONE;
+$wgMainCacheType = CACHE_DB; // without a main cache, failed logins are not throttled
 $wgSessionCacheType = CACHE_DB;
 $wgEnableUploads = false;
 $wgCacheDirectory = '/var/www/html/cache';
