@@ -18,6 +18,7 @@ _PARTS: Mapping[str, tuple[str, str, tuple[str, ...]]] = {
     "mounts": (f"{_CONTAINER}.Mounts", "", ("Source", "Target")),
     "health check": (f"{_CONTAINER}.Healthcheck.Test", "tests", ()),
     "memory limit": ("TaskTemplate.Resources.Limits.MemoryBytes", "", ()),
+    "CPU limit": ("TaskTemplate.Resources.Limits.NanoCPUs", "", ()),
     "placement": ("TaskTemplate.Placement.Constraints", "", ()),
     "restart policy": ("TaskTemplate.RestartPolicy.Condition", "", ()),
     "networks": ("TaskTemplate.Networks", "networksAdvanceds", ("Target|id",)),
