@@ -3,6 +3,7 @@
 import json
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass
 
 from bench import event_log, phases
@@ -25,9 +26,10 @@ from bench.replication import replication
 from bench.stage import Stage, timed
 from bench.typed import typed
 from settings.model.load_balancer import LoadBalancer
-from tests.e2e.cloud import bring_images
+from tests.e2e import pools
+from tests.e2e.cloud import bring_images, sandbox
 from tests.e2e.doors import balancer_ports, writers
-from tests.e2e.ledger import Ledger
+from tests.e2e.ledger import Ledger, connect
 from tests.e2e.stack import ROOT, EngineFailedError
 from tests.e2e.witness import witnessed
 
@@ -124,6 +126,27 @@ def load_balancer(stage: Stage) -> None:
     stage.note(
         "balancer", "one line of my.cnf: refused", len(ledger.refusals), unit="writes", target=0.0, note=taken
     )
+    _lost_server(stage)
+
+
+def _lost_server(stage: Stage) -> None:
+    """A server other than the writer's is cut off, with 40 idle sessions and a busy pool that holds locks."""
+    outputs, cluster = stage.stack.outputs(), stage.cluster
+    (name,) = writers(outputs)
+    writer = next(one for one in cluster.members if one.name == name)
+    port = [one for one in balancer_ports(outputs, "writer") if one.member != writer.hostname][-1]
+    pools.create_account(writer.endpoint, cluster.password)
+    pool = pools.Pools([port])
+    with pool.running(), ExitStack() as held:
+        for _ in range(40):
+            held.enter_context(connect(port, pools.PASSWORD, user=pools.USER, seconds=30))
+        pool.await_commits(pool.locks, 60)
+        begun = time.monotonic()
+        sandbox("fault", "node", port.member, "cut").check_returncode()
+        held.callback(sandbox, "fault", "node", port.member, "mend")
+        assert not list(pool.orphans([writer.endpoint], cluster.password, 180)), "the sessions stay"
+        stage.note("balancer", "server lost: sessions and locks gone", time.monotonic() - begun, target=30.0)
+    cluster.await_synced()
 
 
 def destroy(stage: Stage) -> None:
