@@ -95,9 +95,8 @@ def deploy(settings: Settings, on_plan: PlanCallback = lambda *_: None) -> Deplo
             uploads = site.local_uploads
     aerospike = declare_aerospike(infra) if settings.aerospike.enabled else None
     replication = declare_replication(infra, galera, sql)
-    backup = declare_backup(
-        infra, galera, deployed, after=[replication] if replication else [], uploads=uploads
-    )
+    before_backup = [*filter(None, [replication]), *(balancer.restarted if balancer else ())]
+    backup = declare_backup(infra, galera, deployed, after=before_backup, uploads=uploads)
     if trial:
         clients.append(declare_monitoring(infra, trial, galera, balancer, consul).asks_members)
     demands = demand_tls(infra, [galera, sql, *clients, *filter(None, (backup, replication, checks))])

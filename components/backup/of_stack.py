@@ -26,7 +26,7 @@ def declare_backup(
     """Declare the backup agents, which start once the members are Synced.
 
     deployed: the stack as last deployed. While backups are disabled, the repository's location and password
-    are carried over, so that it stays readable. after: resources that the first backup should include.
+    are carried over, so that it stays readable. after: what the agents and their first backup wait for.
     uploads: the server and the name of WordPress's uploads volume.
     """
     settings, section = infra.settings, infra.settings.backup

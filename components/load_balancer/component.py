@@ -87,6 +87,8 @@ class LoadBalancer(pulumi.ComponentResource):
     """Password of the statistics page, a secret."""
     serving: list[ServingBalancer]
     """The readiness checks, in the order of the servers."""
+    restarted: list[ServingBalancer]
+    """What other services wait for. A port stays closed much longer while Docker starts other containers."""
 
     def __init__(self, name: str, args: LoadBalancerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(_TYPE, name, None, opts)
@@ -98,6 +100,7 @@ class LoadBalancer(pulumi.ComponentResource):
             before = [] if args.is_new else self.serving[-1:]
             service = self._service(host.number, host, before)
             self.serving.append(self._readiness_check(f"{name}-{host.number}", host, service, before))
+        self.restarted = [] if args.is_new else self.serving[-1:]
         self.endpoints = pulumi.Output.all(*[host.private_ip for host in args.hosts]).apply(
             lambda addresses: {
                 role: [

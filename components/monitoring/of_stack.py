@@ -36,6 +36,7 @@ def declare_monitoring(
     """Declare monitoring for every enabled service, and export its outputs."""
     settings, section = infra.settings, infra.settings.monitoring
     monitoring_host = infra.hosts[monitoring_place(settings.config)]
+    before = [galera, *(balancer.restarted if balancer else ())]
     monitoring = Monitoring(
         "monitoring",
         MonitoringArgs(
@@ -72,7 +73,7 @@ def declare_monitoring(
             keep_gb=section.keep_gb,
             memory_mb=section.memory_mb,
         ),
-        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=[galera])),
+        pulumi.ResourceOptions.merge(infra.on_swarm, pulumi.ResourceOptions(depends_on=before)),
     )
     engine.relay_engines(infra, galera.image, monitoring)  # Exposes the Docker daemons' metrics.
     pulumi.export("monitoring", _output(section, monitoring_host))

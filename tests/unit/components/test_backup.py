@@ -235,3 +235,10 @@ def test_a_site_that_comes_later_gets_an_agent_beside_its_volume(stacks: Stacks)
     assert own["containerSpec"]["mounts"][1]["source"] == files["containerSpec"]["mounts"][0]["source"]
     assert after[TOOLS, "backup-tools-db-4"].urn in after.before(after[SERVICE, "backup-uploads"])
     assert agent["containerSpec"]["env"]["BACKUP_UPLOADS"], "the members' agents report on it"
+
+
+def test_backups_and_monitoring_restart_after_the_load_balancers(stacks: Stacks) -> None:
+    engine = stacks.deployed(ON | {"loadBalancer.enabled": True, "monitoring.enabled": True})
+    last = engine[SERVICE, "load-balancer-4"]
+    early = {one.name for one in engine.of_type(SERVICE) if last.urn not in engine.before(one)}
+    assert {name.partition("-")[0] for name in early} <= {"galera", "load", "cluster", "network"}
