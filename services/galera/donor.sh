@@ -1,11 +1,36 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# The donor's side of state transfers. The server knows only what the SST script reports, and the script waits for a
-# connection for as long as a partition lasts, or forever if the joiner's address is gone. Meanwhile the donor serves
-# no other joiner. So a transfer is aborted when its joiner has left the view, and never because it is slow.
+# What donors and joiners do about state transfers that fail. The rules have the numbers of "Failed transfers"
+# in docs/explanation/recovery.md. donor_choice.sh chooses the donor.
+#
+# Reads server_pid, the server's log, and these files in run_dir:
+#   status   Galera's last notification: STATE IS_PRIMARY UUID
+#   views    the recent views, newest first
+#   gives    the address of this donor's joiner, or "-"; only this script writes it
 
 readonly patience_gone=3 # seconds that a joiner may be out of the view, since an eviction may be brief
 readonly patience_stranded=10 # seconds as a donor without a transfer
+
+# Sets result to the field `gives` of this member's answer to its peers:
+#   -          it is not a donor
+#   ADDRESS    it is the donor of the joiner at that address
+#   nothing    it is in the donor state without a joiner, for example because it was desynced manually
+read_given() { # PHASE
+    read_note "$run_dir/status"
+    if [[ $1 != primary || $result != donor* ]]; then
+        result=-
+        return
+    fi
+    read_note "$run_dir/gives" -
+    if [[ $result == - ]]; then
+        result=nothing
+    fi
+}
+
+# ---- rule 1: a donor aborts a transfer whose joiner has left -----------------------------------------------
+
+# The server knows only what the SST script reports, and the script waits for a connection for as long as a
+# partition lasts, or forever if the joiner's address is gone. Meanwhile the donor serves no other joiner.
 
 # Prints PID ADDRESS for each SST script that this server runs as a donor. Starts no process.
 given_transfers() {
@@ -43,34 +68,49 @@ watch_given_transfers() {
     local -A joiner_of=() gone_since=() asked_to_end=() # by the PID of the transfer
     while kill -0 "$server_pid" 2>/dev/null; do
         read_note "$run_dir/status"
-        [[ $result == 'synced yes '* && -z $gives_to ]] || consider_given_transfers # Synced: not a donor
+        if [[ $result != 'synced yes '* || -n $gives_to ]]; then # a Synced member is not a donor
+            consider_given_transfers
+        fi
         pause 1
     done
 }
 
-# Aborts transfers whose joiner has left the view: with TERM, and with KILL three seconds later.
+# Applies rule 1 to each transfer. Keeps the file `gives` current, and its copy in the caller's gives_to.
 consider_given_transfers() {
-    local pid address holder given="" out
+    local pid address joiner=""
     while read -r pid address; do
-        given=$address
-        holder=$(holder_of "$address" 2>/dev/null <"$run_dir/views")
-        [[ -n $holder ]] || continue
-        : "${joiner_of[$pid]:=$holder}"
-        if [[ $holder != gone && $holder == "${joiner_of[$pid]}" ]]; then
-            unset "gone_since[$pid]"
-            continue
-        fi
-        : "${gone_since[$pid]:=$SECONDS}"
-        out=$((SECONDS - gone_since[$pid]))
-        if ((out >= patience_gone)) && [[ -z ${asked_to_end[$pid]-} ]]; then
-            say "The joiner at $address has left the view; cancelling its state transfer"
-            asked_to_end[$pid]=yes
-            end_given_transfer "$pid" TERM
-        elif ((out >= 2 * patience_gone)); then
-            end_given_transfer "$pid" KILL
-        fi
+        joiner=$address
+        abort_if_joiner_left "$pid" "$address" "$(holder_of "$address" 2>/dev/null <"$run_dir/views")"
     done < <(given_transfers)
-    [[ $given == "$gives_to" ]] || { gives_to=$given && note "$run_dir/gives" "${given:--}"; }
+    if [[ $joiner != "$gives_to" ]]; then
+        gives_to=$joiner
+        note "$run_dir/gives" "${joiner:--}"
+    fi
+}
+
+# Rule 1. Aborts with TERM, and with KILL three seconds later. Between calls, watch_given_transfers keeps:
+#   joiner_of[PID]      the first holder of the address; a joiner that has restarted has another id
+#   gone_since[PID]     when that joiner left the view
+#   asked_to_end[PID]   set once TERM was sent
+abort_if_joiner_left() { # PID ADDRESS HOLDER (from holder_of)
+    local pid=$1 address=$2 holder=$3 seconds_gone
+    if [[ -z $holder ]]; then
+        return
+    fi
+    : "${joiner_of[$pid]:=$holder}"
+    if [[ $holder != gone && $holder == "${joiner_of[$pid]}" ]]; then
+        unset "gone_since[$pid]"
+        return
+    fi
+    : "${gone_since[$pid]:=$SECONDS}"
+    seconds_gone=$((SECONDS - gone_since[$pid]))
+    if ((seconds_gone >= patience_gone)) && [[ -z ${asked_to_end[$pid]-} ]]; then
+        say "The joiner at $address has left the view; cancelling its state transfer"
+        asked_to_end[$pid]=yes
+        end_given_transfer "$pid" TERM
+    elif ((seconds_gone >= 2 * patience_gone)); then
+        end_given_transfer "$pid" KILL
+    fi
 }
 
 # Signals the processes that the script waits for, not the script, so that it cleans up and reports the failure. The
@@ -97,125 +137,115 @@ childless() { # (PIDs on stdin) -> the PIDs that are not the parent of another i
     done
 }
 
-# ---- a donor without a joiner --------------------------------------------------------------------------------------------
+# ---- rule 2: a donor without a joiner ("stranded") restarts its server -------------------------------------
 
 # Galera counts each reason for a desync separately (the transfer, and its backup's lock), and the donor notifies the
 # group as each ends. Notifications that were impossible without quorum are sent later, but only one for all of them
 # (gcs_join and need_to_join in Galera's gcs.cpp). The member then stays a donor until it leaves the group.
+# Between calls, watch_server keeps stranded_since, which is 0 unless this member is a donor without a joiner.
 consider_stranding() {
-    local result place=0 name
-    if ! { read_note "$run_dir/status" && [[ $result == @(donor|joined)' yes '* ]] && read_note "$run_dir/gives" - && [[ $result == - ]]; }; then
+    if ! is_donor_without_joiner; then
         stranded_since=0
         return
     fi
-    ((stranded_since)) || stranded_since=$SECONDS
-    ((SECONDS - stranded_since >= patience_stranded)) || return 0
-    while read -r name _; do # stagger the restarts by seniority
-        [[ $name != "$GALERA_MEMBER" ]] || break
-        ((place += 1))
+    if ((stranded_since == 0)); then
+        stranded_since=$SECONDS
+    fi
+    if is_turn_to_restart "$stranded_since" && is_stranded && can_leave; then
+        say "This member is still a donor although it has no joiner; restarting the server"
+        drain
+        leave_to_vote
+    fi
+}
+
+is_donor_without_joiner() {
+    local result
+    read_note "$run_dir/status"
+    if [[ $result != @(donor|joined)' yes '* ]]; then
+        return 1
+    fi
+    read_note "$run_dir/gives" -
+    [[ $result == - ]]
+}
+
+# A member waits four seconds longer for each older member, so that two donors do not restart together.
+is_turn_to_restart() { # STRANDED_SINCE
+    local since=$1 older_members=0 name
+    if ((SECONDS - since < patience_stranded)); then
+        return 1
+    fi
+    while read -r name _ && [[ $name != "$GALERA_MEMBER" ]]; do
+        older_members=$((older_members + 1))
     done < <(by_seniority "$(view_now)")
-    ((SECONDS - stranded_since >= patience_stranded + 4 * place)) && is_stranded && can_leave || return 0
-    say "This member is still a donor although it has no joiner; restarting the server"
-    drain
-    leave_to_vote
+    ((SECONDS - since >= patience_stranded + 4 * older_members))
 }
 
 # Is the server in the donor state, other than through wsrep_desync or a lock that pauses the provider (FLUSH TABLES
 # WITH READ LOCK, a backup, DDL under RSU)? A donor that catches up has that state too, but a queue.
-is_stranded() {
-    local client
+is_stranded() { is_idle_in_donor_state && ! is_provider_paused; }
+
+is_idle_in_donor_state() {
+    local client values
     client=$(program mariadb mysql) || return 1
-    [[ $(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe "SHOW GLOBAL STATUS LIKE 'wsrep_local_recv_queue';
-        SHOW GLOBAL STATUS LIKE 'wsrep_local_state'; SELECT @@global.wsrep_desync" 2>/dev/null) == *$'\t0\n'*$'\t2\n0' ]] &&
-        [[ $(grep -oE 'Desyncing and pausing|WSREP[]:]* pause$|Provider paused at [0-9a-f]{8}-|resuming provider at' \
-            "$log_file" | tail -n 1) == @(|resuming*) ]]
+    values=$(timeout 4 "$client" --defaults-file="$run_dir/monitor.cnf" --connect-timeout=2 -NBe \
+        "SHOW GLOBAL STATUS LIKE 'wsrep_local_recv_queue';
+        SHOW GLOBAL STATUS LIKE 'wsrep_local_state'; SELECT @@global.wsrep_desync" 2>/dev/null)
+    [[ $values == *$'\t0\n'*$'\t2\n0' ]] # no queue, state 2 (donor), and wsrep_desync is off
+}
+
+is_provider_paused() {
+    local last pausing='Desyncing and pausing|WSREP[]:]* pause$|Provider paused at [0-9a-f]{8}-'
+    last=$(grep -oE "$pausing|resuming provider at" "$log_file" | tail -n 1)
+    [[ -n $last && $last != resuming* ]]
 }
 
 # A member that serves clients may leave only if all others in the view do, with none joining or leaving.
 can_leave() {
     local address
-    ! somebody_is_outside || return 1 # another member may be restarting
-    [[ $(noted "$run_dir/status") != joined* ]] || return 0 # it serves nobody, and its joiner may wait until it leaves
+    if somebody_is_outside; then
+        return 1 # another member may be restarting
+    elif [[ $(noted "$run_dir/status") == joined* ]]; then
+        return 0 # it serves nobody, and its joiner may wait until it leaves
+    fi
     while read -r _ address; do
-        [[ $(status_of "$address" /) == 200 ]] || return 1 # 404 means that it is draining
+        if [[ $(status_of "$address" /) != 200 ]]; then # 404 means that it is draining
+            return 1
+        fi
     done < <(others)
     [[ -n $(others) ]]
 }
 
-# ---- a joiner that keeps failing -----------------------------------------------------------------------------------------
+# ---- rule 3: a joiner that keeps failing waits between attempts --------------------------------------------
 
-count_failed_transfer() { # after the server has exited
+# Called after the server has exited. A join counts as failed if it reached the cluster, but neither finished
+# (was_primary) nor was cancelled by this member (step_down).
+count_failed_transfer() { # ACTION (the verdict that started the server)
     local count
-    [[ $action == join && ! -e $run_dir/was_primary && ! -s $run_dir/step_down ]] && met_primary || return 0
-    read -r count _ <<<"$(noted "$failed_transfers")"
-    note "$failed_transfers" "$((count + 1)) $EPOCHSECONDS"
+    if [[ $1 == join && ! -e $run_dir/was_primary && ! -s $run_dir/step_down ]] && met_primary; then
+        read -r count _ <<<"$(noted "$failed_transfers")"
+        note "$failed_transfers" "$((count + 1)) $EPOCHSECONDS"
+    fi
 }
 
-# Each attempt loads a donor. From the third failure on, the member waits 30 s, doubling up to 8 minutes; it still votes.
-may_retry_transfer() { # otherwise sets verdict
-    local count at
-    read -r count at <<<"$(noted "$failed_transfers")"
-    ((count >= 3 && EPOCHSECONDS >= at && EPOCHSECONDS - at < 30 << (count < 7 ? count - 3 : 4))) || return 0
+may_retry_transfer() { # otherwise sets verdict and action; a parked member still votes
+    local count failed_at
+    read -r count failed_at <<<"$(noted "$failed_transfers")"
+    if ! must_back_off "$count" "$failed_at" "$EPOCHSECONDS"; then
+        return 0
+    fi
+    action=park
     verdict=$'verdict=park\ncode=sst-backoff\nreason=its state transfer failed '"$count times in a row"
-    verdict+=$'\nuntil=a delay of at most 8 minutes has passed' action=park
+    verdict+=$'\nuntil=a delay of at most 8 minutes has passed'
     return 1
 }
 
-# ---- the choice of a donor -----------------------------------------------------------------------------------------------
-
-# Prints wsrep_sst_donor for a joiner: all Primary members but one, so that they are never all donors at once. Busy
-# donors stay in the list, and Galera waits for them: an empty name means any member, unless an earlier entry is
-# merely busy or the list ends in a comma. So the spare member donates only when the others are gone. Members that
-# were desynced manually are not waited for, since that may last forever. The spare is the writer if possible,
-# because a donor commits nothing while its table definitions are copied.
-# A server of a newer release series cannot donate to this one; if there is any, only eligible members are listed.
-# Free members in the joiner's own segment are listed alone, since Galera picks any entry for an IST. They include the
-# spare, unless there are enough joiners to occupy every free member.
-donor_list() { # (answers on stdin)
-    local result line member own theirs busy="" free="" older="" primaries="" spare asked="" anybody=yes
-    local near=" " nearby="" unoccupied=-1 writer=""
-    read_server_line
-    own=$result
-    while IFS= read -r line; do
-        [[ $line == *' phase=primary '* ]] || { unoccupied=$((unoccupied - 1)) && continue; }
-        read_field "$line" member
-        member=$result
-        read_field "$line" line
-        theirs=${result:--}
-        if [[ $own != - && $theirs != - ]] && ((theirs > own)); then
-            anybody=""
-            continue
-        fi
-        primaries+="$member,"
-        [[ $line != *" segment=${GALERA_SEGMENT:--} "* ]] || near+="$member "
-        read_field "$line" gives
-        case ${result:--} in
-        -)
-            if [[ $theirs == "$own" ]]; then free+="$member "; else older+="$member "; fi
-            [[ $line != *' writer=yes '* ]] || writer="$member "
-            unoccupied=$((unoccupied + 1))
-            ;;
-        nothing) ;;
-        *) busy+="$member " ;;
-        esac
-    done < <(LC_ALL=C sort -k 2,2)
-    spare=$older$writer$free$busy spare=${spare%% *}
-    for member in $free$older$busy; do
-        [[ $member == "$spare" ]] || asked+="$member,"
-    done
-    for member in $free$older; do
-        [[ $near != *" $member "* || ($member == "$spare" && $unoccupied -lt 1) ]] || nearby+="$member,"
-    done
-    [[ $nearby != *,*, ]] || nearby=,$nearby nearby=${nearby/,"${writer% }",/,} nearby=${nearby#,} # without the writer
-    asked=${nearby:-$asked}
-    if [[ -z $anybody ]]; then
-        asked=${asked:-$primaries}
-        printf '%s' "${asked%,}"
-    elif [[ -n $asked ]]; then printf '%s,%s' "$asked" "${asked%%,*}"; else printf '%s' "$primaries"; fi
-}
-
-read_given() { # PHASE; the address of this donor's joiner; "nothing" if it has none; "-" if it is no donor
-    [[ $1 == primary ]] && read_note "$run_dir/status" && [[ $result == donor* ]] || { result=- && return; }
-    read_note "$run_dir/gives" -
-    [[ $result != - ]] || result=nothing
+# Rule 3. Each attempt loads a donor. From the third failure on, the delay is 30 s, doubling up to 8 minutes.
+must_back_off() { # FAILURES TIME_OF_THE_LAST NOW
+    local failures=$1 failed_at=$2 now=$3 delay=480
+    if ((failures < 3)); then
+        return 1
+    elif ((failures < 7)); then
+        delay=$((30 * 2 ** (failures - 3)))
+    fi
+    ((now >= failed_at && now < failed_at + delay)) # a clock that was set back ends the delay
 }

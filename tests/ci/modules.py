@@ -87,7 +87,7 @@ _CLIENT_ADDRESS = (
     "components/load_balancer/client_address.py services/load_balancer/trust.lua services/galera/balancers.sh"
 )
 _DATACENTERS = (
-    "components/galera/datacenters.py services/load_balancer/nearby.lua services/galera/donor.sh"
+    "components/galera/datacenters.py services/load_balancer/nearby.lua services/galera/donor_choice.sh"
     " tests/e2e/wan.py tests/e2e/delay_line.py"
 )
 _VIRTUAL_IP = (

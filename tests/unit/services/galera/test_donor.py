@@ -148,7 +148,7 @@ def peer_answer(member: int, gives: str = "-", phase: str = "primary", line: str
     ],
 )
 def test_one_free_member_is_kept_as_a_spare(shell: Shell, answers: list[str], donors: str) -> None:
-    assert shell.run("donor_list", stdin="".join(answers)) == donors
+    assert shell.run("donor_list - -", stdin="".join(answers)) == donors
 
 
 @pytest.mark.parametrize(
@@ -271,13 +271,12 @@ def at(segment: int, answer: str) -> str:
     ],
 )
 def test_free_members_of_the_same_segment_are_asked(shell: Shell, answers: list[str], donors: str) -> None:
-    assert shell.run("donor_list", stdin="".join(answers), GALERA_SEGMENT="7") == donors
+    assert shell.run("donor_list - 7", stdin="".join(answers)) == donors
 
 
 def test_a_nearby_member_with_a_newer_server_is_not_asked(shell: Shell) -> None:
-    (shell.run_dir / "server").write_text("10.11.14\n")
     answers = at(7, peer_answer(1, line="1108")) + at(8, peer_answer(2, line="1011"))
-    assert shell.run("donor_list", stdin=answers, GALERA_SEGMENT="7") == "galera-2"
+    assert shell.run("donor_list 1011 7", stdin=answers) == "galera-2"
 
 
 OLD, NEW = "1011", "1108"
@@ -308,4 +307,4 @@ def test_during_an_upgrade_donors_of_the_same_series_are_preferred(
     shell: Shell, own: str, answers: list[str], donors: str
 ) -> None:
     (shell.run_dir / "server").write_text(f"{own}\n")
-    assert shell.run("donor_list", stdin="".join(answers)) == donors
+    assert shell.run('donor_list "$(server_line)" -', stdin="".join(answers)) == donors

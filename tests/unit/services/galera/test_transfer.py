@@ -85,8 +85,8 @@ def test_the_pid_file_of_a_killed_sst_is_removed(shell: Shell) -> None:
 FAILURES = """
 unset EPOCHSECONDS
 for _ in {1..8}; do
-    EPOCHSECONDS=1000 action=join
-    count_failed_transfer
+    EPOCHSECONDS=1000
+    count_failed_transfer join
     until may_retry_transfer; do ((EPOCHSECONDS += 30)); done
     printf '%s ' "$((EPOCHSECONDS - 1000))"
 done
