@@ -49,7 +49,7 @@ class Account(NamedTuple):
 
 _ALL = {"*.*": frozenset({"ALL PRIVILEGES", "GRANT OPTION"})}
 _SST = ("RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR", "REPLICATION SLAVE ADMIN", "CONNECTION ADMIN")
-#: As account_statements in services/galera/flavor.sh creates them.
+#: As account_statements in services/galera/server/flavor.sh creates them.
 OWN = (
     Account("root@localhost", "upgrades, events and `galera-swarm sql`", "root", _ALL),
     Account("root@%", "`up` and other commands", "root", _ALL),

@@ -1,4 +1,4 @@
-"""What a member reports about differences and lost votes: the lines of `services/galera/consistency show`."""
+"""A member's differences and lost votes: the lines of `services/galera/supervision/consistency show`."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -41,7 +41,8 @@ class Answer:
     """What a member reports.
 
     notes: what it tells its peers. facts: its status variables and the other lines of query_member.sh.
-    tables: the lines of services/galera/tables. failure: why there is no answer; empty if there is one.
+    tables: the lines of services/galera/supervision/tables.
+    failure: why there is no answer; empty if there is one.
     """
 
     notes: Mapping[str, str] = field(default_factory=dict)

@@ -40,7 +40,7 @@ def ordered_hardware(config: StackConfig, server: Server) -> Hardware:
 
 
 def environment(config: StackConfig, measured: Mapping[str, Hardware] | None = None) -> dict[str, str]:
-    """Sizes as the members' scripts take them (services/galera/flavor.sh). measured: existing servers."""
+    """Sizes as services/galera/server/flavor.sh takes them. measured: existing servers."""
     database, measured = config.database, measured or {}
     pool = buffer_pool_mb(config, {name: one.memory_mb for name, one in measured.items()})
     sizes = {"GALERA_BUFFER_POOL_MB": pool, "GALERA_MAX_CONNECTIONS": FIXED_CONNECTIONS}

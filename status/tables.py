@@ -14,7 +14,7 @@ class TablesNow:
 
 
 def tables_now(lines: Iterable[str]) -> tuple[TablesNow, ...]:
-    """Parse the output of services/galera/tables: KIND COUNT TABLE ENGINE, separated by tabs."""
+    """Parse the output of services/galera/supervision/tables: KIND COUNT TABLE ENGINE, separated by tabs."""
     found: dict[str, TablesNow] = {}
     for line in lines:
         kind, count, table, engine = line.split("\t")

@@ -21,6 +21,9 @@ STOP_GRACE = "6h"
 #: Directories with a flavor's own scripts, which override MariaDB's.
 _FLAVOR_DIRECTORIES: Mapping[Name, tuple[str, ...]] = {"mariadb": (), "percona-xtradb-cluster": ("percona",)}
 _SCRIPTS = Path(__file__).resolve().parents[2] / "services" / "galera"
+#: The folders that group the scripts by job. A container has all scripts directly in INSIDE, where commands
+#: find them in members of every release.
+_FOLDERS = ("bootstrap", "election", "events", "peers", "routing", "server", "supervision", "transfer")
 #: The entrypoint of members that have backups.
 _BACKUP_ENTRYPOINT = _SCRIPTS.parent / "backup" / "member" / "beside"
 #: The script that validates a configuration. It is not shipped to members, so editing it restarts none.
@@ -102,11 +105,10 @@ def script_texts(flavor: Name, instead: Sequence[str] = ()) -> dict[str, str]:
     """The scripts in `services/galera` by name, without comments. See `member_files` for `instead`."""
     scripts = {
         script.name: script
-        for directory in (_SCRIPTS, *(_SCRIPTS / one for one in (*_FLAVOR_DIRECTORIES[flavor], *instead)))
-        for script in directory.iterdir()
+        for directory in (".", *_FOLDERS, *_FLAVOR_DIRECTORIES[flavor], *instead)
+        for script in (_SCRIPTS / directory).iterdir()
         if script.is_file() and script.suffix != ".md"
     }
-    scripts |= {f"election/{script.name}": script for script in (_SCRIPTS / "election").glob("*.sh")}
     return {script: _shipped(path) for script, path in scripts.items()}
 
 

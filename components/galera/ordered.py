@@ -31,7 +31,7 @@ from providers.galera import (
     SyncedMemberArgs,
 )
 
-#: The port on which a member reports whether it can serve clients (services/galera/lb-health).
+#: The port on which a member reports whether it can serve clients (services/galera/routing/lb-health).
 HEALTH_PORT = 9200
 
 

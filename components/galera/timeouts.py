@@ -1,4 +1,4 @@
-"""Galera's provider options beyond those of services/galera/server.sh, and the watchdogs that follow them."""
+"""Galera's provider options beyond services/galera/server/server.sh, and watchdogs that follow them."""
 
 from settings import provider_options
 from settings.failure_detection import SILENCE_VARIABLE

@@ -13,7 +13,7 @@ from providers.galera.tls_files import DEMANDED, VERIFIED_BY, WANTED
 from settings.model import database_names
 from settings.renamed import renamed_keyword
 
-#: Where the members look (services/galera/tls.sh).
+#: Where the members look (services/galera/server/tls.sh).
 _INSIDE = "/etc/galera-swarm/tls"
 
 

@@ -43,6 +43,6 @@ def tried(
 
 
 def trial_scripts(flavor: Name) -> str:
-    """The bundle that runs the validation inside the image (services/galera/trial)."""
+    """The bundle that runs the validation inside the image (services/galera/server/trial)."""
     texts = script_texts(flavor)
     return bundle({name: texts[name] for name in (TRIAL, *_NEEDED)}, into=INSIDE, start=TRIAL)

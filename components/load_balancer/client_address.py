@@ -1,4 +1,4 @@
-"""What `loadBalancer.clientAddress` adds to a load balancer (services/galera/balancers.sh is the other side).
+"""What `loadBalancer.clientAddress` adds to a load balancer (members: services/galera/routing/balancers.sh).
 
 Members need no setting for it, so switching it restarts only the load balancers.
 """

@@ -199,7 +199,7 @@ backend member-names
 
 
 def _writer(plan: BalancerPlan) -> str:
-    """The writer port. Members choose the writer themselves (services/galera/writer.sh): it answers 200, and
+    """The writer port. Members choose the writer (services/galera/routing/writer.sh): it answers 200, and
     the others 404, which keeps their open connections. Each check tells the member how many it has, because
     the next writer waits for their end. A member that cannot serve answers 503 or not at all, and its
     connections are closed. While there is no writer, new clients wait

@@ -25,7 +25,7 @@ from settings.model.monitoring import Monitoring as MonitoringSection
 from settings.renamed import renamed_keyword
 
 #: The members' extra port, which answers when clients have used up all connections
-#: (services/galera/flavor.sh).
+#: (services/galera/server/flavor.sh).
 _EXTRA_PORT = 3316
 
 

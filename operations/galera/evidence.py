@@ -18,7 +18,8 @@ class Evidence:
 
     uuid, seqno: its position, as far as it is known. view: the members of its last Primary view.
     data: what its volume holds, as the member names it ("position", "foreign", "none", …).
-    flaw: "inconsistent" after a lost vote, or how a schema change was left (services/galera/decide.sh).
+    flaw: "inconsistent" after a lost vote, or how a schema change was left
+    (services/galera/election/decide.sh).
     """
 
     member: str

@@ -15,7 +15,7 @@ from operations.errors import OperationError
 #: Gives the command line that runs a program in the member's container; valid inside its block.
 InMember = Callable[..., AbstractContextManager[list[str]]]
 
-#: To the extra port while the member is nearly full of clients (services/galera/poll.sh).
+#: To the extra port while the member is nearly full of clients (services/galera/routing/poll.sh).
 _RELAY = """port=$(sed -n 's/^port=//p' /dev/shm/galera-swarm/crowded.cnf 2>/dev/null)
 [[ -z $port ]] || exec socat - "TCP4:127.0.0.1:$port,nodelay"
 exec socat - UNIX-CONNECT:/run/mysqld/mysqld.sock"""

@@ -111,7 +111,7 @@ def resume_roll(manager: Session, service: str, cluster: str, members: int) -> b
 
 
 def own_tables(server: Session, container: str) -> str:
-    """Whether the member's system tables match its server version (services/galera/upgrade.sh).
+    """Whether the member's system tables match its server version (services/galera/server/upgrade.sh).
 
     Returns "fit", "behind" during their upgrade, or "failed" with the number of attempts and the reason.
     Empty if the member does not report it. Raises CommandFailedError if the container does not answer.

@@ -73,7 +73,7 @@ class RootAccountProvider(StatelessProvider):
 def _grant_session_kill(connection: "SqlConnection") -> None:
     """Let the account `mysql` kill sessions, which members with the old password need during a rotation.
 
-    The initial bootstrap grants these privileges (services/galera/flavor.sh), but older releases did not.
+    The initial bootstrap grants these privileges (services/galera/server/flavor.sh); older releases did not.
     """
     if is_mariadb(connection):
         rows(connection, "CREATE USER IF NOT EXISTS mysql@localhost IDENTIFIED VIA unix_socket")

@@ -113,7 +113,7 @@ def sql(
 
 
 def is_read_only(connection: "SqlConnection") -> bool:
-    """Whether the whole cluster is read-only (services/galera/read_only.sh)."""
+    """Whether the whole cluster is read-only (services/galera/server/read_only.sh)."""
     return bool(rows(connection, "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"))
 
 

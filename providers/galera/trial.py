@@ -1,4 +1,4 @@
-"""Validates the members' image and configuration with a test start on a server (services/galera/trial).
+"""Validates the members' image and configuration by a test start on a server (services/galera/server/trial).
 
 The container has no network and only throwaway data, and it stops with the SSH session.
 """

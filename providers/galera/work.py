@@ -1,4 +1,4 @@
-"""The members' progress in crash recovery, rollback, SST and shutdown (services/galera/work.sh)."""
+"""Members' progress in crash recovery, rollback, SST and shutdown (services/galera/supervision/work.sh)."""
 
 import re
 import shlex

@@ -5,7 +5,7 @@ from typing import TypeVar
 
 #: It has root's password and privileges, outlasts the removal of remote root, and ignores `read_only`.
 AGENT_USER = "galera_swarm_agent"
-#: This port answers even when clients have used up their connections (services/galera/flavor.sh).
+#: This port answers even when clients have used up their connections (services/galera/server/flavor.sh).
 EXTRA_PORT = 3316
 #: While members of 0.5.0 or earlier keep a cluster read-only, privileged accounts write only with this role.
 WRITER_ROLE = "galera_swarm_writer"

@@ -185,7 +185,7 @@ def _charset_mismatch(value: str, created: CreatedDatabase, database: Database) 
 
 
 def _in_cluster(collation: str, database: Database) -> str:
-    """The name that a collation has in the cluster (`adapt_dump` in services/galera/flavor.sh)."""
+    """The name that a collation has in the cluster (`adapt_dump` in services/galera/server/flavor.sh)."""
     if database.flavor != "mariadb":
         return collation
     version = images.version(database.effective_image, database.of_flavor.repository)

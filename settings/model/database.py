@@ -216,7 +216,7 @@ class Database(Section):
     """SST method. Leave it unset: each flavor supports only one."""
 
     def environment(self) -> dict[str, str]:
-        """Keys that end in my.cnf, as the members' scripts take them (services/galera/server.sh, flavor.sh).
+        """Keys that end in my.cnf, as server.sh and flavor.sh in services/galera/server take them.
 
         The sizes are in `settings/sizing.py`.
         """

@@ -84,10 +84,12 @@ _DIAGNOSIS = (
 )
 _BALANCER = "components/load_balancer/ providers/load_balancer/ services/load_balancer/"
 _CLIENT_ADDRESS = (
-    "components/load_balancer/client_address.py services/load_balancer/trust.lua services/galera/balancers.sh"
+    "components/load_balancer/client_address.py services/load_balancer/trust.lua"
+    " services/galera/routing/balancers.sh"
 )
 _DATACENTERS = (
-    "components/galera/datacenters.py services/load_balancer/nearby.lua services/galera/donor_choice.sh"
+    "components/galera/datacenters.py services/load_balancer/nearby.lua"
+    " services/galera/transfer/donor_choice.sh"
     " tests/e2e/wan.py tests/e2e/delay_line.py"
 )
 _VIRTUAL_IP = (
@@ -119,20 +121,30 @@ _STATE_COPY = (
     "operations/state_copy/ operations/lifecycle/exclusive operations/deploy/lineage providers/lock/"
 )
 _SWARM = "components/swarm components/network_anchor.py providers/swarm/ providers/topology/"
-_CONSISTENCY = _members("consistency", "flavor", "voted_out", "write-set")
-_RECOVERY = _members(
-    "entrypoint", "decide", "elect", "evidence", "exchange", "lineage", "state", "view", "vote"
+_CONSISTENCY = _members(
+    "supervision/consistency", "server/flavor", "supervision/voted_out", "supervision/write-set"
 )
+_RECOVERY = _members("entrypoint", "election/", "peers/exchange", "peers/view")
 
 MODULES = (
     # Members as plain containers.
     Module(
         "galera_service/accounts", 5, 24, "providers/galera/accounts.py providers/galera/user_provider.py"
     ),
-    Module("galera_service/client_address", 4, 14, f"{_CLIENT_ADDRESS} {_members('lb-door', 'lb-health')}"),
-    Module("galera_service/logs", 6, 23, f"{_members('slow_log')} settings/logs.py operations/shell/logs.py"),
+    Module(
+        "galera_service/client_address",
+        4,
+        14,
+        f"{_CLIENT_ADDRESS} {_members('routing/lb-door', 'routing/lb-health')}",
+    ),
+    Module(
+        "galera_service/logs",
+        6,
+        23,
+        f"{_members('server/slow_log')} settings/logs.py operations/shell/logs.py",
+    ),
     Module("galera_service/aerospike_alerts", 2, 32, "components/aerospike/ services/aerospike/"),
-    Module("galera_service/authority", 4, 0, _members("tls", "wsrep_sst")),
+    Module("galera_service/authority", 4, 0, _members("server/tls", "transfer/wsrep_sst")),
     Module("galera_service/backup", 9, 1, f"{_AGENT} operations/backup/"),
     Module("galera_service/backup_bucket", 3, 2, _AGENT),
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
@@ -150,39 +162,58 @@ MODULES = (
     Module("galera_service/backup_proof", 6, 31, f"{_AGENT} operations/backup/restore.py"),
     Module("galera_service/backup_replicated", 6, 20, _AGENT),
     Module("galera_service/consistency", 4, 14, f"{_CONSISTENCY} operations/consistency/ services/checks/"),
-    Module("galera_service/resync", 4, 23, "services/galera/voted_out.sh operations/consistency/repair.py"),
+    Module(
+        "galera_service/resync",
+        4,
+        23,
+        "services/galera/supervision/voted_out.sh operations/consistency/repair.py",
+    ),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
-    Module("galera_service/balancer_stop", 2, 31, f"services/load_balancer/serve {_members('leaving')}"),
-    Module("galera_service/sst_options", 1, 33, _members("wsrep_sst")),
+    Module(
+        "galera_service/balancer_stop", 2, 31, f"services/load_balancer/serve {_members('routing/leaving')}"
+    ),
+    Module("galera_service/sst_options", 1, 33, _members("transfer/wsrep_sst")),
     Module("galera_service/sql_client", 1, 3, "operations/shell/"),
-    Module("galera_service/connections", 3, 21, _members("poll", "server", "wsrep_sst")),
+    Module(
+        "galera_service/connections", 3, 21, _members("routing/poll", "server/server", "transfer/wsrep_sst")
+    ),
     Module(
         "galera_service/sizing", 1, 22, "settings/sizing.py settings/provider_o components/galera/timeouts"
     ),
     Module("galera_service/datacenters", 3, 22, _DATACENTERS),
-    Module("galera_service/schema_sync", 1, 0, _members("schema_sync")),
+    Module("galera_service/schema_sync", 1, 0, _members("server/schema_sync")),
     Module("galera_service/disk_states", 19, 9, f"{_RECOVERY} operations/galera/"),
     Module("galera_service/parked_states", 5, 29, f"{_RECOVERY} operations/galera/"),
-    Module("galera_service/donor", 9, 6, _members("donor", "wsrep_sst", "work")),
-    Module("galera_service/events", 2, 7, _members("events", "schedule", "tables")),
-    Module("galera_service/init_scripts", 2, 8, f"{_members('birth', 'scripts')} settings/sql_script.py"),
     Module(
-        "galera_service/lost_names", 5, 18, f"{_members('exchange')} services/load_balancer/discovery.lua"
+        "galera_service/donor", 9, 6, _members("transfer/donor", "transfer/wsrep_sst", "supervision/work")
+    ),
+    Module("galera_service/events", 2, 7, _members("events/events", "events/schedule", "supervision/tables")),
+    Module(
+        "galera_service/init_scripts",
+        2,
+        8,
+        f"{_members('bootstrap/birth', 'bootstrap/scripts')} settings/sql_script.py",
+    ),
+    Module(
+        "galera_service/lost_names",
+        5,
+        18,
+        f"{_members('peers/exchange')} services/load_balancer/discovery.lua",
     ),
     Module("galera_service/member", 6, 9, "services/galera/"),
     Module(
         "galera_service/mixed_versions",
         3,
         7,
-        f"{_members('exchange', 'table.sh')} components/galera/script_",
+        f"{_members('peers/exchange', 'election/table.sh')} components/galera/script_",
     ),
     Module("galera_service/dashboards", 2, 10, _MONITORING),
     Module("galera_service/monitoring", 12, 10, f"{_MONITORING} status/alerts.py"),
     Module("galera_service/partial_restore", 5, 23, _PARTIAL),
     Module("galera_service/percona", 1, 7, _members("percona/")),
     Module("galera_service/recovery", 7, 11, _RECOVERY),
-    Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('read_only')}"),
+    Module("galera_service/replication", 8, 19, f"{_REPLICATION} {_members('server/read_only')}"),
     Module("galera_service/replication_mysql", 7, 20, _REPLICATION),
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 30, _MANAGED),
@@ -194,23 +225,38 @@ MODULES = (
         "galera_service/schema_change",
         6,
         17,
-        f"{_members('ddl')} status/schema_change.py docs/how-to/schema-changes.md",
+        f"{_members('supervision/ddl')} status/schema_change.py docs/how-to/schema-changes.md",
     ),
-    Module("galera_service/stall", 7, 19, _members("stall", "activity")),
-    Module("galera_service/tls", 5, 12, _members("tls", "wsrep_sst")),
-    Module("galera_service/trial", 1, 13, f"{_members('trial', 'server', 'flavor')} providers/galera/tri"),
-    Module("galera_service/upgrade", 2, 13, _members("upgrade", "flavor")),
+    Module("galera_service/stall", 7, 19, _members("supervision/stall", "supervision/activity")),
+    Module("galera_service/tls", 5, 12, _members("server/tls", "transfer/wsrep_sst")),
+    Module(
+        "galera_service/trial",
+        1,
+        13,
+        f"{_members('server/trial', 'server/server', 'server/flavor')} providers/galera/tri",
+    ),
+    Module("galera_service/upgrade", 2, 13, _members("server/upgrade", "server/flavor")),
     Module("galera_service/wordpress_installation", 3, 18, "services/wordpress/"),
     Module("galera_service/wordpress_site", 2, 8, f"{_WORDPRESS} components/load_balancer/config.py"),
-    Module("galera_service/writer", 4, 15, f"{_members('writer', 'claim', 'lb-', 'leaving')} {_BALANCER}"),
-    Module("galera_service/fail_open", 3, 24, _members("writer", "poll", "claim", "lb-")),
+    Module(
+        "galera_service/writer",
+        4,
+        15,
+        f"{_members('routing/writer', 'routing/claim', 'routing/lb-', 'routing/leaving')} {_BALANCER}",
+    ),
+    Module(
+        "galera_service/fail_open",
+        3,
+        24,
+        _members("routing/writer", "routing/poll", "routing/claim", "routing/lb-"),
+    ),
     Module(
         "galera_service/sessions",
         6,
         36,
-        f"{_members('claim')} components/dead_peers.py services/load_balancer/writer.lua",
+        f"{_members('routing/claim')} components/dead_peers.py services/load_balancer/writer.lua",
     ),
-    Module("galera_service/read_only", 3, 36, f"{_members('read_only')} providers/galera/sql.py"),
+    Module("galera_service/read_only", 3, 36, f"{_members('server/read_only')} providers/galera/sql.py"),
     Module("galera_service/login_audit", 1, 36, "services/agent_common/login.py"),
     Module(
         "galera_service/own_accounts", 3, 24, "client/accounts operations/repair/ operations/consistency/"
@@ -231,7 +277,7 @@ MODULES = (
     Module("galera_stack/spine", 9, 0, f"{_SWARM} components/galera/ providers/galera/ settings/", "spine"),
     Module("galera_stack/takeover", 40, 4, f"__main__.py components/ providers/ {_AGENT}", alone=True),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
-    Module("galera_stack/upgrade", 12, 6, f"{_members('upgrade')} providers/galera/upgrade_path.py"),
+    Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),
     Module("existing_servers", 11, 22, _EXISTING),
     Module("first_use", 16, 26, _FIRST_USE),

@@ -43,7 +43,7 @@ class Checks:
 
 
 def log_directory(agent: Agent) -> Path:
-    """Where the member's binary log is in its volume (keep_logs in services/galera/server.sh)."""
+    """Where the member's binary log is in its volume (keep_logs in services/galera/server/server.sh)."""
     directory = Path(agent.cluster.own.value("SELECT @@log_bin_basename")).parent
     if directory.is_relative_to(agent.config.data_dir):
         return directory

@@ -28,12 +28,12 @@ from .sql import SqlError
 from .system import as_member, locked, note, now, output_of, remove, remove_if_empty, say, text_of
 
 #: Restored data restarts the cluster's history at seqno 0. So the data of a member that was away has
-#: diverged, and that member parks (services/galera/lineage.sh).
+#: diverged, and that member parks (services/galera/election/lineage.sh).
 _SEQNO = 0
 #: How long the old data is kept, in case the operator notices later that the target was wrong.
 _ASIDE_SECONDS = 86400
 _NOTES = ("view", "lineage", "quiet", "ahead", "vote", "logs", "operator/discard", "operator/consent")
-#: The members' register of events (services/galera/register.sh) would enable them again.
+#: The members' register of events (services/galera/events/register.sh) would enable them again.
 _NO_EVENTS = """UPDATE mysql.event SET status = 'DISABLED', created = created;
 DROP TABLE IF EXISTS mysql.galera_swarm_events;
 """

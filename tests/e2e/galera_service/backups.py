@@ -24,6 +24,7 @@ from settings.model.backup import Backup
 from settings.model.database import Database
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.members import NOTES, SERVICE, Ledger, Members, docker, eventually
+from tests.member_scripts import program_dir
 
 SCRIPTS = SERVICE.parent / "backup"
 TOOL_IMAGE = Backup().image
@@ -112,7 +113,7 @@ class Agents:
             *("--entrypoint", "/opt/galera-swarm-backup/agent"),
             *(
                 f"--volume={of.name(n)}:/var/lib/mysql",
-                f"--volume={self.services}/galera:/opt/galera-swarm:ro",
+                f"--volume={program_dir(self.services / 'galera')}:/opt/galera-swarm:ro",
             ),
             *(
                 f"--volume={self.services}/backup:/opt/galera-swarm-backup:ro",

@@ -17,6 +17,7 @@ from components.dead_peers import MEMBER_SYSCTLS
 from components.galera.timeouts import galera_environment
 from settings.model.database import Database
 from tests.e2e.ledger import Connection
+from tests.member_scripts import program_dir
 
 SERVICE = Path(__file__).parents[3] / "services" / "galera"
 IMAGE = "mariadb:10.11"
@@ -120,7 +121,7 @@ class Members:
                     "--volume",
                     f"{self.name(n)}:/var/lib/mysql",
                     "--volume",
-                    f"{self.scripts.get(n, SERVICE)}:/opt/galera-swarm:ro",
+                    f"{self.scripts.get(n, program_dir())}:/opt/galera-swarm:ro",
                 ),
                 *self._of_flavor(),
                 *(f"--sysctl={key}={value}" for key, value in MEMBER_SYSCTLS.items()),

@@ -11,6 +11,7 @@ from client.members import QUERY, Answer, parse_answer
 from components.galera.member_files import script_texts
 from tests.e2e.cloud import ROOT
 from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
+from tests.member_scripts import program_dir
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -20,7 +21,7 @@ def released(commit: str, into: Path) -> Path:
     archive = subprocess.run(command, cwd=ROOT, capture_output=True, check=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         files.extractall(into, filter="data")
-    return into
+    return program_dir(into)
 
 
 def shipped(into: Path) -> Path:

@@ -5,7 +5,8 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.cloud import build_image
-from tests.e2e.galera_service.members import SERVICE, docker
+from tests.e2e.galera_service.members import docker
+from tests.member_scripts import program_dir
 
 pytestmark = pytest.mark.e2e
 
@@ -47,7 +48,7 @@ def test_unset_options_are_not_looked_up(image: str, tmp_path: Path) -> None:
     def run(script: str) -> list[str]:
         return docker(
             *("run", "--rm", "--network=none", f"--volume={tmp_path}:/usr/local/sbin:ro"),
-            *(f"--volume={SERVICE}:/opt/galera-swarm:ro", f"--entrypoint={script}", image),
+            *(f"--volume={program_dir()}:/opt/galera-swarm:ro", f"--entrypoint={script}", image),
             *("--role", "joiner", "--address", "127.0.0.1", "--datadir", "/var/lib/mysql"),
             *("--defaults-file", "/usr/local/sbin/my.cnf", "--defaults-group-suffix", "-tls"),
         ).splitlines()

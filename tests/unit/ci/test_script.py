@@ -36,7 +36,7 @@ def checkout(tmp_path: Path) -> Path:
     """Its one commit changes a script of the members. The machine lacks make, which apt-get brings."""
     for directory in (".ci", "tests/ci"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
-    program(tmp_path / "services/galera/events.sh", "")
+    program(tmp_path / "services/galera/events/events.sh", "")
     identity = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgSign=false")
     for words in (("init", "-q"), ("add", "services"), (*identity, "commit", "-qm", "events")):
         subprocess.run(["git", *words], cwd=tmp_path, check=True)
@@ -152,7 +152,7 @@ def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(chec
     assert "cause: the disk was full" in complete("--cause", CHANGED, "the disk was full")[1]
     assert complete("--status")[::2] == (0, [])
 
-    program(checkout / "services/galera/events.sh", "changed")
+    program(checkout / "services/galera/events/events.sh", "changed")
     status, shown, calls = complete("--status")
     assert (status, calls) == (1, [])
     assert f"{CHANGED}: not run" in shown

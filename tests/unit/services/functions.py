@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+from tests.member_scripts import program_dir
+
 _BEGINS = re.compile(r"(\w+)\(\) [{(]")
 _COMMENT = re.compile(r"\s+# .*")
 _SOURCES = re.compile(r'\. "\$\{BASH_SOURCE\[0\]%/\*\}/(.+)"')
@@ -74,6 +76,6 @@ def functions(*files: Path) -> Functions:
 @cache
 def _text_of_service(file: Path) -> str:
     """The text of a service file that a script sources itself, and of the other files in its directory."""
-    service = Path(__file__).resolve().parents[3] / "services/galera"
+    service = program_dir()
     beside = (service / file).parent.glob("*.sh") if len(file.parts) > 1 else ()
     return "\n".join(one.read_text() for one in (service / file, *beside) if one.is_file())

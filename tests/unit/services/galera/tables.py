@@ -3,11 +3,12 @@
 import subprocess
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-SERVICE = Path(__file__).parents[4] / "services" / "galera"
+from tests.member_scripts import program_dir
+
+SERVICE = program_dir()
 UUID_A = "aaaaaaaa-0000-11f0-8000-00000000000a"
 UUID_B = "bbbbbbbb-0000-11f0-8000-00000000000b"
 

@@ -113,7 +113,7 @@ def test_both_flavors_have_the_same_functions() -> None:
             text=True,
             check=True,
         ).stdout
-        for where in ("", "percona")
+        for where in ("events", "percona")
     ]
     assert names[0] == names[1]
 

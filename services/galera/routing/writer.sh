@@ -10,7 +10,7 @@
 #   410 no, and close them without a second check
 # A load balancer that is about to stop requests /leaving, and its sessions are closed.
 
-# shellcheck source=services/galera/poll.sh
+# shellcheck source=services/galera/routing/poll.sh
 . "${BASH_SOURCE[0]%/*}/poll.sh"
 
 readonly leavers_dir=$run_dir/leavers

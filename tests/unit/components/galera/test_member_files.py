@@ -1,0 +1,13 @@
+"""A container has the members' scripts in one directory, whichever folder of the source they come from."""
+
+from components.galera.member_files import script_texts
+from tests.member_scripts import OVERLAYS, SOURCE, program_dir
+
+
+def test_every_script_is_shipped_under_a_name_of_its_own() -> None:
+    names = [one.name for one in SOURCE.rglob("*") if one.is_file() and one.parent.name not in OVERLAYS]
+    assert sorted(script_texts("mariadb")) == sorted(names)
+
+
+def test_the_tests_run_the_scripts_that_are_shipped() -> None:
+    assert {one.name for one in program_dir().iterdir()} == {*script_texts("mariadb"), *OVERLAYS}
