@@ -8,7 +8,7 @@ STORY = "tests/e2e/test_story.py"
 SOAK = "tests/e2e/test_soak.py"
 #: The rotation has this many shifts. The number is prime: landings that each advance the rotation by two or
 #: three turns still reach every shift.
-SHIFTS = 37
+SHIFTS = 41
 #: The most that one shift may hold, in minutes of one lane, unless it is a single module.
 SHIFT_MINUTES = 25
 #: Stacks that the modules of a directory share, with the minutes to deploy and destroy each.
@@ -150,7 +150,7 @@ MODULES = (
     Module("galera_service/backup_uploads", 3, 32, _AGENT),
     Module("galera_service/backup_continuity", 11, 29, _AGENT),
     Module("galera_service/backup_degraded", 8, 34, "services/backup/ tests/e2e/galera_service/faketime/"),
-    Module("galera_service/clock_jumps", 7, 10, "services/backup/backup_agent/clocks.py"),
+    Module("galera_service/clock_jumps", 7, 39, "services/backup/backup_agent/clocks.py"),
     Module(
         "galera_service/backup_exact",
         12,
@@ -315,7 +315,7 @@ MODULES = (
     Module(
         "front/wordpress",
         9,
-        31,
+        37,
         f"{_WORDPRESS} operations/backup/uploads.py",
         "front",
         alone=True,
@@ -337,9 +337,9 @@ MODULES = (
     ),
     Module("engine_repairs", 9, 30, "operations/repair/engines components/host/shell/manager_restart"),
     Module("rejoin", 16, 33, "operations/repair/nodes operations/repair/rejoin client/server_"),
-    Module("rejoin_existing", 8, 34, "operations/repair/rejoin.py"),
+    Module("rejoin_existing", 8, 40, "operations/repair/rejoin.py"),
     Module("rejoin_disk", 1, 34, "components/host/shell/reset.sh client/server_survey.sh"),
-    Module("aged", 7, 16, "providers/swarm/node_certificates.py"),
+    Module("aged", 7, 38, "providers/swarm/node_certificates.py"),
     Module("power_cut", 2, 13, "sandbox/nodes/power sandbox/cli/faults.py components/host/shell/images.sh"),
     Module("new_repository", 6, 19, "components/backup/ components/swarm_service.py"),
     Module("install", 7, 13, "galera_swarm/ tools/install/ pyproject.toml docs/tutorial/quick", alone=True),

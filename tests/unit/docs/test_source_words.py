@@ -24,6 +24,7 @@ NAMES = re.compile(
 
 #: Further stored or released names, by the start of the paths that define or use them.
 NAMES_IN = {
+    "bench/steps.py": r"\bmend\b",
     "components/galera/": r"\b(waves|proofs|unless_born)\b",
     "components/security_group.py": r"\bdoors\(",
     "components/stack.py": r"[Oo]nlooker",
