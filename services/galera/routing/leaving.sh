@@ -2,6 +2,10 @@
 # shellcheck disable=SC2154 # names are shared with the files this is sourced beside
 # Closes client sessions without failing a write: all sessions when this member is about to stop, or the sessions of a
 # load balancer that is about to stop.
+#
+# Load balancers learn everything from their health checks, and "asked" in a name refers to such a check. The answer
+# follows drain_file: with "handing-over" the member takes no new readers, and with "leaving" no new writers either.
+# Only the writer has claim_file.
 
 # First the reader port sends no new connections, and then the writer port, which starts the handover (claim.sh). Then
 # the sessions are closed between transactions. Each step has a timeout, so that the member always stops.
@@ -42,6 +46,7 @@ see_off_writers() {
     kill_balanced "command LIKE 'Binlog Dump%'"
 }
 
+# Ends the sessions that load balancers have cut because a handover timed out.
 # The server notices a closed connection only between statements, so a procedure would keep its locks and go
 # on committing. The kernel lists established connections (state 01) in hex, with the address reversed.
 kill_cut_sessions() {
@@ -79,6 +84,7 @@ all_asked_since() { # TIME; strictly after it, since times are recorded in whole
     done < <(askers)
 }
 
+# Did every recent health check get 404, which means draining? The backup agent uses this before a backup.
 all_notified() { ! askers | grep -qv ' 404$'; }
 
 # Closes the sessions of load balancers that announced a stop, so that their clients reconnect through another.

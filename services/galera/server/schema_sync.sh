@@ -14,6 +14,7 @@ keep_schema_synced() {
 sync_schema() {
     local saved=$data_dir/grastate.dat stamp=$run_dir/schema_synced
     local -a since=()
+    # The stamp has the time of the last sync. Any other time counts; if the clock went back, everything is synced.
     [[ -e $saved && ($saved -nt $stamp || $saved -ot $stamp) ]] || return 0
     [[ ! -e $stamp || $saved -ot $stamp ]] || since=(-newer "$stamp")
     touch -r "$saved" "$stamp.$BASHPID" &&
@@ -27,9 +28,11 @@ changed_at() { find "$1" -printf '%T@'; }
 mounts_id() { { cat /proc/sys/kernel/random/boot_id && ls -di /sys/fs/{ext4,xfs,btrfs}/*; } 2>/dev/null | cksum; }
 
 # Runs once, before sync_schema. Marks the data if the power failed between a schema change and its sync.
+# state.sh turns that mark into flaw=ddl, so the member needs an SST to join.
 check_schema_sync() {
     local time mounts
     read -r time mounts <<<"$(noted "$keep_dir/schema-synced")"
+    # InnoDB deletes ibtmp1 at a clean shutdown. An existing mark takes precedence.
     [[ -n $time && -e $data_dir/ibtmp1 && -e $data_dir/grastate.dat && ! -e $mark_file ]] || return 0
     [[ $time == "$(changed_at "$data_dir/grastate.dat")" || $mounts == "$(mounts_id)" ]] || note_durably "$mark_file" unsynced
 }

@@ -245,6 +245,7 @@ shorten_gcache_scan() {
 avoid_damaged_gcache() { # after the server has exited
     [[ ! -e $run_dir/was_primary ]] || return 0
     if grep -qF 'Receiving IST failed' "$log_file"; then
+        # The second failure at the same position forces an SST.
         [[ $(noted "$keep_dir/ist-failed") != "$position" ]] || write_grastate "$null_uuid" -1 0
         note "$keep_dir/ist-failed" "$position"
     elif [[ ! -e $run_dir/step_down ]] && grep -qF 'Found saved state' "$log_file" && ! grep -qF 'Passing config to GCS' "$log_file"; then
