@@ -15,6 +15,7 @@ import pytest
 from settings import stack_file
 from tests.e2e.cloud import bring_images
 from tests.e2e.cluster import Cluster
+from tests.e2e.doors import balancer_ports
 from tests.e2e.figures import Figures
 from tests.e2e.full_stack import images_of
 from tests.e2e.ledger import Ledger, ask
@@ -212,7 +213,10 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         backups = backups_of(stack)
         samples = scraped(outputs, watched_at)
 
-        ledger = take_over(stack)
+        # Old load balancers follow the writer from old members to new members.
+        with Ledger(balancer_ports(outputs, "writer"), cluster.password, name="balanced") as balanced:
+            ledger = take_over(stack)
+        print(f"longest pause behind the load balancers: {balanced.longest_pause_seconds:.1f} s")
 
         assert scraped(outputs, watched_at) == samples
         await_all_scraped(outputs)
@@ -226,8 +230,9 @@ def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release:
         restore(stack, "--backup", backups[0], "--to", new_point)
         for member in cluster.members:
             assert cluster.ask(member, _ROWS) == [("größer",), (None,), ("archived",), ("later",)]
-            assert ledger.lost_on(member.endpoint) == set()
+            assert ledger.lost_on(member.endpoint) == balanced.lost_on(member.endpoint) == set()
 
         restore(stack, "--to", old_point)
         for member in cluster.members:
             assert cluster.ask(member, _ROWS) == [("größer",), (None,), ("archived",)]
+        assert balanced.longest_pause_seconds < PAUSE_SECONDS
