@@ -23,10 +23,6 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(1800)]
 
 NAME = "test-rejoin-own"
 SHAPES = {f"{NAME}-1": ("--systemd", "--docker", "--user=deploy"), f"{NAME}-2": (), f"{NAME}-3": ()}
-OWNERS_APP = (
-    "docker network create owners && docker run -d --name owners-app --network owners --entrypoint sleep"
-    " $(docker inspect -f '{{.Image}}' $(docker ps -aqf name=galera-1 | head -n 1)) infinity"
-)
 
 
 class ExistingSite(Site):
@@ -69,7 +65,7 @@ def site(running_sandbox: None, monkeypatch: pytest.MonkeyPatch) -> Iterator[Sit
 
 def test_a_server_rejoins_after_a_killed_run_and_keeps_what_is_its_owners(site: Site) -> None:
     victim = site.servers()[0]
-    victim.run(OWNERS_APP)
+    victim.run("docker network create owners && docker network connect owners owners-app")
     table = victim.run(TABLE_FILE)
     cause(site, LOCKED)
     victim.run("docker start owners-app")
