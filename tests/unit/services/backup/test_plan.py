@@ -1,6 +1,7 @@
 """The catalogue, and the choice of a backup and logs for a restore."""
 
 import json
+import re
 
 import pytest
 from hypothesis import given
@@ -183,3 +184,37 @@ def test_a_gtid_that_two_timelines_have_needs_a_backup() -> None:
     assert "no backup leads to the one before" in way(store, "-", "1-1-103")
     assert way(store, "aa", "1-1-180").startswith("full aa")
     assert way(store, "-", "1-1-250").startswith("full bb")
+
+
+@pytest.mark.parametrize(
+    ("other", "wanted", "is_refused"),
+    [
+        ("line=x.1.s first=0 last=5 at=15000", "-", True),
+        ("line=x.1.s first=0 last=5 at=15000", "b", False),
+        ("line=x.1.s first=0 last=5 at=9200", "-", False),  # archived just after the backup
+        ("line=x.1.s first=0 last=10 at=15000", "-", False),  # an idle cluster
+        ("line=x.1.s first=10 last=15 at=15000", "-", False),
+        ("line=x.1.s first=10 last=20 at=15000", "-", False),
+        ("line=y.1.s first=0 last=5 at=15000", "-", False),
+    ],
+)
+def test_only_misplaced_dates_refuse_a_moment(other: str, wanted: str, is_refused: bool) -> None:
+    store = f"""b full line=x.1.s gtid=1-1-10 at=9000
+        o logs {other}
+        l logs line=x.1.s first=10 last=20 at=20000 rank=20001"""
+    assert way(store, wanted, "@19000").startswith("a server's clock" if is_refused else "full b")
+
+
+def test_a_gap_names_the_transactions_that_are_missing() -> None:
+    store = """b full line=x.1.s gtid=1-1-10 at=1000
+        k logs line=x.1.s first=15 last=20 at=2000
+        l logs line=x.1.s first=20 last=30 at=3000"""
+    assert "it lacks transactions 11 to 15." in way(store, "-", "-")
+
+
+def test_an_ambiguous_gtid_names_the_backup_of_each_timeline() -> None:
+    store = """a full line=x.1.s gtid=1-1-1 at=60
+        k logs line=x.1.s first=1 last=20 at=120
+        b full line=y.1.s gtid=1-1-5 at=180
+        l logs line=y.1.s first=5 last=20 at=240"""
+    assert re.search(r"--backup a [^;]*00:02:00 UTC; --backup b [^;]*00:04:00", way(store, "-", "1-1-9"))
