@@ -65,7 +65,8 @@ def test_recopy_on_the_primary_deletes_nothing(primary: Followers, standby: Foll
     status, output = primary.run("recopy")
     primary.stop(1)
     assert ("galera-swarm recopy" in refusal, status, "only current copy" in output) == (False, 1, True)
-    assert primary.members.sql(1, "SELECT @@read_only, COUNT(*) > 0 FROM shop.orders") == ((0, 1),)
+    assert primary.members.sql(1, "SELECT @@read_only") == ((0,),)
+    assert primary.members.sql(1, "SELECT COUNT(*) > 0 FROM shop.orders") == ((1,),)
 
 
 def test_after_a_forced_cutover_that_lost_nothing_the_old_primary_follows_without_a_copy(
