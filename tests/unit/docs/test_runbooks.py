@@ -13,6 +13,7 @@ SOURCES = (
 )
 #: Printed by MariaDB, Docker, pip, pipx or the shell.
 FOREIGN = {
+    "Temporary failure in sending state UUID",
     "WSREP has not yet prepared node",
     "last inactive check more than",
     "self-signed certificate in certificate chain",
