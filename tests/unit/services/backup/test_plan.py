@@ -218,3 +218,33 @@ def test_an_ambiguous_gtid_names_the_backup_of_each_timeline() -> None:
         b full line=y.1.s gtid=1-1-5 at=180
         l logs line=y.1.s first=5 last=20 at=240"""
     assert re.search(r"--backup a [^;]*00:02:00 UTC; --backup b [^;]*00:04:00", way(store, "-", "1-1-9"))
+
+
+@pytest.mark.parametrize(
+    ("start", "target", "is_refused"), [(10, 20, False), (10, 25, True), (22, 30, False), (22, 35, True)]
+)
+def test_a_gtid_is_refused_beyond_the_first_missing_transactions(
+    start: int, target: int, is_refused: bool
+) -> None:
+    store = f"""a full line=x.1.s gtid=1-1-{start} at=100
+        l logs line=x.1.s first=0 last=40 at=400 unknown=20.22.200+30.32.300"""
+    assert way(store, "-", f"1-1-{target}").startswith("the archive has a gap" if is_refused else "full a")
+
+
+@pytest.mark.parametrize(
+    ("result", "wanted", "warns"),
+    [
+        ("of=a until=150 failed=why", "a", True),
+        ("of=a until=0 failed=why", "a", True),
+        ("of=b until=250 failed=why", "a", True),
+        ("of=b until=0 failed=why", "a", False),  # that backup failed, not the log
+        ("of=a until=150 failed=why", "b", False),
+        ("of=a until=200", "a", False),
+    ],
+)
+def test_a_failed_restore_test_on_the_way_is_named(result: str, wanted: str, warns: bool) -> None:
+    store = f"""a full name=a line=x.1.s gtid=1-1-10 at=100
+        b full name=b line=x.1.s gtid=1-1-20 at=200
+        l logs line=x.1.s first=0 last=40 at=400
+        p proof {result}"""
+    assert (", failed" in way(store, wanted, "-")) == warns

@@ -129,3 +129,33 @@ def test_before_a_backup_failed_uploads_are_pruned_without_repacking(world: Worl
     agent = world.agent(1)
     tidy.tidy(agent, before_backup=True)
     assert world.repository.commands[1:] == [("forget", unfinished), ("prune", "--max-repack-size=0M")]
+
+
+@pytest.mark.parametrize(
+    ("middle", "stays"),
+    [
+        ("line=x.1.s gtid=1-1-15 version=10.11", False),
+        ("line=x.1.s gtid=1-1-15 version=11.8", True),
+        ("line=y.1.s gtid=1-1-15 version=10.11", True),
+        ("line=x.1.s gtid=1-1-5 version=10.11", True),
+        ("line=x.1.s gtid=1-1-25 version=10.11", True),
+    ],
+)
+def test_a_recent_backup_goes_only_if_an_older_backup_leads_to_its_data(middle: str, stays: bool) -> None:
+    found = catalogue(f"""a full at=100 line=x.1.s gtid=1-1-10 version=10.11
+        b full at=200 {middle}
+        l logs at=300 line=x.1.s first=0 last=20
+        c full at=400 line=z.1.s gtid=1-1-1""")
+    assert gone(found, Keep(1, 0, 0, 0), 500) == (set() if stays else {"b"})
+
+
+@pytest.mark.parametrize(("line", "removed"), [("x.1.s", {"k"}), ("y.1.s", set())])
+def test_only_a_log_of_the_same_timeline_replaces_another(line: str, removed: set[str]) -> None:
+    found = catalogue(f"k logs at=100 line=x.1.s first=0 last=5\nl logs at=200 line={line} first=0 last=9")
+    assert gone(found, Keep(1, 0, 0, 0), 500) == removed
+
+
+def test_an_old_backup_waits_for_the_log_while_archiving_is_stuck() -> None:
+    found = catalogue(f"a full at=100 line=x.1.s gtid=1-1-1\nb full at={3 * DAY} line=x.1.s gtid=1-1-9")
+    assert gone(found, Keep(1, 0, 0, 0), 3 * DAY) == set()
+    assert gone(found, Keep(1, 0, 0, 0), 5 * DAY) == {"a"}

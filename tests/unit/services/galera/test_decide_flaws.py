@@ -5,7 +5,7 @@ import itertools
 import pytest
 
 from operations.galera.overrides import SCHEMA_CHANGE_RANKS
-from tests.unit.services.galera.tables import UUID_A, Answer, Decider
+from tests.unit.services.galera.tables import UUID_A, UUID_B, Answer, Decider
 
 NAMES = ("a", "b", "c")
 A, B, C = (Answer(member=name, view=NAMES, seqno=5) for name in NAMES)
@@ -58,3 +58,39 @@ def test_a_tie_has_one_winner_while_some_members_ignore_flaws(decider: Decider) 
         as_in_0_4 = [one.but(flaw="-") for one in answers]
         verdicts = [decider.decide(one.member, as_in_0_4 if one.flaw == "-" else answers) for one in answers]
         assert [one.verdict for one in verdicts].count("bootstrap") == 1, flaws
+
+
+def test_a_tie_with_an_earlier_release_goes_by_name(decider: Decider) -> None:
+    assert decider.decide("b", [A.but(flaw="-"), B, C]).words["winner"] == "a"
+
+
+@pytest.mark.parametrize("first", [A.but(phase="failed"), A.but(data="unknown")])
+def test_an_uncertain_position_stops_the_election(decider: Decider, first: Answer) -> None:
+    assert decider.decide("b", [first, B, C]).words["code"] == UNKNOWN
+
+
+@pytest.mark.parametrize("discard", ["-", "unusable"])
+def test_unusable_data_prevents_a_new_cluster_until_it_is_discarded(decider: Decider, discard: str) -> None:
+    answers = [Answer(member="a", data="none", permit=True), Answer(member="b", data="lost", discard=discard)]
+    assert (decider.decide("a", answers).verdict == "park") == (discard == "-")
+
+
+def test_a_member_with_an_unknown_position_does_not_join(decider: Decider) -> None:
+    assert decider.decide("a", [A.but(data="unknown"), B.but(phase="primary")]).verdict == "wait"
+
+
+@pytest.mark.parametrize(("discard", "code"), [("-", "two-clusters"), (UUID_B, "bootstrapping")])
+def test_another_clusters_view_counts_until_it_is_discarded(
+    decider: Decider, discard: str, code: str
+) -> None:
+    first = A.but(data="none", view_uuid=UUID_B, discard=discard)
+    assert decider.decide("b", [first, B, C]).words["code"] == code
+
+
+def test_a_view_without_a_seqno_is_enough_for_an_election(decider: Decider) -> None:
+    assert decider.decide("a", [one.but(view_seqno=-1) for one in (A, B, C)]).verdict == "bootstrap"
+
+
+def test_an_older_view_counts_if_the_newest_views_members_are_absent(decider: Decider) -> None:
+    answers = [A.but(view=("d",), view_seqno=4), B.but(view_seqno=2), C.but(view_seqno=2)]
+    assert decider.decide("a", answers, absent=["d"]).verdict == "bootstrap"
