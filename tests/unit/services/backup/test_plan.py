@@ -234,17 +234,17 @@ def test_a_gtid_is_refused_beyond_the_first_missing_transactions(
 @pytest.mark.parametrize(
     ("result", "wanted", "warns"),
     [
-        ("of=a until=150 failed=why", "a", True),
-        ("of=a until=0 failed=why", "a", True),
-        ("of=b until=250 failed=why", "a", True),
-        ("of=b until=0 failed=why", "a", False),  # that backup failed, not the log
-        ("of=a until=150 failed=why", "b", False),
-        ("of=a until=200", "a", False),
+        ("a until=150 failed=why", "a", True),
+        ("a until=0 failed=why", "a", True),
+        ("b until=250 failed=why", "a", True),
+        ("b until=0 failed=why", "a", False),  # that backup failed, not the log
+        ("a until=150 failed=why", "b", False),
+        ("a until=200", "a", False),
     ],
 )
 def test_a_failed_restore_test_on_the_way_is_named(result: str, wanted: str, warns: bool) -> None:
     store = f"""a full name=a line=x.1.s gtid=1-1-10 at=100
         b full name=b line=x.1.s gtid=1-1-20 at=200
         l logs line=x.1.s first=0 last=40 at=400
-        p proof {result}"""
+        p proof of={result}"""
     assert (", failed" in way(store, wanted, "-")) == warns
