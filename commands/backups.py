@@ -141,16 +141,20 @@ def _copy(options: Namespace) -> None:
 def _restore(options: Namespace) -> None:
     if options.uploads:
         _restore_uploads(options)
-    elif (options.table, options.database, options.into) != (None, None, None):
+    elif _names_a_part(options):
         _restore_part(options)
     else:
         _restore_cluster(options)
 
 
+def _names_a_part(options: Namespace) -> bool:
+    return (options.table, options.database, options.into) != (None, None, None)
+
+
 def _restore_uploads(options: Namespace) -> None:
     from operations.backup.uploads import restore_uploads
 
-    is_part = (options.table, options.database, options.into) != (None, None, None)
+    is_part = _names_a_part(options)
     if is_part or options.absent or options.keep_events or options.resume or (options.to and options.backup):
         message = "--uploads restores no database, and takes either --to or --backup"
         raise ToolError(message, "leave out the other options")

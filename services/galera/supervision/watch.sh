@@ -140,9 +140,7 @@ consider_joining_again() {
     fi
     ((void_since)) || void_since=$SECONDS
     ((SECONDS - void_since >= patience_void)) || return 0
-    say "This member dropped out of the view during its state transfer; joining again"
-    : >"$run_dir/step_down"
-    kill -KILL "$server_pid" 2>/dev/null
+    join_again "This member dropped out of the view during its state transfer"
     return 1
 }
 
@@ -160,7 +158,11 @@ consider_hung_exchange() { # keeps exchange (the log line that began it) and exc
     turn=${BASH_REMATCH[1]} size=${BASH_REMATCH[2]}
     if met_primary; then turn=$((turn + size)); fi
     if ((SECONDS - exchange_since < 10 + 20 * turn)); then return 0; fi
-    say "Galera's state exchange hangs, which blocks all writes; joining again"
+    join_again "Galera's state exchange hangs, which blocks all writes"
+}
+
+join_again() { # REASON
+    say "$1; joining again"
     : >"$run_dir/step_down"
     kill -KILL "$server_pid" 2>/dev/null
 }
