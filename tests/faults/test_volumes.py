@@ -1,4 +1,4 @@
-"""Volumes that are wiped, or have a null UUID."""
+"""Volumes that are wiped, have a null UUID, or are full."""
 
 import functools
 import time
@@ -107,3 +107,28 @@ def test_a_null_uuid_with_safe_to_bootstrap_beside_two_with_data(
             note=f"{witness.rows} rows, none lost",
         )
     )
+
+
+def test_a_full_disk(cluster: Cluster, measured: list[Figure]) -> None:
+    """The other two go on; with room again the member comes back by itself."""
+    victim = cluster.members[2]
+    filler = f"{VOLUME}/../filler"
+    with witnessed(cluster, [member.endpoint for member in cluster.members[:2]]) as witness:
+        cluster.on(
+            victim,
+            f"fallocate -l $(($(df -k --output=avail {VOLUME} | tail -n 1) * 97 / 100))K {filler};"
+            f" for size in 64K 4K; do dd if=/dev/urandom of={filler}.$size bs=$size 2>/dev/null; done; true",
+        )
+        full = time.monotonic()
+        while time.monotonic() - full < REFUSAL_SECONDS:
+            witness.await_writes()
+            time.sleep(0.2)
+        begun = time.monotonic()
+        cluster.on(victim, f"rm -f {filler} {filler}.*")
+        cluster.await_synced()
+        took = time.monotonic() - begun
+    step = "a full disk on one server"
+    measured += [
+        Figure(step=step, what="no write acknowledged", value=witness.longest_pause_seconds, target=3.0),
+        Figure(step=step, what="room again: all Synced", value=took, note=f"{witness.rows} rows, none lost"),
+    ]

@@ -66,14 +66,14 @@ class Storm:
         self.uuid = self.members.uuid(1)
         self.ledger.prepare()
 
-    def round(self, number: int) -> None:
-        """Two faults, after which the cluster has to recover by itself."""
+    def round(self, number: int, most: int = 7) -> None:
+        """Two faults or more, after which the cluster has to recover by itself."""
         self.ledger.pauses.clear()
         with self.ledger:
             self.ledger.await_rows(20, seconds=120)
             if self.chance.random() < 0.25:
                 self.wipe(self.chance.choice(NUMBERS))
-            for _ in range(2):
+            for _ in range(self.chance.randint(2, most)):
                 self.accidents.happen(drawn(self.chance))
             took = self.healed()
             self.ledger.await_rows(20, seconds=120)
@@ -115,10 +115,18 @@ def storm(members: Members, tmp_path: Path) -> Iterator[Storm]:
         made.ears.close()
 
 
+def test_storm(storm: Storm) -> None:
+    for number in range(1, ROUNDS + 1):
+        storm.round(number)
+    assert storm.ears.count("to create the cluster:") <= storm.supervised.starts
+    print(f"{storm.accidents.counts} ends, {storm.supervised.starts} starts, {storm.ledger.verify()}")
+    print(f"the longest time without a write while a majority was there: {storm.longest_pause:.1f} s")
+
+
 def test_one_accident_after_another(storm: Storm, measured: list[Figure]) -> None:
     """The second fault hits members that are recovering from the first. Measures the write pause."""
     for number in range(1, ROUNDS + 1):
-        storm.round(number)
+        storm.round(number, most=2)
     measured.append(
         Figure(
             step=f"{ROUNDS} times one accident after another, seed {SEED}",

@@ -47,6 +47,22 @@ def lost_ballast(members: Members, n: int, taken: set[int]) -> set[int]:
     return taken - {row[0] for row in members.sql(n, "SELECT n FROM storm.ballast")}
 
 
+def test_one_full_while_all_write(small: Members, supervised: Supervised, whole_cluster: StormLedger) -> None:
+    with whole_cluster as ledger:
+        ledger.await_rows(20, seconds=120)
+        fill(small, 3)
+        taken = write_ballast(small, 1, 30)
+        assert len(taken) > 20, f"only {len(taken)} of 30 rows were taken while one of three volumes was full"
+        supervised.says(3, "the data volume has only", HEALING_SECONDS)
+        small.synced(1, 2, seconds=HEALING_SECONDS)
+        ledger.await_rows(20, seconds=120)
+        make_room(small, 3)
+        small.synced(*NUMBERS, seconds=HEALING_SECONDS)
+        ledger.await_rows(20, seconds=120)
+    ledger.verify()
+    assert [lost_ballast(small, n, taken) for n in NUMBERS] == [set()] * 3
+
+
 def test_two_full_while_the_third_takes_writes(
     small: Members, supervised: Supervised, whole_cluster: StormLedger
 ) -> None:
