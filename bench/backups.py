@@ -45,7 +45,7 @@ for turn in range(int(sys.argv[1])):
     print()
     assert turn or list(peers.agreement(own).values()) == [True, True]
     peers.write_marker(own)
-    skips.check(own, path, line.domain, 0, own.config.spool / "bench", lambda: False)
+    skips.check(own, path, line.domain, 0, own.config.spool / "bench", is_ddl=False)
     print()
 """
 

@@ -114,8 +114,9 @@ def _backup(stage: Stage, members: Members, data: Data) -> Costs:
         agents.secret("repository", f"rest:http://{store}:8000/")
         agents.start(1, more=SETTINGS)
         agents.noted()  # creates the table
-        for what in ("full", "proof"):  # so that no backup or restore test starts by itself
-            members.sql(1, f"REPLACE INTO {TABLE} VALUES ('{what}', '', UNIX_TIMESTAMP() + 3600, '')")  # noqa: S608
+        # No backup or restore test may start by itself. A date over 120 s ahead counts as a wrong clock.
+        for what in ("full", "proof"):
+            members.sql(1, f"REPLACE INTO {TABLE} VALUES ('{what}', '', UNIX_TIMESTAMP() + 110, '')")  # noqa: S608
         agents.start(2, more=SETTINGS)
         agents.until("the first archived log", lambda: "\nlog\t1" in agents.do(2, "ask", "health"), 300)
         with Ledger(members, (1,)) as client:
