@@ -51,6 +51,7 @@ find_state() {
     safe=$saved_safe
     read -r mark marked_uuid marked_seqno marked_flaw <<<"$(noted "$mark_file")"
     if [[ $saved_uuid == "$null_uuid" && -z $mark ]]; then # up to 0.4.0 no mark was written
+        # An unfinished record of voted_out.sh tells the same: `event` reports the vote, `data` is the moved data.
         ! is_pending event || mark=inconsistent
         ! is_pending data || mark=discarded
     fi
@@ -83,7 +84,9 @@ recovery_delay() { # FAILED_TRIES
     printf '%s' "$(($1 < 6 ? 1 << ($1 - 1) : 30))"
 }
 
-# Does the operator give the data up? An SST that lost power just before its sync also leaves data that cannot recover.
+# May data that fails to recover be replaced by an SST? Yes if the operator has discarded it. Also yes if it looks like
+# an SST that lost power just before its sync: three recoveries have failed, the UUID is zero, neither a full disk nor
+# another flavor explains the failures, and a Primary member can send the data again.
 is_beyond_recovery() { # FAILED_TRIES
     [[ $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
     read_grastate
@@ -111,8 +114,12 @@ recover_state() {
         why="grastate.dat has the cluster UUID $saved_uuid, but the data has $found"
     else
         data=position uuid=$found
+        # flaw=ddl means that the schema may not match the position. It has three causes:
+        # 1. The server died during DDL, unless that was an ALTER TABLE which the recovery has rolled back.
         has_saved_uuid || { was_alter_undone "$before" && write_grastate "$uuid" -1 0; } || flaw=ddl
+        # 2. An unfinished bootstrap from the same position began with that flaw.
         [[ $mark != bootstrap || $marked_seqno != "$seqno" || $marked_flaw == no ]] || flaw=ddl
+        # 3. A schema change may not have reached the disk.
         [[ $mark != unsynced ]] || flaw=ddl
         [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw)
     fi
@@ -161,6 +168,7 @@ unrecovered_state() {
         data=none
         ! has_saved_uuid || { data=position uuid=$saved_uuid seqno=0; }
     elif [[ $saved_uuid != - && $view_uuid != - ]]; then
+        # The exact position is lost. The seqnos of the lineage's last bootstrap and of the last view are lower bounds.
         seqno=$(noted "$keep_dir/lineage") seqno=${seqno##*,} seqno=${seqno%%/*}
         [[ $seqno =~ ^[0-9]+$ ]] || seqno=0
         data=lost uuid=$view_uuid seqno=$((seqno > view_seqno ? seqno : view_seqno))

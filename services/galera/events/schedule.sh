@@ -16,6 +16,16 @@ readonly events_here="SELECT db, name, status, UNIX_TIMESTAMP(modified) AS alter
 # setting that to the event's last start makes a missed due time fire at once. A frequent event has missed several, so
 # the statement is repeated for each, as soon as the scheduler has taken the previous one. Everything else that ALTER
 # EVENT overwrites, such as the character set and definer, belongs to the user and is preserved.
+#
+# The SQL's names, with times in Unix seconds:
+#   one.first    the event's first due time; the later due times are first + n * pace
+#   one.pace     its interval; NULL unless given in seconds or minutes, and ALTER EVENT then runs only once
+#   since        the time from which to catch up: the event's last change or start, or the scheduler's last switch,
+#                but at most longest_gap ago (a minute for events that run more often than that)
+#   missed       the number of due times between since and now
+#   served       the latest due time that has run
+#   began        what last_executed is set to. It changes when the scheduler starts the event.
+#   looks        the polls for that change. After 2 s, the remaining due times are skipped.
 alter_events() { # aside | as-registered
     local which="e.status = 'ENABLED'" wanted="'DISABLE ON SLAVE'"
     if [[ $1 == as-registered ]]; then

@@ -71,7 +71,8 @@ kill_when_idle() { # PID
 
 # InnoDB rolls interrupted transactions back in the background. An applier that needs one of their rows waits, and flow
 # control then stops the cluster. So a recovery run with a slow shutdown first finishes a rollback of 100,000 rows or
-# more. That keeps the position, and is tried once. It also purges, and only a join starts it.
+# more. The run keeps the position, and is tried once. A slow shutdown also purges undo logs, which takes time, so the
+# run precedes only a join, never a bootstrap.
 finish_rollback() { # 1 if it ran, since the peers' answers are old by then; sets verdict
     [[ $data == position && $flaw != ddl && -z $(verdict_field discard) ]] || return 0
     grep -qsE 'in total [0-9]{6,} row operations to undo' "$run_dir/recovery.log" || return 0
