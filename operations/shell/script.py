@@ -15,15 +15,15 @@ from operations.errors import OperationError
 _DEPTH, _BATCH_BYTES = 32, 1 << 16
 _BOM = b"\xef\xbb\xbf"
 _CLOSES = {
-    b"'": re.compile(rb"(?s)(?:[^'\\]++|\\.)*+'"),
-    b'"': re.compile(rb'(?s)(?:[^"\\]++|\\.)*+"'),
+    b"'": re.compile(rb"(?s)(?>[^'\\]++|\\.)*+'"),
+    b'"': re.compile(rb'(?s)(?>[^"\\]++|\\.)*+"'),
     b"`": re.compile(rb"[^`]*+`"),
     b"/*": re.compile(rb"(?s).*?\*/"),
 }
 _NAMED = re.compile(rb"(?i)(delimiter|source|\\\.|use|exit|quit|status|warnings|nowarning)(?=[\s;]|$)[ \t]*")
 #: With NO_BACKSLASH_ESCAPES or a multibyte character set, such a quote ends its string. The rest of the file
 #: is then left to the client, which knows; a misreading here could change data.
-_ESCAPED_QUOTE = re.compile(rb"(?<!\\)(?:\\\\)*+\\'")
+_ESCAPED_QUOTE = re.compile(rb"(?<!\\)(?>\\\\)*+\\'")
 _MAY_CLOSE = re.compile(_ESCAPED_QUOTE.pattern + rb"[,);]")
 _LOAD = re.compile(rb"(?i)LOAD\s")
 _LOCAL_FILE = re.compile(
@@ -111,10 +111,10 @@ class Script:
     def _set_delimiter(self, delimiter: bytes) -> None:
         self._delimiter, mark = delimiter, re.escape(delimiter)
         plain = (
-            rb"""[^'"`\\/#\-%s]++|-(?!-)|/(?!\*)|'(?:[^'\\]++|\\.)*+'|"(?:[^"\\]++|\\.)*+"|`[^`]*+`"""
+            rb"""[^'"`\\/#\-%s]++|-(?!-)|/(?!\*)|'(?>[^'\\]++|\\.)*+'|"(?>[^"\\]++|\\.)*+"|`[^`]*+`"""
             % re.escape(delimiter[:1])
         )
-        self._plain = re.compile(rb"(?s)(?:(?!%s)(?:%s))++" % (mark, plain))
+        self._plain = re.compile(rb"(?s)(?>(?!%s)(?:%s))++" % (mark, plain))
         self._token = re.compile(rb"""(?s)%s|(?:--(?=\s|$)|#).*|/\*(?!M?!)|\\[^\n]|.""" % mark)
 
     def _line(self, line: bytes) -> Iterator[Piece]:

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterable
 Ask = Callable[[str], list[str]]
 
 _DOCUMENT_ID = "FTS_DOC_ID"
-_STRING = r"'(?:[^'\\]|\\.|'')*+'"
-_COLUMN = r"^  (?P<name>`(?:[^`]|``)++`) "
-_LABELS = re.compile(rf"{_COLUMN}(?P<kind>enum|set)\((?P<value>(?:{_STRING},?)++)", re.MULTILINE)
+_STRING = r"'(?>[^'\\]|\\.|'')*+'"
+_COLUMN = r"^  (?P<name>`(?>[^`]|``)++`) "
+_LABELS = re.compile(rf"{_COLUMN}(?P<kind>enum|set)\((?P<value>(?>{_STRING},?)++)", re.MULTILINE)
 _DEFAULT = re.compile(
-    rf"{_COLUMN}(?P<kind>(?:var)?(?:char|binary)|enum|set|float)(?:\((?:{_STRING}|[^')])*+\))?"
+    rf"{_COLUMN}(?P<kind>(?:var)?(?:char|binary)|enum|set|float)(?:\((?>{_STRING}|[^')])*+\))?"
     rf"[^'(\n]*? DEFAULT (?P<value>{_STRING}|-?\d[\d.e+-]*+)",
     re.MULTILINE,
 )

@@ -2,7 +2,7 @@
 
 import re
 
-_BLANK = r"(?:\s|/\*.*?\*/|(?:\#|--\s)[^\n]*+)"
+_BLANK = r"(?>\s|/\*.*?\*/|(?:\#|--\s)[^\n]*+)"
 #: What follows the word "password" where its value comes next: an operator, a string, or a row's values.
 _VALUE = rf"""`?{_BLANK}*+(?:[=<>!] | (?:LIKE|IN)?{_BLANK}*+\(?{_BLANK}*+(?:_\w++\s*+)?['"]
     | (?:,[^()'"]*+)?\){_BLANK}*+(?:VALUES?|SELECT)\b)"""

@@ -28,13 +28,13 @@ class Token(NamedTuple):
 def _pattern(sql_mode: str) -> re.Pattern[str]:
     modes = sql_mode.split(",")
     inside = r"[^{0}]++|{0}{0}" if "NO_BACKSLASH_ESCAPES" in modes else r"[^{0}\\]++|\\.|{0}{0}"
-    quoted, strings = [r"`(?:[^`]++|``)*+`"], [f"'(?:{inside.format(chr(39))})*+'"]
+    quoted, strings = [r"`(?>[^`]++|``)*+`"], [f"'(?>{inside.format(chr(39))})*+'"]
     if "ANSI_QUOTES" in modes:
-        quoted.append(r'"(?:[^"]++|"")*+"')
+        quoted.append(r'"(?>[^"]++|"")*+"')
     else:
-        strings.append(f'"(?:{inside.format(chr(34))})*+"')
+        strings.append(f'"(?>{inside.format(chr(34))})*+"')
     if "MSSQL" in modes:
-        quoted.append(r"\[(?:[^\]]++|\]\])*+\]")
+        quoted.append(r"\[(?>[^\]]++|\]\])*+\]")
     return re.compile(
         r"[ \t-\r]+|(?P<opening>/\*M?!\d*)|/\*.*?\*/|(?:#|--(?=[\x00- ]|\Z))[^\n]*"
         f"|(?P<quoted>{'|'.join(quoted)})|(?P<string>{'|'.join(strings)})"
