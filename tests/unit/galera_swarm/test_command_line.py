@@ -43,10 +43,13 @@ def output(capsys: pytest.CaptureFixture[str]) -> str:
     return shown.out + shown.err
 
 
-def test_new_makes_a_project_and_says_how_to_go_on(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize(("user", "first_step"), [(0, "galera-swarm up\n"), (1000, "cp Pulumi.prod")])
+def test_new_makes_a_project_and_says_how_to_go_on(here, capsys, monkeypatch, user, first_step) -> None:
+    monkeypatch.setattr(sys, "platform", "linux")
+    monkeypatch.setattr(os, "geteuid", lambda: user)
     assert main(["new", "--copy", "my db"]) == 0
     assert (here / "my db" / "Pulumi.yaml").read_text().startswith("name: my-db\n")
-    assert "  cd 'my db'\n  galera-swarm up\n" in output(capsys)
+    assert f"  cd 'my db'\n  {first_step}" in output(capsys)
     assert main(["new", "other", "--name", "shop"]) == 0
     assert (here / "other" / "Pulumi.yaml").read_text().startswith("name: shop\n")
 
