@@ -22,8 +22,8 @@ DOCKERFILES = git ls-files -- '*Dockerfile' '*Dockerfile.*'
 # Keep bytecode: compiling the modules takes more than half of the tests' startup time.
 unexport PYTHONDONTWRITEBYTECODE
 
-SHELL := /bin/bash
-.SHELLFLAGS := -o pipefail -c
+# Not in .SHELLFLAGS, which macOS's make 3.81 ignores.
+SHELL := /bin/bash -o pipefail
 
 .DEFAULT_GOAL := help
 .PHONY: commands-after-stacks test-all test-status test-story help up down status preview rotate-key promote etcd-snapshot etcd-restore etcd-defrag test test-long test-unit test-scripts test-contract test-e2e test-galera test-services test-recovery test-members test-front test-commands test-stock test-vm bench bench-load faults lint fmt setup python venv
@@ -157,6 +157,8 @@ test: venv ## the unit, script and contract tests, without root, Docker or Pulum
 	@$(MAKE) --no-print-directory -j1 --keep-going test-quick test-contract
 
 test-all: setup ## every test that has not yet passed on this source, with the faults and the VM: several hours
+	@$(VENV)/python -c 'import sys; from tests.e2e.cloud import answers; sys.exit(answers())' || \
+		{ echo 'some tests are skipped while a sandbox is up; first run: tools/cli sandbox down' >&2; exit 1; }
 	@tools/setup --only browser --quiet
 	@$(VENV)/python -m tests.ci.complete
 

@@ -11,14 +11,16 @@ from pathlib import Path
 
 from tests.ci.modules import MODULES
 from tests.ci.plan import Job, jobs_of
-from tests.ci.runner import Result, Schedule, execute, interrupt_all, say
+from tests.ci.runner import Interrupted, Result, Schedule, execute, interrupt_all, say
 
 ROOT = Path(__file__).resolve().parents[2]
 #: Make targets that run first, with nothing beside them. If one fails, the run ends.
 FIRST = ("make test", "make test-story")
 #: Make targets that run after the end-to-end modules, with nothing beside them.
 LAST = ("make faults", "make test-vm")
-PARTS = (*FIRST, *(module.path for module in MODULES), *LAST)
+#: Percona's image cannot be built locally, so its module belongs to `make test-stock`.
+_MODULES = [module for module in MODULES if module.name != "galera_service/percona"]
+PARTS = (*FIRST, *(module.path for module in _MODULES), *LAST)
 #: Ends a part that hangs.
 _PART_SECONDS = 3 * 3600
 _WITH_SKIPS = "passed WITH SKIPS"
@@ -27,9 +29,13 @@ _ERROR_LINES = 8
 
 
 def source_digest() -> str:
-    """Identifies the tracked files as they are on disk, without the changelog: it is dated after the run."""
+    """Identifies the tracked files and any new code, without the changelog: it is dated after the run."""
     digest = hashlib.sha256()
-    for name in subprocess.check_output(["git", "ls-files", "-z"], text=True).split("\0"):
+    names = "".join(
+        subprocess.check_output(["git", "ls-files", "-z", *options], text=True)
+        for options in ([], ["--others", "--exclude-standard", "*.py", "*.sh"])
+    )
+    for name in sorted(names.split("\0")):
         if Path(name).is_file() and name != "CHANGELOG.md":
             digest.update(name.encode() + hashlib.sha256(Path(name).read_bytes()).digest())
     return digest.hexdigest()[:16]
@@ -68,7 +74,14 @@ class Results:
             file.writelines(f"{line}\n" for line in lines)
 
     def run(self, parts: Sequence[str], command: Sequence[str], prefix: str = "") -> Result:
-        result = execute(command, seconds=_PART_SECONDS, prefix=prefix)
+        try:
+            return self._record(parts, execute(command, seconds=_PART_SECONDS, prefix=prefix))
+        except Interrupted as interrupted:
+            if interrupted.result.failed:
+                self._record(parts, interrupted.result)
+            raise
+
+    def _record(self, parts: Sequence[str], result: Result) -> Result:
         outcome = "FAILED" if result.failed else "passed" if result.passed else "skipped"
         if outcome == "passed" and result.skipped:
             outcome = _WITH_SKIPS
@@ -87,7 +100,7 @@ def run_missing(results: Results) -> None:
     for target in FIRST:
         if not results.passed(target) and results.run([target], target.split()).failed:
             return
-    missing = [module for module in MODULES if not results.passed(module.path)]
+    missing = [module for module in _MODULES if not results.passed(module.path)]
     # CI's deadlines do not apply.
     Schedule(run_job, elapsed=lambda: -math.inf).work_off(jobs_of(missing))
     for target in LAST:
@@ -128,6 +141,8 @@ def main() -> int:
                 parser.error("--cause needs a part that is shown as FLAKY, and a text")
             results.add(part, _CAUSE + " ".join(text.split()))
         elif not options.status:
+            if os.environ.get("E2E") or os.environ.get("PYTEST_ADDOPTS"):
+                parser.error("a selection would count as a whole part; unset E2E and PYTEST_ADDOPTS")
             run_missing(results)
     except KeyboardInterrupt:
         interrupt_all()

@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from tests.ci.plan import LANES, Job, take
 
@@ -41,6 +41,14 @@ class Result:
 
     def __str__(self) -> str:
         return f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped"
+
+
+class Interrupted(KeyboardInterrupt):
+    """Ctrl-C ended a command. result: what the command had reported by then."""
+
+    def __init__(self, result: Result) -> None:
+        super().__init__()
+        self.result = result
 
 
 def total(results: Sequence[Result]) -> Result:
@@ -92,13 +100,18 @@ def execute(command: Sequence[str], *, seconds: float, prefix: str = "") -> Resu
         say(f"{prefix}still running at the deadline: interrupted")
         succeeded = False
         _interrupt(process)
+    except KeyboardInterrupt:
+        succeeded = False
+        interrupt_all()
     _RUNNING.discard(process)
     reader.join(10)
-    counts = total(summaries)
-    failed = max(counts.failed, int(not succeeded))
-    return Result(counts.passed, failed, counts.skipped, (time.monotonic() - begun) / 60, tuple(causes))
+    result = replace(total(summaries), minutes=(time.monotonic() - begun) / 60, causes=tuple(causes))
+    if process in _INTERRUPTED:
+        raise Interrupted(result)
+    return replace(result, failed=max(result.failed, int(not succeeded)))
 
 
+_INTERRUPTED: set["subprocess.Popen[str]"] = set()
 _RUNNING: set["subprocess.Popen[str]"] = set()
 
 
@@ -114,6 +127,7 @@ def _interrupt(process: "subprocess.Popen[str]") -> None:
 def interrupt_all() -> None:
     """Pass a Ctrl-C on: the commands have process groups of their own."""
     for process in list(_RUNNING):
+        _INTERRUPTED.add(process)
         _interrupt(process)
 
 

@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -36,6 +37,7 @@ def checkout(tmp_path: Path) -> Path:
     """Its one commit changes a script of the members. The machine lacks make, which apt-get brings."""
     for directory in (".ci", "tests/ci"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
+    shutil.copy(ROOT / ".gitignore", tmp_path)
     program(tmp_path / "services/galera/events/events.sh", "")
     identity = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgSign=false")
     for words in (("init", "-q"), ("add", "services"), (*identity, "commit", "-qm", "events")):
@@ -120,40 +122,61 @@ def test_only_root_installs_a_missing_make(checkout: Path) -> None:
     assert ci(checkout, user=1000) == (1, ["0 passed, 1 failed, 0 skipped"], "")
 
 
-def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(checkout: Path) -> None:
-    def complete(*words: str, fails: str = "nothing") -> tuple[int, str, list[str]]:
-        (checkout / "calls").write_text("")
-        done = subprocess.run(
-            [sys.executable, "-m", "tests.ci.complete", *words],
-            cwd=checkout,
-            env={"PATH": str(checkout / "bin"), "FAILS": fails, "HOME": os.devnull},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        return done.returncode, done.stdout, (checkout / "calls").read_text().splitlines()
+def complete(
+    checkout: Path, *words: str, fails: str = "nothing", **variables: str
+) -> tuple[int, str, list[str]]:
+    (checkout / "calls").write_text("")
+    done = subprocess.run(
+        [sys.executable, "-m", "tests.ci.complete", *words],
+        cwd=checkout,
+        env={"PATH": str(checkout / "bin"), "FAILS": fails, "HOME": os.devnull, **variables},
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # a background job ignores it
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    return done.returncode, done.stdout, (checkout / "calls").read_text().splitlines()
 
+
+@pytest.mark.parametrize(("summary", "shown"), [("1 failed, 2 passed", "FAILED"), ("2 passed", "not run")])
+def test_an_interrupted_part_keeps_its_failure_and_has_not_passed(checkout, summary, shown) -> None:
+    # More output than a pipe holds, so that the runner is reading it when the signal arrives.
+    output = f"printf '%9999999s\\n' ''; echo '{summary} in 1.00s'"
+    program(checkout / "bin/make", f"{output}; kill -INT $PPID; exec /bin/sleep 60")
+    assert f"make test: {shown}" in complete(checkout)[1][-20000:]
+
+
+@pytest.mark.parametrize("variable", ["E2E", "PYTEST_ADDOPTS"])
+def test_a_complete_run_refuses_a_selection(checkout, variable) -> None:
+    assert complete(checkout, **{variable: "-k one"}) == (2, "", [])
+
+
+def test_a_complete_run_repeats_only_what_has_not_passed_on_the_same_source(checkout: Path) -> None:
     program(checkout / "bin/make", FAKE_MAKE + "echo '1 passed in 1.00s'\n")
-    status, shown, calls = complete(fails=CHANGED)
+    status, shown, calls = complete(checkout, fails=CHANGED)
     assert (status, calls[0], calls[-2:]) == (1, "make test", ["make faults", "make test-vm"])
-    assert paths(calls, "python") == {module.path for module in MODULES}
+    assert paths(calls, "python") == {module.path for module in MODULES if "percona" not in module.name}
     assert f"{CHANGED}: FAILED" in shown
     assert "make test: passed WITH SKIPS (" in shown
     assert "make faults: passed (" in shown
     assert shown.endswith(", 1 with skipped tests\n")
 
-    status, shown, calls = complete()
+    status, shown, calls = complete(checkout)
     assert (status, len(calls), paths(calls, "python")) == (1, 1, {CHANGED})
     assert f"{CHANGED}: FLAKY\n  FAILED (" in shown
     assert "E   assert 6 < 5\n  passed (" in shown
-    assert complete()[::2] == (1, []), "repeating it does not help"
+    assert complete(checkout)[::2] == (1, []), "repeating it does not help"
 
-    assert complete("--cause", "make faults", "it never failed")[0] == 2
-    assert "cause: the disk was full" in complete("--cause", CHANGED, "the disk was full")[1]
-    assert complete("--status")[::2] == (0, [])
+    assert complete(checkout, "--cause", "make faults", "it never failed")[0] == 2
+    assert "cause: the disk was full" in complete(checkout, "--cause", CHANGED, "the disk was full")[1]
+    assert complete(checkout, "--status")[::2] == (0, [])
+
+    (checkout / "test_new.py").touch()
+    assert complete(checkout, "--status")[0] == 1
+    (checkout / "test_new.py").unlink()
 
     program(checkout / "services/galera/events/events.sh", "changed")
-    status, shown, calls = complete("--status")
+    status, shown, calls = complete(checkout, "--status")
     assert (status, calls) == (1, [])
     assert f"{CHANGED}: not run" in shown
 
