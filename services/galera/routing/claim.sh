@@ -66,36 +66,65 @@ resign() { # for a member that is not Synced and Primary, or that no load balanc
     done
 }
 
-# The first rule that applies decides. Sets pace, the seconds until the next turn, which is short while
-# clients may be waiting for a writer.
+# Each rule returns 0 if it applies, and the first rule that applies decides.
+# Reads, as locals of contend:
+#   older, younger            the other members' addresses, one a line
+# Keeps between turns, as locals of contend:
+#   silent_since, refusals    by address, the failed health checks of older members (an_older_one_serves)
+#   unanswered_since          by address, when a member stopped answering about its reservation (is_reserved_by)
+#   handover_began, closer    the start of a handover, and the PID of the job that closes its sessions (hand_over)
+# Sets pace, the seconds until the next turn, which is short while clients may be waiting for a writer.
 apply_writer_rules() {
     pace=0.1
-    _rule_yield_if_unable ||
-        _rule_yield_to_older_member ||
-        _rule_remain_writer ||
-        _rule_yield_while_draining ||
-        _rule_reserve ||
-        _rule_claim
+    if _rule_yield_if_unable; then return; fi
+    if _rule_yield_to_older_member; then return; fi
+    if _rule_remain_writer; then return; fi
+    if _rule_yield_while_draining; then return; fi
+    if _rule_reserve; then return; fi
+    _rule_claim
 }
 
 # Rule 1. The cached poll is empty for a moment whenever it is rewritten, which must not count as a refusal.
 _rule_yield_if_unable() {
-    local result word="" stalled
-    { read -r _ word _ <"$serves_file"; } 2>/dev/null
+    local result serves="" stall_status drain
+    { read -r _ serves _ <"$serves_file"; } 2>/dev/null
     read_note "$run_dir/stalled" 200
-    stalled=$result
+    stall_status=$result
     read_note "$drain_file"
-    [[ $word == @(no|behind) || $stalled != 200* || $result == leaving ]] && yield_role
+    drain=$result
+    if [[ $serves == no || $serves == behind || $stall_status != 200* || $drain == leaving ]]; then
+        yield_role
+        return 0
+    fi
+    return 1
 }
 
 # Rule 2.
-_rule_yield_to_older_member() { an_older_one_serves && yield_role; }
+_rule_yield_to_older_member() {
+    if an_older_one_serves; then
+        yield_role
+        return 0
+    fi
+    return 1
+}
 
 # Rule 3.
-_rule_remain_writer() { [[ -e $claim_file ]] && pace=0.4; }
+_rule_remain_writer() {
+    if [[ -e $claim_file ]]; then
+        pace=0.4
+        return 0
+    fi
+    return 1
+}
 
 # Rule 4.
-_rule_yield_while_draining() { [[ -e $drain_file ]] && a_younger_one_serves && yield_role; }
+_rule_yield_while_draining() {
+    if [[ -e $drain_file ]] && a_younger_one_serves; then
+        yield_role
+        return 0
+    fi
+    return 1
+}
 
 # Rule 5. A member reserves first and asks afterwards, in its next turn. So of two members that reserve at the
 # same time, at least one sees the other's reservation, and the younger member withdraws.
@@ -123,11 +152,16 @@ _rule_claim() {
 
 yield_role() {
     unanswered_since=()
-    if hand_over; then
+    if ! hand_over; then
+        return 0
+    elif has_several_older_members; then
+        pace=1 # another member is next in line, so poll less often
+    else
         pace=0.4
-        [[ $older != *$'\n'* ]] || pace=1 # another member is next in line, so poll less often
     fi
 }
+
+has_several_older_members() { [[ $older == *$'\n'* ]]; }
 
 # One step of a handover; 0 when this member has no reservation any more. No step waits for clients,
 # so a member that recovers meanwhile becomes the writer again at once.
@@ -190,15 +224,16 @@ an_older_one_serves() {
             unset "silent_since[$address]" "refusals[$address]"
             return 0
             ;;
-        "" | 000) [[ ! -e $claim_file ]] || continue ;;&
-        "")
+        "") # connected, but no answer
+            if [[ -e $claim_file ]]; then continue; fi
             : "${silent_since[$address]:=$SECONDS}"
-            ((SECONDS - silent_since[$address] >= silence_seconds)) || return 0
+            if ((SECONDS - silent_since[$address] < silence_seconds)); then return 0; fi
             ;;
-        000) # counts the second time, since one packet may have been lost
+        000) # no connection; counts the second time, since one packet may have been lost
+            if [[ -e $claim_file ]]; then continue; fi
             count=${refusals[$address]:-0}
             refusals[$address]=$((count + 1))
-            ((count)) || return 0
+            if ((count == 0)); then return 0; fi
             ;;
         *) unset "silent_since[$address]" "refusals[$address]" ;;
         esac
