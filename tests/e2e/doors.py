@@ -6,7 +6,7 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.ledger import Endpoint, Ledger, ask
 
 REFUSED_LIMIT_SECONDS = 20.0
-"""Longest time without an acknowledged write on a busy machine; 3 s are for a quiet one (`make bench`)."""
+"""Longest time without an acknowledged write on a busy machine. `make bench` measures the real pause."""
 
 
 def balancer_ports(outputs: dict[str, Any], port: str) -> list[Endpoint]:

@@ -66,7 +66,10 @@ class Comparison:
     @property
     def omission(self) -> str:
         """What was not compared; empty if everything was."""
-        parts = {"unreadable, too slow or changed by DDL": self.skipped, "over 4 GiB, counted": self.counted}
+        parts = {
+            "unreadable, too slow or changed by DDL": self.skipped,
+            "over 4 GiB or backed up by 0.2.0, counted": self.counted,
+        }
         if not (details := "; ".join(f"{why}: {_some(one)}" for why, one in parts.items() if one)):
             return ""
         return (

@@ -14,7 +14,8 @@ galera_library() {
     return 1
 }
 
-# The timeouts ensure that a dead member delays a write by at most 3 s. Galera requires keepalive < suspect < inactive
+# These timeouts are for failureDetection `fast`: a dead member delays a write by at most 3 s.
+# Galera requires keepalive < suspect < inactive
 # and install < inactive. A member that is silent for suspect_timeout is evicted, and returns by IST.
 # pc.recovery is off, so that only the members' election bootstraps a Primary component, never a leftover file.
 provider_options() {

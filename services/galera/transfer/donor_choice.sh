@@ -117,7 +117,7 @@ _rule_avoid_nearby_writer() { # NEARBY FREE_WRITER
     printf '%s' "${nearby#,}"
 }
 
-# Rule 6. Prints the donors in Galera's syntax, which also says when a member that is not listed may donate:
+# Rule 6. Prints the donors in Galera's syntax, which also says when a member that is not listed may send an SST:
 #   a,b      never
 #   a,b,     if neither a nor b can donate now
 #   a,b,,a   only if a and b are gone, not if they are busy; the second a only avoids a comma at the end
