@@ -5,10 +5,9 @@ from dataclasses import dataclass
 import pulumi
 import pulumi_docker as docker
 
-#: Swarm assigns each network a VXLAN ID and adds it to its options, where the provider reads it back.
-_NUMBERED_BY_SWARM = 'options.["com.docker.network.driver.overlay.vxlanid_list"]'
-#: These never change. A busy swarm reports them as empty just after creation, and the provider stores that.
-_DRIVERS = ("driver", "ipamDriver")
+#: A busy swarm reports these as empty just after creation, and the provider stores that. Later, the swarm
+#: adds a VXLAN ID to the options. Neither must replace the network.
+_SET_BY_SWARM = ("driver", "ipamDriver", "options")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -53,7 +52,9 @@ class OverlayNetwork(pulumi.ComponentResource):
             options=driver_options or None,
             opts=pulumi.ResourceOptions(
                 parent=self,
-                ignore_changes=[*_DRIVERS, *[_NUMBERED_BY_SWARM] * bool(driver_options)],
+                ignore_changes=list(_SET_BY_SWARM),
+                # Stored in the state: another format would replace every network.
+                replacement_trigger=pulumi.Output.json_dumps(driver_options, sort_keys=True),
                 # Pulumi asks for the network's dependents only before a deletion (providers/topology).
                 delete_before_replace=True,
             ),

@@ -40,6 +40,16 @@ def test_a_network_that_the_plugin_would_replace_ends_the_run_before_a_member_is
     assert stack.changes() == {}
 
 
+def test_a_network_that_was_recorded_before_its_allocation_stays(stack: Stack, cluster: Cluster) -> None:
+    def unallocated(resource: dict[str, Any]) -> None:
+        if resource["type"] == "docker:index/network:Network":
+            resource["outputs"] |= {"driver": "", "ipamDriver": "", "options": {}}
+            del resource["replacementTrigger"]  # as in a state of 0.5.0
+
+    stack.edit_state(unallocated)
+    assert stack.changes() == {}
+
+
 def test_a_server_that_would_pass_the_maximum_is_not_ordered(stack: Stack, cluster: Cluster) -> None:
     before = stack.outputs()["servers"]
     stack.set("cloud.maxMonthlyCost", 300)

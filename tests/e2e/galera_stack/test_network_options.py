@@ -44,8 +44,8 @@ def struct(value: Mapping[str, Any]) -> struct_pb2.Struct:
 
 
 @pytest.mark.parametrize(
-    ("added", "drivers"),
-    [(ADDED, {}), ({}, {}), ({}, {"driver": "", "ipamDriver": ""})],
+    ("added", "unallocated"),
+    [(ADDED, {}), ({}, {}), ({}, {"driver": "", "ipamDriver": "", "options": {}})],
     ids=["read back", "not read back", "read before the swarm had allocated it"],
 )
 @pytest.mark.parametrize(
@@ -67,11 +67,11 @@ def test_only_another_setting_replaces_the_network(
     after: dict[str, Any],
     is_replaced: bool,
     added: dict[str, str],
-    drivers: dict[str, str],
+    unallocated: dict[str, str],
 ) -> None:
     (old,) = stacks.deployed(before).of_type(NETWORK)
     (new,) = stacks.deployed(after).of_type(NETWORK)
-    state = {**old.plain, **drivers, "id": "n1", "options": {**old.plain.get("options", {}), **added}}
+    state = {**old.plain, "id": "n1", "options": {**old.plain.get("options", {}), **added}, **unallocated}
     judged = plugin.Diff(
         provider_pb2.DiffRequest(
             id="n1",
@@ -82,4 +82,5 @@ def test_only_another_setting_replaces_the_network(
             ignoreChanges=new.ignore_changes,
         )
     )
-    assert bool(judged.replaces) == is_replaced, judged
+    assert not judged.replaces, judged
+    assert (new.replacement_trigger != old.replacement_trigger) == is_replaced

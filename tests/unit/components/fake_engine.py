@@ -47,6 +47,7 @@ class Registration:
     protect: bool
     delete_before_replace: bool | None
     ignore_changes: tuple[str, ...]
+    replacement_trigger: str
     operation: Operation
     provider_instance: ResourceProvider | None = field(repr=False)
 
@@ -224,6 +225,7 @@ class FakeEngine(mocks.MockMonitor):
             protect=request.protect,
             delete_before_replace=request.deleteBeforeReplace if request.deleteBeforeReplaceDefined else None,
             ignore_changes=ignored,
+            replacement_trigger=request.replacement_trigger.string_value,
             operation=operation,
             provider_instance=provider,
         )
