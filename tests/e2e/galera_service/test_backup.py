@@ -68,7 +68,7 @@ def test_an_agent_does_not_log_in_to_a_member_with_another_ca(
     ours = (backed_up.scratch / "secrets" / "backup_authority").read_text()
     agents.secret("authority", Authority(tmp_path).certificate)
     try:
-        assert "ERROR 2026" in docker(*asking)
+        assert "certificate verify failed: unable to get local issuer" in docker(*asking)
     finally:
         agents.secret("authority", ours)
 
