@@ -65,11 +65,11 @@ def test_a_missing_interpreter_is_named() -> None:
 def test_cancelling_ends_the_command_and_its_children() -> None:
     cancellation = Cancellation()
     capture = Capture(lambda _line: cancellation.request(), {"stdout"})
-    begun = time.monotonic()
+    begun, threads_before = time.monotonic(), threading.active_count()
     with pytest.raises(CommandError, match="cancelled"):
         run("echo started; sleep 60 & wait", {}, {}, capture, cancellation)
     assert time.monotonic() - begun < 30
-    assert threading.active_count() < 50
+    assert threading.active_count() - threads_before < 5
 
 
 def test_a_cancelled_plugin_starts_nothing_that_lasts() -> None:
