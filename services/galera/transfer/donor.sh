@@ -202,10 +202,13 @@ is_provider_paused() {
 # A member that serves clients may leave only if all others in the view do, with none joining or leaving.
 can_leave() {
     local address
-    if somebody_is_outside; then
+    if [[ $(noted "$run_dir/status") == joined* ]]; then
+        # It serves nobody, and its joiner may wait until it leaves. A member outside the view may be restarting, but
+        # cannot return unless another member is Primary.
+        ! somebody_is_outside || no_peer_is_primary
+        return
+    elif somebody_is_outside; then
         return 1 # another member may be restarting
-    elif [[ $(noted "$run_dir/status") == joined* ]]; then
-        return 0 # it serves nobody, and its joiner may wait until it leaves
     fi
     while read -r _ address; do
         if [[ $(status_of "$address" /) != 200 ]]; then # 404 means that it is draining
@@ -213,6 +216,12 @@ can_leave() {
         fi
     done < <(others)
     [[ -n $(others) ]]
+}
+
+no_peer_is_primary() { # without any answer, that is unknown
+    local answers
+    answers=$(ask_all)
+    [[ -n $answers && $answers != *' phase=primary '* ]]
 }
 
 # ---- rule 3: a joiner that keeps failing waits between attempts --------------------------------------------

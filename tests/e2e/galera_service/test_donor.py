@@ -230,3 +230,21 @@ def test_a_member_ends_its_own_hung_shutdown(lasting: Members) -> None:
     lasting.stop(3)
     assert "no progress for 60 s" in lasting.evidence(3)
     lasting.bootstrap(1, 2, 3)
+
+
+def test_the_only_donor_loses_the_quorum_while_a_member_waits_outside(members: Members) -> None:
+    """Galera leaves it a donor that serves nobody, so the member outside finds no Primary member to join."""
+    members.bootstrap(1)
+    members.restart_on_failure(1)
+    with (members.scratch / "user.cnf").open("a") as user:
+        user.write(SLOW)
+    members.start(2)
+    members.restart_on_failure(2)
+    eventually("an SST", lambda: "Waiting for SST streaming" in members.log(2))
+    with cut_off(members.name(2)):
+        eventually("the cancellation", lambda: "sst sent called when not SST donor" in members.log(1))
+    eventually("the quorum", lambda: "Restored state OPEN -> DONOR" in members.log(1))
+    members.start(3)
+    members.restart_on_failure(3)
+    eventually("its restart", lambda: "still a donor although it has no joiner" in members.log(1), 60)
+    members.synced(1, 2, 3)

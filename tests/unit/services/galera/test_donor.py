@@ -179,6 +179,7 @@ timeout() { printf 'wsrep_local_recv_queue\\t%s\\nwsrep_local_state\\t%s\\n%s\\n
 status_of() { printf '%s' "$others_say"; }
 drain() { :; }
 somebody_is_outside() { "$outside"; }
+ask_all() { for phase in $peers; do echo "v1 member=m phase=$phase data=none"; done; }
 say() { :; }
 leave_to_vote() { echo "after $SECONDS s"; exit; }
 unset SECONDS
@@ -216,6 +217,9 @@ RESUMED = "WSREP: resuming provider at 12\n"
         ({"others_say": "503"}, ""),
         ({"others_say": "503", "status": "joined yes u"}, "after 11 s"),  # its joiner still waits for it
         ({"outside": "true", "status": "joined yes u"}, ""),
+        ({"outside": "true", "status": "joined yes u", "peers": "parked joining"}, "after 11 s"),
+        ({"outside": "true", "status": "joined yes u", "peers": ""}, ""),
+        ({"outside": "true", "peers": "parked joining"}, ""),  # it is the only member that serves
         ({"view": VIEW.partition(",")[2]}, ""),
     ],
 )
@@ -227,7 +231,7 @@ def test_when_a_donor_without_a_joiner_restarts_its_server(
         (shell.run_dir / name).write_text(f"{case[name]}\n")
     (shell.run_dir / "view_now").write_text(f"uuid-of-history {case['view']}\n")
     shell.log.write_text(case["log"])
-    usual = {"sql_says": "0 2 0", "others_say": "200", "outside": "false"}
+    usual = {"sql_says": "0 2 0", "others_say": "200", "outside": "false", "peers": "parked primary"}
     answers = {name: differs.get(name, value) for name, value in usual.items()}
     assert shell.run(STRANDED, GALERA_MEMBER=case["member"], **answers) == ends
 
