@@ -22,6 +22,7 @@ from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import Agents, restored, writing
 from tests.e2e.galera_service.fake_ssh import FakeServer
 from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
+from tools.errors import PartlyDoneError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -164,7 +165,10 @@ def test_the_server_with_the_restored_data_is_lost_while_all_members_are_stopped
     monkeypatch.setattr(restore_module, "scale", scale)
     agents.remove(1)
     backed_up.wipe(1)
-    restored(backed_up, agents, monkeypatch, uuid=uuid, absent=[backed_up.name(1)])
+    # No running member can confirm that the archive has every write.
+    with pytest.raises(PartlyDoneError, match="restored to the end of its archive"):
+        restored(backed_up, agents, monkeypatch, uuid=uuid, absent=[backed_up.name(1)])
+    assert backed_up.uuid(2) == uuid
     agents.start(1)
     agents.follow_a_restore()
     assert backed_up.sql(1, "SHOW DATABASES LIKE 'kept'")
