@@ -1,6 +1,7 @@
 """Elections and joins with real data directories in the states that a crash can leave."""
 
 import contextlib
+import re
 import secrets
 import threading
 from collections.abc import Iterator
@@ -291,6 +292,18 @@ def test_a_failed_recovery_ends_with_discard(three: Members) -> None:
     three.parked(2, "[v1 peer-recovery-failed]")
     override(three, overrides.discard, forced="galera-1")
     three.synced(1, 2, 3)
+    assert_rows(three, 1000)
+
+
+def test_damaged_data_with_a_zero_uuid_is_kept_aside_after_three_retries(three: Members) -> None:
+    """As an SST leaves it if the power fails before its sync."""
+    three.kill(3)
+    three.in_volume(3, f"{ZERO_UUID}; echo damaged >{DATA}/ib_logfile0")
+    three.start(3)
+    three.synced(1, 2, 3)
+    assert re.findall(r"retrying in (\d+) s", three.evidence(3)) == ["1", "2", "4"]
+    kept = max(incident.path for incident in incidents(three, 3))
+    assert three.inside(3, f"cat {kept}/ib_logfile0") == "damaged"
     assert_rows(three, 1000)
 
 
