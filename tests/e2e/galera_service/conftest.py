@@ -1,6 +1,6 @@
 """Members for one test or for several. A failed test keeps their logs."""
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
@@ -11,6 +11,18 @@ from tests.e2e.galera_service.authority import Authority
 from tests.e2e.galera_service.backups import BESIDE, Agents
 from tests.e2e.galera_service.members import IMAGE, Members, docker, eventually
 from tests.e2e.galera_service.watching import Watching
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Function) -> Generator[None, None, None]:
+    """Shows the logs at the time of a failure. Later tests may replace the containers of shared members."""
+    try:
+        yield
+    except (Exception, pytest.fail.Exception):
+        for made in {id(one): one for one in item.funcargs.values() if isinstance(one, Members)}.values():
+            for n in sorted(made.started):
+                item.add_report_section("call", f"messages of galera-{n}", made.evidence(n)[-6000:])
+        raise
 
 
 @pytest.fixture(scope="session")

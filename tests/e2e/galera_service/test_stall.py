@@ -39,7 +39,15 @@ def cluster(
     for members in closed_at_the_end(made, request):
         with small_disks(members, NUMBERS):
             members.bootstrap(*NUMBERS)
+            grow_ledger_file(members)
             yield members
+
+
+def grow_ledger_file(members: Members) -> None:
+    """On a full disk, the binary log stalls the member, but a table that must grow gets it voted out."""
+    Ledger(members, (1,))
+    members.sql(1, "INSERT INTO ledger.rows_ SELECT SHA1(seq) FROM ledger.seq_1_to_20000")
+    members.sql(1, "DELETE FROM ledger.rows_")
 
 
 @pytest.fixture
@@ -98,6 +106,19 @@ def test_a_full_disk(members: Members, full: tuple[int, ...], written: tuple[int
         assert [members.status(n) for n in full] == [{}] * len(full), "joined again on a full disk"
     make_room(members, *full)
     await_return(members, ledger)
+
+
+def test_a_table_that_cannot_grow_on_a_full_disk(members: Members) -> None:
+    count = "SET STATEMENT wsrep_sync_wait=1 FOR SELECT COUNT(*) FROM ledger.one_page"
+    members.sql(1, "CREATE TABLE ledger.one_page (n INT PRIMARY KEY, b BLOB)")
+    members.sql(1, "INSERT INTO ledger.one_page VALUES (1, SPACE(8000)), (2, SPACE(8000))")
+    assert members.sql(3, count) == ((2,),)
+    fill(members, 3)
+    members.sql(1, "INSERT INTO ledger.one_page VALUES (3, SPACE(400))")
+    members.parked(3, "[v1 no-room]")
+    make_room(members, 3)
+    members.synced(*NUMBERS)
+    assert members.sql(3, count) == ((3,),)
 
 
 def test_a_table_lock_ends_the_session_and_not_the_server(members: Members) -> None:
