@@ -86,11 +86,28 @@ recovery_delay() { # FAILED_TRIES
 
 # May data that fails to recover be replaced by an SST? Yes if the operator has discarded it. Also yes if it looks like
 # an SST that lost power just before its sync: three recoveries have failed, the UUID is zero, neither a full disk nor
-# another flavor explains the failures, and a Primary member can send the data again.
+# another flavor explains the failures, and a Primary member can send the data again. The old data must fit beside it.
 is_beyond_recovery() { # FAILED_TRIES
     [[ $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
     read_grastate
-    (($1 >= 3)) && [[ $saved_uuid == "$null_uuid" && -z $(room_left)$(other_server) && $(ask_all) == *' phase=primary '* ]]
+    (($1 >= 3)) && [[ $saved_uuid == "$null_uuid" && -z $(room_left)$(other_server) ]] || return 1
+    has_room && ! was_replaced_before && [[ $(ask_all) == *' phase=primary '* ]]
+}
+
+# If recovery fails again after that SST, the cause lies outside the data, and further copies would fill the disk.
+was_replaced_before() {
+    local event
+    for event in "$voted_out_dir"/*/event; do
+        if [[ ! -e ${event%/*}/acknowledged ]] && grep -qs "^$null_uuid:" "$event"; then
+            return 0
+        fi
+    done
+    return 1
+}
+
+# Recovery was given up for an SST, but no member is Primary any longer. The election may need this member's position.
+must_recover_again() { # REASON_CODE of the verdict
+    [[ $1 == position-lost && $uuid == - && $(noted "$keep_dir/operator/discard") != unusable ]]
 }
 
 forget_overrides() { # NAME...

@@ -295,16 +295,17 @@ def test_a_failed_recovery_ends_with_discard(three: Members) -> None:
     assert_rows(three, 1000)
 
 
-def test_damaged_data_with_a_zero_uuid_is_kept_aside_after_three_retries(three: Members) -> None:
+def test_damaged_data_with_a_zero_uuid_is_kept_aside_after_three_retries(members: Members) -> None:
     """As an SST leaves it if the power fails before its sync."""
-    three.kill(3)
-    three.in_volume(3, f"{ZERO_UUID}; echo damaged >{DATA}/ib_logfile0")
-    three.start(3)
-    three.synced(1, 2, 3)
-    assert re.findall(r"retrying in (\d+) s", three.evidence(3)) == ["1", "2", "4"]
-    kept = max(incident.path for incident in incidents(three, 3))
-    assert three.inside(3, f"cat {kept}/ib_logfile0") == "damaged"
-    assert_rows(three, 1000)
+    with_table(members, 1, 2)
+    members.stop(2)
+    members.in_volume(2, f"{ZERO_UUID}; echo damaged >{DATA}/ib_logfile0")
+    members.start(2)
+    members.synced(1, 2)
+    assert re.findall(r"retrying in (\d+) s", members.evidence(2)) == ["1", "2", "4"]
+    (incident,) = incidents(members, 2)
+    assert members.inside(2, f"cat {incident.path}/ib_logfile0") == "damaged"
+    assert_rows(members, 1000)
 
 
 @pytest.mark.parametrize(

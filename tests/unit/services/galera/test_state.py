@@ -178,6 +178,36 @@ def test_when_recovery_is_given_up(shell: Shell, saved: str, tries: int, phase: 
 
 
 @pytest.mark.parametrize(
+    ("before", "gives_up"),
+    [
+        ("has_room() { false; }", False),
+        (f"record_event {NULL}:-1", False),
+        (f'record_event {NULL}:-1; cd "$voted_out_dir"/*; touch acknowledged', True),
+        (f"record_event {UUID_A}:7", True),
+    ],
+    ids=["no room", "replaced before", "acknowledged", "voted out before"],
+)
+def test_copies_of_damaged_data_do_not_fill_the_disk(shell: Shell, before: str, gives_up: bool) -> None:
+    with_data(shell, ZERO)
+    output = shell.run(f"{before}; ask_all() {{ echo ' phase=primary '; }}; is_beyond_recovery 3; echo $?")
+    assert (output == "0") == gives_up
+
+
+def test_recovery_resumes_if_the_cluster_stops_before_the_sst(shell: Shell) -> None:
+    with_data(shell, ZERO)
+    output = shell.run(f"""
+        eval "$(sed -n '/^settle_in()/,/^verdict_field()/p' "$program_dir/entrypoint")"
+        wait_for() {{ wait "$1"; }}; pause() {{ :; }}; see_permit() {{ :; }}; place_initial_data() {{ :; }}
+        show_evidence() {{ echo "$data $uuid $seqno"; exit; }}
+        run_recovery() {{ :; }}; ask_all() {{ echo 'answer phase=primary x'; }}
+        settle_in >/dev/null; echo "$data"
+        run_recovery() {{ echo '{position(UUID_A, 42)}'; }}; ask_all() {{ :; }}
+        settle | tail -n 1
+    """)
+    assert output.splitlines() == ["lost", f"position {UUID_A} 42"]
+
+
+@pytest.mark.parametrize(
     ("afterwards", "flaw"),
     [("ddl; reboot", "ddl"), ("ddl", "no"), ("ddl; sync_schema; reboot", "no"), ("ddl; stop; reboot", "no")],
 )
