@@ -10,6 +10,7 @@ readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 p
 watch_server() { # runs in the background until it is killed
     local result now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
     local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported="" exchange="" exchange_since=0
+    local port_misses=-1
     watch_given_transfers &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
@@ -44,6 +45,7 @@ watch_change() { # PHASE
     case $1 in
     primary)
         clear_reason
+        count_port_misses # a fast start may not have shown the port yet
         report primary "This member is Primary: $(noted "$run_dir/status")"
         permit=$(noted "$run_dir/permit")
         [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
@@ -180,11 +182,22 @@ primary_has_restarted() { # (answers on stdin)
 
 # A server that has left the group by itself (failed IST, inconsistency) keeps running and never rejoins.
 consider_restarting() {
-    tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || return 0
+    count_port_misses
+    tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || ((port_misses >= 5)) || return 0
     record_vote
     say "The server has left the cluster by itself; restarting it"
     # After a SHUTDOWN statement, allow time to flush pages.
     leave_to_vote "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
+}
+
+# On a full disk, the log lacks that line. Galera listens on port 4567 (11D7) until it leaves the group. Between calls,
+# watch_server keeps port_misses, which is -1 until the port was seen, since the user may have configured another.
+count_port_misses() {
+    if grep -qsE ':11D7 0+:0000 0A ' "$proc_dir"/net/tcp{,6}; then
+        port_misses=0
+    elif ((port_misses >= 0)); then
+        port_misses=$((port_misses + 1))
+    fi
 }
 
 # Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component continues

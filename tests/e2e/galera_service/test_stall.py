@@ -14,7 +14,7 @@ from pymysql.constants import COMMAND
 from providers.galera.reports import parse_report
 from settings.model.backup import Backup
 from tests.e2e.galera_service.conftest import closed_at_the_end
-from tests.e2e.galera_service.members import Ledger, Members, docker, eventually
+from tests.e2e.galera_service.members import NOTES, Ledger, Members, docker, eventually
 from tests.e2e.galera_service.small_disks import fill, make_room, small_disks
 from tests.e2e.galera_service.stalls import frozen_appliers, health
 
@@ -114,11 +114,17 @@ def test_a_table_that_cannot_grow_on_a_full_disk(members: Members) -> None:
     members.sql(1, "INSERT INTO ledger.one_page VALUES (1, SPACE(8000)), (2, SPACE(8000))")
     assert members.sql(3, count) == ((2,),)
     fill(members, 3)
+    # On a server, the log is on the same disk, and loses all further lines.
+    members.inside(3, "cd /run/galera-swarm && cp -p mariadbd.log copy && mv copy mariadbd.log")
     members.sql(1, "INSERT INTO ledger.one_page VALUES (3, SPACE(400))")
-    members.parked(3, "[v1 no-room]")
+    # Its crash recovery either waits for space or fails.
+    eventually("the cause", lambda: code(members, 3) in ("disk-full", "no-room"))
+    assert "has left the cluster by itself" in members.evidence(3)
     make_room(members, 3)
     members.synced(*NUMBERS)
     assert members.sql(3, count) == ((3,),)
+    assert members.inside(3, f"ls {NOTES}/voted-out/*/data/ledger/one_page.ibd")
+    members.inside(3, f"rm -r {NOTES}/voted-out")
 
 
 def test_a_table_lock_ends_the_session_and_not_the_server(members: Members) -> None:
