@@ -10,7 +10,6 @@ readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 p
 watch_server() { # runs in the background until it is killed
     local result now before="" lonely_since=0 mute_since=0 tick=0 doubts=0 doubtful_since=0 void_since=0
     local learnt_in="" lessons=0 stranded_since=0 taught=-1 split="" split_reported="" exchange="" exchange_since=0
-    local port_misses=-1
     watch_given_transfers &
     while kill -0 "$server_pid" 2>/dev/null; do
         pause 1
@@ -191,7 +190,8 @@ consider_restarting() {
 }
 
 # On a full disk, the log lacks that line. Galera listens on port 4567 (11D7) until it leaves the group. Between calls,
-# watch_server keeps port_misses, which is -1 until the port was seen, since the user may have configured another.
+# the subshell of watch_server keeps port_misses. It is -1 until the port was seen, since the user may have set another.
+port_misses=-1
 count_port_misses() {
     if grep -qsE ':11D7 0+:0000 0A ' "$proc_dir"/net/tcp{,6}; then
         port_misses=0

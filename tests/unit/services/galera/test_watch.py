@@ -238,14 +238,12 @@ def test_a_server_that_has_left_the_group_without_a_log(shell: Shell, listens: s
     shell.log.write_text(MET)
     sockets = {"y": "0: 00000000:11D7 00000000:0000 0A 0", "n": "0: 2D6410AC:11D7 236410AC:8B9B 06 0"}
     ticks = "".join(f"echo {sockets[one]} >$proc_dir/net/tcp; consider_restarting\n" for one in listens)
-    setup = "proc_dir=$run_dir port_misses=-1; mkdir $proc_dir/net; leave_to_vote() { echo restarts; }"
+    setup = "proc_dir=$run_dir; mkdir $proc_dir/net; leave_to_vote() { echo restarts; }"
     assert shell.run(f"{setup}\n{ticks}").endswith("restarts") == restarts
 
 
 @pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "unlimited")])
 def test_a_shutdown_over_sql_gets_time_to_flush_pages(shell: Shell, log: str, given: str) -> None:
     shell.log.write_text(f"WSREP: Shifting OPEN -> CLOSED (TO: 3)\n{log}\n")
-    output = shell.run(
-        'port_misses=-1; leave_to_vote() { echo "given ${1:-unlimited} s"; }; consider_restarting'
-    )
+    output = shell.run('leave_to_vote() { echo "given ${1:-unlimited} s"; }; consider_restarting')
     assert output.splitlines()[-1] == f"given {given} s"
