@@ -85,7 +85,7 @@ recovery_delay() { # FAILED_TRIES
 }
 
 # May data that fails to recover be replaced by an SST? Yes if the operator has discarded it. Also yes if it looks like
-# an SST that lost power just before its sync: three recoveries have failed, the UUID is zero, neither a full disk nor
+# an SST that lost power just before its sync: three retries have failed, the UUID is zero, neither a full disk nor
 # another flavor explains the failures, and a Primary member can send the data again. The old data must fit beside it.
 is_beyond_recovery() { # FAILED_TRIES
     [[ $(noted "$keep_dir/operator/discard") != unusable ]] || return 0
@@ -106,8 +106,9 @@ was_replaced_before() {
 }
 
 # Recovery was given up for an SST, but no member is Primary any longer. The election may need this member's position.
-must_recover_again() { # REASON_CODE of the verdict
-    [[ $1 == position-lost && $uuid == - && $(noted "$keep_dir/operator/discard") != unusable ]]
+must_recover_again() { # reads data, uuid and verdict
+    [[ $data == lost && $uuid == - ]] || return 1
+    [[ $(verdict_field code) == position-lost && $(noted "$keep_dir/operator/discard") != unusable ]]
 }
 
 forget_overrides() { # NAME...

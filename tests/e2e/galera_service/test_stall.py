@@ -45,7 +45,7 @@ def cluster(
 
 def grow_ledger_file(members: Members) -> None:
     """On a full disk, the binary log stalls the member, but a table that must grow gets it voted out."""
-    Ledger(members, (1,))
+    Ledger(members, (1,))  # creates the table
     members.sql(1, "INSERT INTO ledger.rows_ SELECT SHA1(seq) FROM ledger.seq_1_to_20000")
     members.sql(1, "DELETE FROM ledger.rows_")
 
