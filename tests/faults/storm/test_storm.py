@@ -116,9 +116,12 @@ def storm(members: Members, tmp_path: Path) -> Iterator[Storm]:
 
 
 def test_storm(storm: Storm) -> None:
+    # A fault during the initial bootstrap can make the first member repeat it.
+    creations = storm.ears.count("to create the cluster:")
+    assert creations > 0
     for number in range(1, ROUNDS + 1):
         storm.round(number)
-    assert storm.ears.count("to create the cluster:") <= storm.supervised.starts
+    assert storm.ears.count("to create the cluster:") == creations, storm.evidence()
     print(f"{storm.accidents.counts} ends, {storm.supervised.starts} starts, {storm.ledger.verify()}")
     print(f"the longest time without a write while a majority was there: {storm.longest_pause:.1f} s")
 
