@@ -14,6 +14,14 @@ def loses_names(version: str) -> bool:
     return (29,) <= numbers_of(version) < (29, 8)
 
 
+def speaks_alpn(version: str) -> bool:
+    """Whether it requires ALPN of the manager that it joins, and offers ALPN itself (moby/swarmkit#3189).
+
+    Only a join checks this, so nodes that are in the swarm can be upgraded in any order.
+    """
+    return numbers_of(version) >= (28,)
+
+
 def derives_other_keys(version: str) -> bool:
     """Whether its IPsec keys differ from those of all other releases (moby commit 51664a25d7)."""
     numbers = numbers_of(version)

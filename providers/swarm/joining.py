@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from providers.patience import Patience
 from providers.ssh import Session, SshError
-from providers.swarm.docker_releases import derives_other_keys
+from providers.swarm.docker_releases import derives_other_keys, speaks_alpn
 from providers.swarm.docker_view import (
     SERVER_LABEL,
     LocalSwarm,
@@ -217,12 +217,13 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
             local = docker_swarm(server)
         if local.state == "active" and local.node_id:
             return local.node_id
+        reason = local.error or message or f"status {status}"
         if time.monotonic() > deadline:
-            raise SwarmError(
-                _join_failure(server, joiner, address, local.error or message or f"status {status}")
-            )
+            raise SwarmError(_join_failure(server, joiner, address, reason))
         if local.state != "inactive":
             server.run("docker swarm leave --force", timeout_seconds=60)
+        if "ALPN" in reason:
+            address = _address_with_alpn(manager, joiner.hostname)
         if "token" in message.lower() or "fingerprint" in message:  # a token names the swarm's CA
             token = _ask_token(manager)
         time.sleep(1.0)
@@ -239,6 +240,20 @@ def _address(manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
         message = f"{manager.name} does not report its address in the swarm: see `docker info` there"
         raise SwarmError(message)
     return address
+
+
+def _address_with_alpn(manager: Session, hostname: str) -> str:
+    """A manager through which Docker 28 or newer can join. Raises SwarmError if there is none."""
+    managers = [node for node in nodes(manager) if node.reachable]
+    for node in managers:
+        if speaks_alpn(node.docker_version):
+            return node.address
+    older = ", ".join(f"{node.server} has {node.docker_version}" for node in managers)
+    message = (
+        f"{hostname} did not join the swarm: its Docker needs a manager with Docker 28 or newer ({older});"
+        " upgrade one manager as docs/how-to/upgrade-docker.md describes, then run `galera-swarm up`"
+    )
+    raise SwarmError(message)
 
 
 def _ask_token(manager: Session) -> str:

@@ -273,6 +273,23 @@ def test_the_release_that_up_would_install_counts_for_an_encrypted_network(serve
     assert [one.server for one in surveyed({"network.encrypted": True}).problems] == ["db-1"]
 
 
+@pytest.mark.parametrize(
+    ("first", "other", "refused"),
+    [
+        ("26.1.5", "28.0.0", ["db-1"]),
+        ("28.0.0", "26.1.5", []),
+        ("20.10.24", "27.5.1", []),
+        ("", "28.0.0", []),
+    ],
+)
+def test_docker_28_needs_a_first_server_that_it_can_join(
+    servers: FakeServers, first: str, other: str, refused: list[str]
+) -> None:
+    servers[FIRST].facts = {"offered": first}
+    servers["192.0.2.2"].facts = with_docker(ServerVersion=other)
+    assert [one.server for one in surveyed({}).problems] == refused
+
+
 def test_mode_homogeneous_needs_the_real_host_name(servers: FakeServers) -> None:
     found = surveyed({"servers.existing": listed(1), "database.mode": "homogeneous"})
     assert "after the host name, which is somebodys-1" in str(found.problems[0])

@@ -85,6 +85,23 @@ def test_a_docker_whose_traffic_no_node_could_decrypt_does_not_join(
     assert len(swarm.nodes) == (2 if to_upgrade else 3)
 
 
+ALPN = "authentication handshake failed: credentials: cannot check peer: missing selected ALPN property"
+
+
+def test_docker_28_joins_through_a_manager_that_offers_alpn(cloud: FakeCloud) -> None:
+    swarm, servers = cloud.made(managers=3)
+    swarm.nodes[servers[2].node_id].docker_version = "28.5.2+dfsg4"
+    assert SwarmNodeProvider().create(props(cloud.server(9, refusals=[ALPN]), servers)).id in swarm.nodes
+    assert f"{servers[2].private}:2377" in [text for text in cloud.stdin if "RemoteAddrs" in text][-1]
+
+
+def test_docker_28_without_such_a_manager_is_refused_at_once(cloud: FakeCloud) -> None:
+    swarm, servers = cloud.made(managers=1, workers=1)
+    swarm.nodes[servers[1].node_id].docker_version = "28.5.2+dfsg4"
+    with pytest.raises(SwarmError, match=r"needs a manager with Docker 28 or newer \(db1 has 26"):
+        SwarmNodeProvider().create(props(cloud.server(9, refusals=[ALPN]), servers[:1]))
+
+
 def test_the_token_is_never_part_of_a_command(cloud: FakeCloud) -> None:
     _, servers = cloud.made(managers=1)
     SwarmNodeProvider().create(props(cloud.server(9), servers))
