@@ -29,13 +29,15 @@ OPTIONS = """[mysqld]
 # libfaketime does not shift the files' times, so each log file would expire as soon as it is closed.
 binlog_expire_logs_seconds=0
 [sst]
-# A joiner unpacks nothing while the file `hold` exists.
+# A joiner unpacks no data while the file `hold` exists.
 compressor=cat
 decompressor='sh /run/secrets/held'
 [mariadb-client]
 # For the test's own client.
 disable-ssl-verify-server-cert
 """
+#: An SST has two streams. The first must pass, or the donor gives up connecting for the second after 30 s.
+HELD = "mkdir /tmp/first 2>/dev/null || while [ -e /run/secrets/hold ]; do sleep 1; done; exec cat\n"
 PRELOAD = ["LD_PRELOAD=/run/secrets/libfaketimeMT.so.1", "DONT_FAKE_MONOTONIC=1"]
 YEAR_AHEAD = [*PRELOAD, "FAKETIME=+365d"]
 
@@ -52,7 +54,7 @@ def prepared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Agents]:
     members.mounts = [BESIDE, f"{authority.directory}:/etc/galera-swarm/tls:ro"]
     authority.lay("clients.pem", days=-365, names=tuple(map(members.name, ALL)))
     (scratch / "user.cnf").write_text(OPTIONS + Backup(enabled=True).server_options(OPTIONS))
-    (scratch / "secrets/held").write_text("while [ -e /run/secrets/hold ]; do sleep 1; done; exec cat\n")
+    (scratch / "secrets/held").write_text(HELD)
     with closing(members), closing(Agents(members)) as made:
         # Version 0.9.10 makes Python's sleep fail with EINVAL, so the copy leaves that function alone.
         copy = "sed s/clock_nanosleep/clock_unchanged/g /usr/lib/*/faketime/*MT.so.1 >/to/libfaketimeMT.so.1"
