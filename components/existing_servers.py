@@ -36,6 +36,7 @@ def existing_fleet(settings: Settings) -> Fleet:
         identities=identities,
         sources=listed.sources,
         mtu=settings.network.mtu or listed.survey.apply(lambda found: found.mtu),
+        newer_joiners=listed.survey.apply(lambda found: found.newer_joiners),
         hardware=listed.survey.apply(lambda found: found.hardware),
         joint_firewall=settings.host.firewall,
         lost=listed.survey.apply(lambda found: found.lost),

@@ -58,6 +58,7 @@ class Fleet:
     sources: declares what the servers share, after the guard, and returns each server's source, in order.
     key_file: the SSH key of all servers, if they share one.
     mtu: of the network between them; None for Docker's default.
+    newer_joiners: whether some of them have Docker 28 or newer, but not the first.
     hardware: by server name, if it is measured.
     joint_firewall: whether every server's firewall must admit a new server before it can join.
     lost: servers that the swarm and the database have already given up.
@@ -68,6 +69,7 @@ class Fleet:
     orders: Sequence[Mapping[str, Any]] = ()
     key_file: str | None = None
     mtu: pulumi.Input[int] | None = None
+    newer_joiners: pulumi.Input[bool] | None = None
     hardware: pulumi.Output[Mapping[str, Hardware]] | None = None
     joint_firewall: bool = False
     lost: pulumi.Input[Sequence[str]] = ()

@@ -267,6 +267,7 @@ def _swarm(settings: Settings, fleet: Fleet, servers: list[Server]) -> Swarm:
             address_pool=settings.swarm.address_pool,
             address_pool_mask=settings.swarm.address_pool_mask,
             after=[server.host for server in servers] if fleet.joint_firewall else (),
+            keep_certificates=fleet.newer_joiners,
             encrypted=settings.network.encrypted,
         ),
     )

@@ -30,6 +30,7 @@ class SwarmArgs:
     None for Docker's 10.0.0.0/8, which is the servers' own network on SoftLayer.
     after: what each node waits for before it joins, besides its own server.
     encrypted: whether the overlay network is encrypted.
+    keep_certificates: whether a new swarm keeps the node certificates that Docker issues at first.
     """
 
     servers: Sequence[Server]
@@ -39,6 +40,7 @@ class SwarmArgs:
     address_pool_mask: int = 24
     after: Sequence[pulumi.Resource] = ()
     encrypted: bool = False
+    keep_certificates: pulumi.Input[bool] | None = None
 
 
 class Swarm(pulumi.ComponentResource):
@@ -66,6 +68,7 @@ class Swarm(pulumi.ComponentResource):
                 address_pool=args.address_pool,
                 address_pool_mask=args.address_pool_mask,
                 managers=[server.ssh for server in manager_servers[1:]],
+                keep_certificates=args.keep_certificates,
             ),
             pulumi.ResourceOptions(parent=self, depends_on=[first.host]),
         )

@@ -96,17 +96,6 @@ def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
         yield Finding(name, "Docker", problem, "add the mirrors there, and remove host.registryMirrors")
 
 
-def first_manager(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
-    """A new swarm begins on the first server, so every other server must be able to join through it."""
-    versions = {one.name: one.facts.docker_version for one in servers if one.facts.docker_version}
-    first = settings.servers[0].name
-    newer = [name for name, version in versions.items() if docker_releases.speaks_alpn(version)]
-    if newer and first in versions and first not in newer:
-        problem = f"{newer[0]} with {versions[newer[0]]} cannot join a swarm begun by {versions[first]}"
-        fix = f"list {newer[0]} first in servers.existing, or {_OWN_PACKAGES}"
-        yield Finding(first, "Docker", problem, fix)
-
-
 def encryption(servers: Sequence[Contact], settings: Settings) -> Iterator[Finding]:
     """With an encrypted network, require Docker releases with the same IPsec keys, and warn of firewalld."""
     versions = {one.name: one.facts.docker_version for one in servers if one.facts.docker_version}

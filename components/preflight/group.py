@@ -100,8 +100,6 @@ class Group:
         if not thorough and not self._new:
             return found
         usable = [one for one in self._contacts.values() if one not in twins and self._ips[one.name]]
-        if not self.staying:
-            found += docker_rules.first_manager(usable, self._settings)
         found += docker_rules.encryption(usable, self._settings)
         found += reach.for_each(usable, lambda source: self._reach(source, usable, thorough=thorough))
         if thorough:

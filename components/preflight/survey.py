@@ -21,6 +21,7 @@ from components.preflight.group import DEFAULT_MTU, Group, Surveyed, disk_of
 from components.preflight.lost import has_only_staying_voters, obstacles
 from components.preflight.openssh import tried_with_openssh
 from providers.ssh import HostKeyChangedError, Login
+from providers.swarm.docker_releases import needs_alpn
 from settings import Settings
 from settings.model.existing import ExistingServer
 from settings.sizing import Hardware
@@ -34,12 +35,14 @@ class Survey:
     """The result of a preflight. mtu: of the network between the servers. hardware: for sizing the members.
 
     lost: servers that are replaced or removed, and without which the swarm and the database already run.
+    newer_joiners: whether some servers have or will get Docker 28 or newer, but not the first.
     """
 
     findings: Sequence[Finding]
     servers: Mapping[str, Surveyed] = field(default_factory=dict)
     mtu: int = DEFAULT_MTU
     lost: Sequence[str] = ()
+    newer_joiners: bool = False
     hardware: Mapping[str, Hardware] = field(default_factory=dict)
 
     @property
@@ -84,7 +87,15 @@ def survey_existing(
         if any(not finding.is_warning for finding in findings):
             return Survey(findings=findings)
         servers = {name: group.surveyed(name) for name in by_name}
-        return Survey(findings=findings, servers=servers, mtu=group.mtu, hardware=group.hardware, lost=lost)
+        newer = [one.name for one in contacts if needs_alpn(one.facts.docker_version)]
+        return Survey(
+            findings=findings,
+            servers=servers,
+            mtu=group.mtu,
+            hardware=group.hardware,
+            lost=lost,
+            newer_joiners=bool(newer) and settings.servers[0].name not in newer,
+        )
 
 
 def survey_ordered(settings: Settings, logins: Mapping[str, Login], private_ips: Mapping[str, str]) -> Survey:

@@ -14,10 +14,11 @@ def loses_names(version: str) -> bool:
     return (29,) <= numbers_of(version) < (29, 8)
 
 
-def speaks_alpn(version: str) -> bool:
-    """Whether it requires ALPN of the manager that it joins, and offers ALPN itself (moby/swarmkit#3189).
+def needs_alpn(version: str) -> bool:
+    """Whether it can join, or be promoted, only through a manager that offers ALPN in its TLS handshake.
 
-    Only a join checks this, so nodes that are in the swarm can be upgraded in any order.
+    Earlier releases stop offering ALPN when their certificate changes, until they restart
+    (moby/swarmkit#3189).
     """
     return numbers_of(version) >= (28,)
 

@@ -33,6 +33,8 @@ class SwarmInitArgs:
         None for Docker's 10.0.0.0/8 in pieces of /24. Fixed for the life of the swarm.
     managers: the other managers. If they already have a swarm, the first server joins it, so replacing the
         first server never creates a second swarm.
+    keep_certificates: a new swarm keeps Docker's short-lived node certificates, because some servers could
+        not join after a rotation (see `needs_alpn`).
     """
 
     ssh: SshInputs
@@ -42,13 +44,16 @@ class SwarmInitArgs:
     address_pool: str | None = None
     address_pool_mask: int = 24
     managers: Sequence[SshInputs] = field(default_factory=tuple)
+    keep_certificates: pulumi.Input[bool] | None = None
 
 
 class SwarmInitProvider(StatelessProvider):
     """The swarm outlives each of its servers: only a refresh that finds no swarm leads to a new one."""
 
     INPUTS: ClassVar = inputs_of(SwarmInitArgs)
-    COMPARED: ClassVar = all_but(INPUTS, "data_path_port", "address_pool", "address_pool_mask")
+    COMPARED: ClassVar = all_but(
+        INPUTS, "data_path_port", "address_pool", "address_pool_mask", "keep_certificates"
+    )
 
     def create(self, props: dict[str, Any]) -> CreateResult:
         """Create the swarm, or adopt the one on the first server or on another manager.
@@ -125,8 +130,9 @@ def _initialise(server: Session, props: Mapping[str, Any]) -> dict[str, Any]:
             mask = whole(props, "address_pool_mask", 24)
             options += f" --default-addr-pool {pool} --default-addr-pool-mask-length {mask}"
         server.must(f"docker swarm init {options}", doing="creating the swarm", timeout_seconds=120)
-        # Refused as "out of sequence" if the leader changes the swarm's object at the same moment.
-        server.must(f"{LENGTHEN} || {LENGTHEN}", doing="issuing its certificates", timeout_seconds=180)
+        if not props.get("keep_certificates"):
+            # Refused as "out of sequence" if the leader changes the swarm's object at the same moment.
+            server.must(f"{LENGTHEN} || {LENGTHEN}", doing="issuing its certificates", timeout_seconds=180)
         local = docker_swarm(server)
     if not local.is_manager:
         message = (

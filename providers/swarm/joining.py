@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from providers.patience import Patience
 from providers.ssh import Session, SshError
-from providers.swarm.docker_releases import derives_other_keys, speaks_alpn
+from providers.swarm.docker_releases import derives_other_keys
 from providers.swarm.docker_view import (
     SERVER_LABEL,
     LocalSwarm,
@@ -201,6 +201,7 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
     """Retries until the deadline, because a manager may be busy with another membership change."""
     address = _address(manager, view, joiner)
     token = joiner.token or _ask_token(manager)
+    without_alpn: set[str] = set()
     deadline = time.monotonic() + JOIN_SECONDS
     while True:
         body = {
@@ -223,7 +224,8 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
         if local.state != "inactive":
             server.run("docker swarm leave --force", timeout_seconds=60)
         if "ALPN" in reason:
-            address = _address_with_alpn(manager, joiner.hostname)
+            without_alpn.add(address)
+            address = _another_address(manager, joiner.hostname, without_alpn)
         if "token" in message.lower() or "fingerprint" in message:  # a token names the swarm's CA
             token = _ask_token(manager)
         time.sleep(1.0)
@@ -242,16 +244,15 @@ def _address(manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
     return address
 
 
-def _address_with_alpn(manager: Session, hostname: str) -> str:
-    """A manager through which Docker 28 or newer can join. Raises SwarmError if there is none."""
-    managers = [node for node in nodes(manager) if node.reachable]
-    for node in managers:
-        if speaks_alpn(node.docker_version):
+def _another_address(manager: Session, hostname: str, without_alpn: set[str]) -> str:
+    """A manager that may still offer ALPN (see `needs_alpn`). Raises SwarmError if there is none."""
+    for node in nodes(manager):
+        if node.reachable and node.address not in without_alpn:
             return node.address
-    older = ", ".join(f"{node.server} has {node.docker_version}" for node in managers)
     message = (
-        f"{hostname} did not join the swarm: its Docker needs a manager with Docker 28 or newer ({older});"
-        " upgrade one manager as docs/how-to/upgrade-docker.md describes, then run `galera-swarm up`"
+        f"{hostname} did not join the swarm: its Docker rejects the TLS handshake of the older managers"
+        " (no ALPN); restart Docker on one manager as docs/how-to/upgrade-docker.md describes, then run"
+        " `galera-swarm up`"
     )
     raise SwarmError(message)
 

@@ -159,15 +159,6 @@ def test_doctor_refuses_a_limit_whose_connection_cannot_be_shared(site: Site) ->
     site.on("db-2", f"echo AllowUsers {own} >/etc/ssh/sshd_config.d/30-own.conf; service ssh reload")
 
 
-def test_up_refuses_a_first_server_that_docker_28_cannot_join(site: Site) -> None:
-    refused = site.start("up")
-    assert refused.returncode == 1
-    assert "list db-3 first" in " ".join(refused.stderr.split())
-    assert site.on("db-1", "command -v dockerd || true") == ""
-    *others, newest = site.file.config["servers"]["existing"]
-    site.file.set("servers.existing", [newest, *others])
-
-
 def test_doctor_up_and_the_daily_commands_stay_below_the_limit(site: Site) -> None:
     assert "no problems" in site.run("doctor")
     assert "3 of 3 members Synced" in site.run("up")
@@ -249,7 +240,7 @@ def test_docker_is_upgraded_as_the_manual_says_and_a_later_up_leaves_it_running(
     site.on("db-1", "DEBIAN_FRONTEND=noninteractive dpkg --purge docker.io 2>&1; ls /var/lib/docker/volumes")
     site.run(*lines[-1].split())
     site.await_health()
-    assert site.run("sql", "--member=galera-2", "-e", "SELECT id FROM demo.kept").split()[-1] == "7"
+    assert site.run("sql", "--member=galera-1", "-e", "SELECT id FROM demo.kept").split()[-1] == "7"
     before = [site.on(name, RUNNING) for name in SHAPES]
     site.file.set("host.trustedSubnets", ["10.0.0.0/8"])
     assert "3 of 3 members Synced" in site.run("up")

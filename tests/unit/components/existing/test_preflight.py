@@ -274,20 +274,15 @@ def test_the_release_that_up_would_install_counts_for_an_encrypted_network(serve
 
 
 @pytest.mark.parametrize(
-    ("first", "other", "refused"),
-    [
-        ("26.1.5", "28.0.0", ["db-1"]),
-        ("28.0.0", "26.1.5", []),
-        ("20.10.24", "27.5.1", []),
-        ("", "28.0.0", []),
-    ],
+    ("first", "other", "newer"),
+    [("26.1.5", "28.0.0", True), ("28.0.0", "29.8.0", False), ("20.10.24", "27.5.1", False)],
 )
-def test_docker_28_needs_a_first_server_that_it_can_join(
-    servers: FakeServers, first: str, other: str, refused: list[str]
+def test_docker_28_behind_an_older_first_server_is_noticed(
+    servers: FakeServers, first: str, other: str, newer: bool
 ) -> None:
-    servers[FIRST].facts = {"offered": first}
-    servers["192.0.2.2"].facts = with_docker(ServerVersion=other)
-    assert [one.server for one in surveyed({}).problems] == refused
+    servers[FIRST].facts = with_docker(ServerVersion=first)
+    servers["192.0.2.2"].facts = {"offered": other}
+    assert surveyed({}).newer_joiners == newer
 
 
 def test_mode_homogeneous_needs_the_real_host_name(servers: FakeServers) -> None:

@@ -52,6 +52,14 @@ def test_the_data_path_port_is_passed_on(cloud: FakeCloud) -> None:
     assert "--data-path-port 4790" in cloud.commands("swarm init")[0]
 
 
+@pytest.mark.parametrize(("keep", "rotations"), [(None, 1), (False, 1), (True, 0)])
+def test_the_certificates_are_rotated_unless_kept(
+    cloud: FakeCloud, keep: bool | None, rotations: int
+) -> None:
+    SwarmInitProvider().create(props(cloud.server(1)) | {"keep_certificates": keep})
+    assert len(cloud.commands("--rotate")) == rotations
+
+
 def test_an_interrupted_creation_finds_its_swarm(cloud: FakeCloud) -> None:
     server = cloud.server(1)
     assert created(server)["swarm_id"] == created(server)["swarm_id"]

@@ -90,15 +90,13 @@ ALPN = "authentication handshake failed: credentials: cannot check peer: missing
 
 def test_docker_28_joins_through_a_manager_that_offers_alpn(cloud: FakeCloud) -> None:
     swarm, servers = cloud.made(managers=3)
-    swarm.nodes[servers[2].node_id].docker_version = "28.5.2+dfsg4"
-    assert SwarmNodeProvider().create(props(cloud.server(9, refusals=[ALPN]), servers)).id in swarm.nodes
+    assert SwarmNodeProvider().create(props(cloud.server(9, refusals=[ALPN] * 2), servers)).id in swarm.nodes
     assert f"{servers[2].private}:2377" in [text for text in cloud.stdin if "RemoteAddrs" in text][-1]
 
 
 def test_docker_28_without_such_a_manager_is_refused_at_once(cloud: FakeCloud) -> None:
-    swarm, servers = cloud.made(managers=1, workers=1)
-    swarm.nodes[servers[1].node_id].docker_version = "28.5.2+dfsg4"
-    with pytest.raises(SwarmError, match=r"needs a manager with Docker 28 or newer \(db1 has 26"):
+    _, servers = cloud.made(managers=1, workers=1)
+    with pytest.raises(SwarmError, match="restart Docker on one manager"):
         SwarmNodeProvider().create(props(cloud.server(9, refusals=[ALPN]), servers[:1]))
 
 
