@@ -93,9 +93,17 @@ class Site:
             self.repeat_up()
 
     def has_stopped_manager(self) -> bool:
-        """After a full disk, a swarm may need `up` to get a leader."""
-        ask = "timeout 5 docker info -f '{{.Swarm.Error}}' || true"
-        return any("manager stopped" in server.run(ask) for server in self.servers())
+        """After a full disk, a swarm may need `up` to get a leader. Docker reports that 40 s late."""
+        ask = "timeout 5 docker info -f '{{.Swarm.Error}}'; timeout 5 docker node ls || true"
+        shown = ""
+
+        def is_decided() -> bool:
+            nonlocal shown
+            shown = "".join(server.run(ask) for server in self.servers())
+            return "manager stopped" in shown or "Leader" in shown
+
+        await_condition("a leader or a stopped manager", is_decided, 180, 2)
+        return "manager stopped" in shown
 
     def has_refused_port(self) -> bool:
         """After a power cut, Docker may need `up` to release a port."""
