@@ -11,7 +11,7 @@ from enum import Enum
 from client.outputs import Outputs
 from client.readiness import irreplaceable
 from client.server_survey import StuckTask, Survey
-from providers.swarm.docker_view import SERVER_LABEL, Node
+from providers.swarm.docker_view import SERVER_LABEL, LocalSwarm, Node
 
 RUNBOOK = "docs/runbooks/servers.md#a-server-is-broken"
 #: `patch` sets and removes it in the same update as its drain, which tells that drain from an operator's.
@@ -23,6 +23,8 @@ _DAMAGED_STORE = re.compile(
     r"layer does not exist|failed to (register|get) layer|/overlay2/|/btrfs/subvolumes/|graphdriver"
     r"|invalid database|freelist|freepages|network controller|metadata database|\bpage \d+"
 )
+#: Each failed attempt of a manager also keeps the Raft log locked, until the next garbage collection.
+_REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 _LOST_PORT = "port is already allocated"
 _REJOIN = "galera-swarm rejoin --server {server}"
 
@@ -104,7 +106,7 @@ class Diagnosis:
         return next(one.get("nodeId") for one in self.outputs["access"]["hosts"] if one["hostname"] == server)
 
     def _judge(self, server: str, seen: Survey) -> tuple[str, Remedy] | None:
-        if verdict := _of_engine(seen):
+        if verdict := _of_engine(seen, has_leader=bool(self.manager)):
             return verdict
         if seen.local and seen.local.state == "inactive":
             return "it has left the swarm", Remedy.UP if self.manager else Remedy.BY_HAND
@@ -127,7 +129,12 @@ class Diagnosis:
         return None
 
 
-def _of_engine(seen: Survey) -> tuple[str, Remedy] | None:
+def needs_restart(local: LocalSwarm) -> bool:
+    """Whether the manager has stopped, as on a full disk, and cannot start again without a leader."""
+    return any(text in local.error for text in _REJOIN_ERRORS)
+
+
+def _of_engine(seen: Survey, *, has_leader: bool) -> tuple[str, Remedy] | None:
     if seen.disk:
         return f"the disk of {seen.root} {seen.disk}", Remedy.REJOIN
     if seen.free_kib is not None and seen.free_kib < FULL_BELOW_KIB:
@@ -137,7 +144,8 @@ def _of_engine(seen: Survey) -> tuple[str, Remedy] | None:
         return f"Docker does not answer: {seen.engine}", remedy
     if seen.local.state not in ("active", "inactive") and not seen.local.is_leaderless:
         error = f": {seen.local.error.rstrip('.: ')}" if seen.local.error else ""
-        return f"its swarm state is '{seen.local.state}'{error}", Remedy.REJOIN
+        remedy = Remedy.RESTART if needs_restart(seen.local) and not has_leader else Remedy.REJOIN
+        return f"its swarm state is '{seen.local.state}'{error}", remedy
     return None
 
 

@@ -18,6 +18,7 @@ from contextlib import suppress
 
 from client.hosts import Host
 from client.members import SSH_SECONDS, query
+from client.server_faults import needs_restart
 from components.host.engine import restart_script
 from operations.repair.plan import Plan, Repair
 from providers.patience import START_SECONDS, Patience
@@ -30,8 +31,6 @@ _RESTARTS = "Docker restarts there with all its containers"
 _OVERRIDE = f"save that data, and run up with {RESTART_VARIABLE}={RESTART_ANYWAY}"
 #: Names the data that a restart of Docker on a server could delete; empty if there is none.
 AtRisk = Callable[[Host], str]
-#: Each failed attempt also keeps the Raft log locked, until the next garbage collection.
-_REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
 #: Docker would not start on a full disk, and its restart stops containers that are not ours.
 _OBSTACLE = """
 [ "$(df -Pm "$(docker info -f '{{.DockerRootDir}}')" | awk 'END { print $4 }')" -gt 256 ] ||
@@ -120,7 +119,7 @@ def _await(restarted: Collection[Host], is_back: Callable[[Host], bool]) -> Iter
 def plan_revival(servers: Iterable[Host], at_risk: AtRisk) -> Plan:
     """For a swarm without a leader: restart only as many as it needs. Raises SshError."""
     views = [(host, _view_of(host)) for host in servers]
-    stopped = [host for host, view in views if any(text in view.error for text in _REJOIN_ERRORS)]
+    stopped = [host for host, view in views if needs_restart(view)]
     if any(view.is_manager for _, view in views):
         return Plan()
     running = sum(view.is_leaderless for _, view in views)

@@ -16,6 +16,7 @@ OUTPUTS = {
 }
 PORT = "Bind for 0.0.0.0:3306 failed: port is already allocated"
 STOPPED = Survey(root="/d", engine="it is not running")
+AFTER_FULL_DISK = Survey(root="/d", local=LocalSwarm(state="error", error="failed to rejoin cluster"))
 
 
 def node(name: str, **changes) -> Node:
@@ -54,6 +55,9 @@ def remedies(seen, outputs=OUTPUTS) -> dict[str, Remedy]:
         (surveys(labels={}), Remedy.UP),
         (surveys(availability="drain", labels={PATCHING_LABEL: "yes"}), Remedy.PATCH),
         ({"a": STOPPED}, Remedy.BY_HAND),
+        ({"a": AFTER_FULL_DISK}, Remedy.RESTART),
+        ({"a": replace(AFTER_FULL_DISK, free_kib=0)}, Remedy.SPACE),
+        (surveys() | {"a": AFTER_FULL_DISK}, Remedy.REJOIN),
     ],
 )
 def test_the_remedy(seen, remedy) -> None:
