@@ -23,8 +23,8 @@ _DAMAGED_STORE = re.compile(
     r"layer does not exist|failed to (register|get) layer|/overlay2/|/btrfs/subvolumes/|graphdriver"
     r"|invalid database|freelist|freepages|network controller|metadata database|\bpage \d+"
 )
-#: Each failed attempt of a manager also keeps the Raft log locked, until the next garbage collection.
-_REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked")
+#: Each failed attempt of a manager also keeps its Raft log and its port, until the next garbage collection.
+_REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked", "bind: address already in use")
 _LOST_PORT = "port is already allocated"
 _REJOIN = "galera-swarm rejoin --server {server}"
 

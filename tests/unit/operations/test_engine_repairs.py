@@ -13,6 +13,9 @@ from operations.repair.plan import Plan
 
 REJOINS = "manager stopped: can't initialize raft node: failed to rejoin cluster"
 LOCKED = "manager stopped: can't initialize raft node: failed to open WAL: fileutil: file already locked"
+_LISTENS = "manager stopped: failed to listen on remote API address: listen tcp 10.0.0.1:2377: bind:"
+PORT_HELD = f"{_LISTENS} address already in use"
+ADDRESS_GONE = f"{_LISTENS} cannot assign requested address"
 DAMAGED = "manager stopped: can't initialize raft node: irreparable WAL error: unexpected EOF"
 
 
@@ -46,7 +49,9 @@ class FakeServer:
         ([FakeServer(), FakeServer(REJOINS, obstacle="free some space"), FakeServer(LOCKED)], [0, 0, 1]),
         ([FakeServer(REJOINS), FakeServer(REJOINS), FakeServer(REJOINS)], [1, 1, 0]),
         ([FakeServer(REJOINS), *[FakeServer(REJOINS, obstacle="free some space")] * 2], [0, 0, 0]),
+        ([FakeServer(PORT_HELD), FakeServer(PORT_HELD), FakeServer(LOCKED)], [1, 1, 0]),
         ([FakeServer(), FakeServer(DAMAGED), FakeServer(DAMAGED)], [0, 0, 0]),
+        ([FakeServer(), FakeServer(ADDRESS_GONE), FakeServer(ADDRESS_GONE)], [0, 0, 0]),
     ],
 )
 def test_only_as_many_restart_as_a_leader_needs(monkeypatch, servers, restarts) -> None:
