@@ -186,7 +186,8 @@ def member_logs(hostname: str) -> str:
     return on_node(
         hostname,
         "for c in $(docker ps -aq --filter name=galera --filter name=load-balancer); do"
-        " docker logs -t $c 2>&1 | grep -E 'galera-swarm: [^ ]|Shifting|Server writer/' | tail -n 25;"
+        " docker logs -t $c 2>&1 | grep -E 'galera-swarm: [^ ]|Shifting|inactive check|Server writer/'"
+        " | tail -n 25;"
         " done | sort",
     )
 

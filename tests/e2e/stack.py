@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -16,6 +16,8 @@ from typing import Any
 import yaml  # type: ignore[import-untyped]
 
 from settings import stack_file
+from settings.model.servers import Servers
+from tests.e2e.cloud import guests, member_logs
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -197,5 +199,15 @@ def temporary_stack(name: str, directory: Path, **changes: Any) -> Iterator[Stac
         yield stack
     finally:
         if sys.exc_info()[0] is not None:
+            _show_members(stack)
             sys.stderr.write(f"stack {name}: taking it away after a failure\n")
         stack.take_away()
+
+
+def _show_members(stack: Stack) -> None:
+    """The logs go with the servers, and a rare failure cannot be explained without them."""
+    prefix = stack.config.get("servers", {}).get("hostnamePrefix", Servers().hostname_prefix)
+    with suppress(OSError):  # no sandbox
+        for hostname in guests(f"{prefix}-"):
+            with suppress(AssertionError, subprocess.TimeoutExpired):  # the server is off or broken
+                sys.stderr.write(f"--- {hostname}\n{member_logs(hostname)}\n")
