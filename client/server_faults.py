@@ -23,7 +23,7 @@ _DAMAGED_STORE = re.compile(
     r"layer does not exist|failed to (register|get) layer|/overlay2/|/btrfs/subvolumes/|graphdriver"
     r"|invalid database|freelist|freepages|network controller|metadata database|\bpage \d+"
 )
-#: Each failed attempt of a manager also keeps its Raft log and its port, until the next garbage collection.
+#: A manager's failed attempt can leave its Raft log locked and its port bound, which fails later attempts.
 _REJOIN_ERRORS = ("failed to rejoin cluster", "file already locked", "bind: address already in use")
 _LOST_PORT = "port is already allocated"
 _REJOIN = "galera-swarm rejoin --server {server}"
