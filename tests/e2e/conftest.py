@@ -2,11 +2,12 @@
 
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 import pytest
 
 from tests.e2e.cloud import sandbox_up
+from tests.e2e.stack import IN_USE, members_logs
 
 #: A Unix time. CI is stopped after a while, whatever has passed by then.
 LATEST_START = "GALERA_SWARM_TESTS_START_BEFORE"
@@ -35,3 +36,12 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
     if str(item.path) not in started and time.time() > latest:
         pytest.skip("this machine was too slow to come to it in time")
     started.add(str(item.path))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Adds the members' logs of the stacks that fixtures hold to the report of a failed test."""
+    report = yield
+    if report.failed:
+        report.sections += [(f"members of stack {stack.name}", members_logs(stack)) for stack in IN_USE]
+    return report

@@ -187,6 +187,10 @@ def dev_config() -> dict[str, Any]:
     return dict(stack_file.read(ROOT / "Pulumi.dev.yaml"))
 
 
+#: The temporary stacks that exist now. A fixture never sees its test fail, so the report reads them here.
+IN_USE: list[Stack] = []
+
+
 @contextmanager
 def temporary_stack(name: str, directory: Path, **changes: Any) -> Iterator[Stack]:
     """A stack that is destroyed and removed at the end, also when the test failed."""
@@ -195,19 +199,22 @@ def temporary_stack(name: str, directory: Path, **changes: Any) -> Iterator[Stac
     for key, value in changes.items():
         stack.set(key.replace("__", "."), value)
     stack.run("init")
+    IN_USE.append(stack)
     try:
         yield stack
     finally:
+        IN_USE.remove(stack)
         if sys.exc_info()[0] is not None:
-            _show_members(stack)
-            sys.stderr.write(f"stack {name}: taking it away after a failure\n")
+            sys.stderr.write(f"{members_logs(stack)}stack {name}: taking it away after a failure\n")
         stack.take_away()
 
 
-def _show_members(stack: Stack) -> None:
+def members_logs(stack: Stack) -> str:
     """The logs go with the servers, and a rare failure cannot be explained without them."""
     prefix = stack.config.get("servers", {}).get("hostnamePrefix", Servers().hostname_prefix)
+    logs = ""
     with suppress(OSError):  # no sandbox
         for hostname in guests(f"{prefix}-"):
             with suppress(AssertionError, subprocess.TimeoutExpired):  # the server is off or broken
-                sys.stderr.write(f"--- {hostname}\n{member_logs(hostname)}\n")
+                logs += f"--- {hostname}\n{member_logs(hostname)}\n"
+    return logs

@@ -14,6 +14,7 @@ from settings.model.etcd import Etcd
 from settings.model.load_balancer import LoadBalancer
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
+from tests.e2e.conftest import pytest_runtest_makereport  # noqa: F401 - a hook
 from tests.e2e.stack import temporary_stack
 
 #: Images beside the database's, and what the stack's config says, for each of the database's modes.

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from settings.model.load_balancer import LoadBalancer
-from tests.e2e.cloud import bring_images, docker, member_logs, node_container
+from tests.e2e.cloud import bring_images, docker, node_container
 from tests.e2e.cluster import Cluster
 from tests.e2e.doors import REFUSED_LIMIT_SECONDS, balancer_ports, behind, lose_the_writer, tell, writers
 from tests.e2e.ledger import Ledger, ask, connect
@@ -75,7 +75,7 @@ def test_a_rolling_change_refuses_no_write(stack: Stack, outputs: dict[str, Any]
         await_condition("a hundred rows", lambda: len(ledger.acknowledged) >= 100, timeout=60)
         stack.up()
     tell("rolling change", ledger)
-    assert ledger.refusals == [], "\n\n".join(member_logs(one.hostname) for one in cluster.members)
+    assert ledger.refusals == []
     assert cluster.synced()
     assert len(writers(outputs)) == 1
     for endpoint in cluster.endpoints:
