@@ -142,11 +142,14 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     assert len(ledger.acknowledged) > 100
     for endpoint in endpoints_of(now):
         assert ledger.lost_on(endpoint) == set()
-    # The second server held the backups. Their row `log` is `none`, then `late`, until the next backup.
+    # The second server held the backups. Their archive has a gap until the next backup.
     shown = status(stack).stdout
     assert "3 of 3 members Synced" in shown, shown
-    assert not _UNWELL.search(re.sub(r"(?m)^log +none .*", "", shown)), shown
+    assert not _UNWELL.search(re.sub(r"(?m)^log +none .*|but unhealthy: backup;", "", shown)), shown
     if number == 1:
+        await_condition(
+            "the advice to restore", lambda: "restore --uploads" in status(stack).stdout, timeout=120, every=5
+        )
         restored = stack.make("restore", "UPLOADS=1")
         assert restored.returncode == 0, restored.stderr
     await_whole(stack)
