@@ -25,7 +25,13 @@ def site(running_sandbox: None) -> Iterator[Site]:
         made.remove()
 
 
+def _last_restore_test(site: Site) -> str | None:
+    return checks.status_of(site).get("backup", {}).get("restoreTest", {}).get("last")
+
+
 def test_a_new_repository_survives_a_power_cut(site: Site) -> None:
+    await_condition("the first restore test", lambda: _last_restore_test(site), PATIENCE_SECONDS, every=5)
+    former = _last_restore_test(site)
     servers = site.servers()
     servers[0].run("mount -o remount,commit=900 /var/lib/docker")  # or chance decides what reaches the disk
     site.stack.set("backup.to.path", "/var/lib/docker/new-repository")
@@ -38,3 +44,9 @@ def test_a_new_repository_survives_a_power_cut(site: Site) -> None:
     await_condition("all members Synced", site.cluster.synced, PATIENCE_SECONDS, every=2)
     site.cluster.await_recovered(PATIENCE_SECONDS)
     await_condition("the backup to open", lambda: bool(checks.offered(site)), 120, every=5)
+    await_condition(
+        "a restore test of the new repository",
+        lambda: _last_restore_test(site) not in (None, former),
+        PATIENCE_SECONDS,
+        every=5,
+    )

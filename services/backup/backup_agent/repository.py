@@ -111,7 +111,6 @@ class Repository:
     def open(self) -> Catalogue:
         """As `owned`, after creating the repository if this location never had one."""
         place, deadline = text_of(self._config.secret("place")), time.monotonic() + 90
-        is_new = False
         while True:
             try:
                 catalogue = self._listed()
@@ -122,14 +121,15 @@ class Repository:
                 if time.monotonic() > deadline:
                     unmade = self._notebook.read()["unmade"]
                     raise BackupError(unmade.text if unmade.at > now() - 120 else str(exc)) from exc
-            if is_new := self._create(place):
+            if self._create(place):
                 catalogue = Catalogue()
                 break
             time.sleep(1)
         catalogue = self._claimed(catalogue)
         if place and (notes := self._notebook.read())["place"].text != place:
-            if is_new and notes["full"].at:
+            if notes["full"].at and not catalogue.backups:
                 self._notebook.write("gap", "the backup repository is new: a backup follows automatically")
+                self._notebook.delete("full", "proof", "partial")  # they describe the former repository
             self._notebook.write("place", place)
         return catalogue
 

@@ -142,10 +142,11 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     assert len(ledger.acknowledged) > 100
     for endpoint in endpoints_of(now):
         assert ledger.lost_on(endpoint) == set()
-    # The second server held the backups. Their archive has a gap until the next backup.
+    # The second server held the backups. The new repository gets a backup, and then a restore test.
     shown = status(stack).stdout
     assert "3 of 3 members Synced" in shown, shown
-    assert not _UNWELL.search(re.sub(r"(?m)^log +none .*|but unhealthy: backup;", "", shown)), shown
+    expected = r"(?m)^(backup|restore test) +none |but unhealthy: backup;"
+    assert not _UNWELL.search(re.sub(expected, "", shown)), shown
     if number == 1:
         await_condition(
             "the advice to restore", lambda: "restore --uploads" in status(stack).stdout, timeout=120, every=5

@@ -15,7 +15,17 @@ import pytest
 
 from services.agent_common.gtid import Gtid
 from services.agent_common.waiting import wait_for
-from services.backup.backup_agent import daemon, jobs, keys, repository, state_copy, stream, take, tidy
+from services.backup.backup_agent import (
+    daemon,
+    health,
+    jobs,
+    keys,
+    repository,
+    state_copy,
+    stream,
+    take,
+    tidy,
+)
 from services.backup.backup_agent.agent import Agent
 from services.backup.backup_agent.catalogue import Backup
 from services.backup.backup_agent.errors import BackupError
@@ -24,6 +34,7 @@ from services.backup.backup_agent.restic import Restic
 from services.backup.backup_agent.schedule import Note, Notes
 from services.backup.backup_agent.sql import Client, Cluster
 from tests.unit.services.backup.fakes import FakeNotebook, config
+from tests.unit.services.backup.made import snapshot
 
 Program = Callable[[str, str], None]
 INFO = (
@@ -124,6 +135,32 @@ def test_a_repository_that_was_there_is_not_created_again(
         agent.repository.open()
         assert "is new" in agent.notebook.read()["gap"].text
     assert (tmp_path / "created").exists() != was_there
+
+
+@pytest.mark.parametrize(
+    ("place", "has_backup", "states"),
+    [
+        ("7 db-1:/a", False, ["none", "none"]),
+        ("6 db-1:/b", False, ["none", "none"]),
+        ("6 db-1:/b", True, ["good", "good"]),
+        ("7 db-1:/b", True, ["good", "good"]),
+    ],
+    ids=["another directory", "a replaced server", "a replaced server with the same disk", "unchanged"],
+)
+def test_the_results_of_a_former_repository_are_not_reported(
+    agent: Agent, program: Program, place: str, has_backup: bool, states: list[str]
+) -> None:
+    """Another agent has created the repository, so that this agent finds it in place."""
+    listed = [snapshot("1", "full", "at=1", "gtid=1-1-1", "line=x.1.s", "name=a")] if has_backup else []
+    program("restic", f"echo '{json.dumps([one | {'hostname': agent.config.cluster} for one in listed])}'")
+    agent.config.secret("place").write_text("7 db-1:/b")
+    for what, text in {"born": "", "line": "x", "place": place, "full": "", "proof": ""}.items():
+        agent.notebook.write(what, text)
+    agent.repository.open()
+    notes = agent.notebook.read()
+    lines = health.of_backups(notes, notes["born"].at, schedule="0 3 * * *", verify="0 5 * * *")
+    assert [one.state for one in lines] == states
+    assert notes.has_gap != has_backup
 
 
 @pytest.mark.parametrize("left", ["keys", "snapshots"])
