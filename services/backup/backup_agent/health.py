@@ -42,10 +42,14 @@ def room_left(notes: Notes, now: int) -> tuple[int, str]:
 
 
 def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[Health]:
-    """The lines that all agents share. Nothing that was due before backups were enabled is late."""
+    """The lines that all agents share. Nothing that was due before backups were enabled is late.
+
+    A new repository's first backup and first restore test count from the time at which it was found.
+    """
 
     def state(at: int, due: int) -> str:
-        began = 0 if is_future(notes["born"].at, now) else notes["born"].at
+        starts = [notes["born"].at, *([] if at else [notes["place"].at])]
+        began = max((one for one in starts if not is_future(one, now)), default=0)
         return "late" if max(at, began) < due else "good" if at else "none"
 
     full, passed, failed = notes["full"].at, notes["proof"].at, notes["unproven"]

@@ -25,6 +25,7 @@ from .errors import BackupError
 from .notebook import Notebook, TakenError, is_claimed
 from .owner import ForeignError, other_stacks, require_own, seen_by
 from .restic import LOCKED, MISSING, Restic, ResticError
+from .schedule import Notes
 from .sql import SqlError
 from .system import locked, note, now, output_of, remove, say, text_of
 
@@ -127,11 +128,16 @@ class Repository:
             time.sleep(1)
         catalogue = self._claimed(catalogue)
         if place and (notes := self._notebook.read())["place"].text != place:
-            if notes["full"].at and not catalogue.backups:
-                self._notebook.write("gap", "the backup repository is new: a backup follows automatically")
-                self._notebook.delete("full", "proof", "partial")  # they describe the former repository
+            if notes["place"].text or not catalogue.backups:  # earlier releases recorded no place
+                self._forget_former(notes)
             self._notebook.write("place", place)
         return catalogue
+
+    def _forget_former(self, notes: Notes) -> None:
+        """Makes a backup and a restore test due, since the recorded results are of another repository."""
+        if notes["full"].at:
+            self._notebook.write("gap", "the backup repository is new: a backup follows automatically")
+        self._notebook.delete("full", "proof", "partial")
 
     def _create(self, place: str) -> bool:
         """Initialises the repository under a claim, since two concurrent inits would leave it unreadable.

@@ -142,10 +142,11 @@ def test_a_repository_that_was_there_is_not_created_again(
     [
         ("7 db-1:/a", False, ["none", "none"]),
         ("6 db-1:/b", False, ["none", "none"]),
-        ("6 db-1:/b", True, ["good", "good"]),
+        ("7 db-1:/a", True, ["none", "none"]),
         ("7 db-1:/b", True, ["good", "good"]),
+        ("", True, ["good", "good"]),
     ],
-    ids=["another directory", "a replaced server", "a replaced server with the same disk", "unchanged"],
+    ids=["another directory", "a replaced server", "moved back", "unchanged", "an earlier release"],
 )
 def test_the_results_of_a_former_repository_are_not_reported(
     agent: Agent, program: Program, place: str, has_backup: bool, states: list[str]
@@ -154,13 +155,14 @@ def test_the_results_of_a_former_repository_are_not_reported(
     listed = [snapshot("1", "full", "at=1", "gtid=1-1-1", "line=x.1.s", "name=a")] if has_backup else []
     program("restic", f"echo '{json.dumps([one | {'hostname': agent.config.cluster} for one in listed])}'")
     agent.config.secret("place").write_text("7 db-1:/b")
-    for what, text in {"born": "", "line": "x", "place": place, "full": "", "proof": ""}.items():
+    for what, text in {"line": "x", "place": place, "full": "", "proof": ""}.items():
         agent.notebook.write(what, text)
+    cast("Any", agent.notebook).rows["born"] = Note("galera-1", 1)
     agent.repository.open()
     notes = agent.notebook.read()
-    lines = health.of_backups(notes, notes["born"].at, schedule="0 3 * * *", verify="0 5 * * *")
+    lines = health.of_backups(notes, notes["place"].at, schedule="0 3 * * *", verify="0 5 * * *")
     assert [one.state for one in lines] == states
-    assert notes.has_gap != has_backup
+    assert notes.has_gap == (states[0] == "none")
 
 
 @pytest.mark.parametrize("left", ["keys", "snapshots"])
