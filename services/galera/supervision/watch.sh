@@ -4,7 +4,7 @@
 # an unresponsive server. Stops the server for an election if quorum cannot return, or if the component that it is
 # joining is no longer Primary.
 
-readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 patience_broken=5 patience_void=10
+readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 patience_broken=5
 : "${patience_mute:=60}" # seconds
 
 watch_server() { # runs in the background until it is killed
@@ -106,9 +106,10 @@ own_way() {
 met_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIMARY' "$log_file"; }
 
 # Is the server in a Primary component now? Outside one, the last state in its log is OPEN or CLOSED.
-in_primary() {
-    [[ $(grep -oE 'Shifting [^ ]+ -> [^ ]+' "$log_file" | tail -n 1) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]
-}
+in_primary() { [[ $(state_changes) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]; }
+
+# Galera logs "Restored state" when the members of a component that lost its quorum have all reconnected.
+state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
 
 # Cancels a join when no member is Primary any more, since waiting would block the election. A member that was killed
 # with others and restarted at once may see a Primary component that has yet to notice their loss. A donor may also
@@ -128,21 +129,6 @@ consider_giving_up() {
         echo cancelled >"$run_dir/step_down"
         kill -KILL "$server_pid" 2>/dev/null
     fi
-}
-
-# A joiner that dropped out of the view during its transfer needs a new one: the donor has aborted the first, and the
-# group would reject it. The server requests one by itself, unless the first transfer's script still waits for data.
-consider_joining_again() {
-    local shifts
-    shifts=$(grep -oE 'Shifting [^ ]+ -> [^ ]+' "$log_file")
-    if [[ $shifts != *'JOINER -> OPEN'* || ${shifts##*$'\n'} != *'OPEN -> PRIMARY' ]]; then
-        void_since=0
-        return
-    fi
-    ((void_since)) || void_since=$SECONDS
-    ((SECONDS - void_since >= patience_void)) || return 0
-    join_again "This member dropped out of the view during its state transfer"
-    return 1
 }
 
 # After each membership change, the members exchange their states, and writes wait for that. The first message is

@@ -10,6 +10,7 @@
 
 readonly patience_gone=3 # seconds that a joiner may be out of the view, since an eviction may be brief
 readonly patience_stranded=10 # seconds as a donor without a transfer
+readonly patience_void=10 # seconds as a joiner whose transfer was aborted
 
 # Sets result to the field `gives` of this member's answer to its peers:
 #   -          it is not a donor
@@ -257,4 +258,34 @@ must_back_off() { # FAILURES TIME_OF_THE_LAST NOW
         delay=$((30 * 2 ** (failures - 3)))
     fi
     ((now >= failed_at && now < failed_at + delay)) # a clock that was set back ends the delay
+}
+
+# ---- rule 4: a joiner whose transfer was aborted joins again -----------------------------------------------
+
+# Between calls, watch_server keeps void_since, which is 0 unless the transfer is void.
+consider_joining_again() {
+    if ! is_transfer_void; then
+        void_since=0
+        return
+    fi
+    ((void_since)) || void_since=$SECONDS
+    ((SECONDS - void_since >= patience_void)) || return 0
+    join_again "This member dropped out of the view during its state transfer"
+    return 1
+}
+
+# The SST script of a joiner that was cut off may wait for data for ever.
+is_transfer_void() {
+    local changes
+    changes=$(state_changes)
+    if [[ $changes == *'JOINER -> OPEN'*'OPEN -> PRIMARY' ]]; then
+        # The others went on without this member. Its server requests a new transfer only when that script has ended.
+        return 0
+    elif [[ $changes == *'OPEN -> JOINER' ]]; then
+        # Nobody had a quorum, so the transfer may have survived. If the donor reports a failure, Galera no longer knows
+        # that this member is its joiner (gcs_group_handle_join_msg).
+        sed -n '/-> JOINER (TO:/,$p' "$log_file" | grep -aF '(left the group) failed' >/dev/null
+    else
+        return 1
+    fi
 }

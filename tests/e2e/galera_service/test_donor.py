@@ -179,6 +179,26 @@ def test_a_transfer_that_is_cancelled_while_no_member_has_a_quorum(slow: Members
     writes_pass(slow)
 
 
+def test_a_transfer_whose_failure_is_reported_after_the_quorum_has_returned(slow: Members) -> None:
+    """Galera restores the joiner's role, but no longer knows whose transfer has failed."""
+    slow.start(3)
+    slow.restart_on_failure(3)
+    eventually("an SST", lambda: "Waiting for SST streaming" in slow.log(3))
+    find = "pgrep -P $(pidof mariadbd) -f wsrep_sst"
+    ((donor, script),) = ((n, pid) for n in (1, 2) if (pid := slow.inside(n, find, check=False)))
+    before = slow.log(donor).count("cancelling its state transfer")
+    slow.inside(donor, f"kill -STOP {script}")  # the server learns the outcome when this process ends
+    with cut_off(slow.name(3), "-p tcp --dport 4444"):
+        with cut_off(slow.name(2)), cut_off(slow.name(3)):
+            eventually("the abort", lambda: slow.log(donor).count("cancelling its state transfer") > before)
+        eventually("the joiner's return", lambda: "Restored state OPEN -> JOINER" in slow.log(3))
+        slow.inside(donor, f"kill -CONT {script}")
+        eventually("the report", lambda: "(left the group) failed" in slow.log(3), 30)
+        eventually("the joiner's restart", lambda: "joining again" in slow.log(3), 30)
+    slow.synced(1, 2, 3, seconds=300)
+    writes_pass(slow)
+
+
 @pytest.mark.long
 def test_a_slow_joiner_is_served_to_the_end(slow: Members) -> None:
     def ended() -> int:

@@ -145,6 +145,7 @@ done
 """
 MET = "WSREP: Shifting OPEN -> PRIMARY (TO: 3)\nWSREP: Shifting PRIMARY -> JOINER (TO: 3)\n"
 LOST = MET + "WSREP: Shifting JOINER -> OPEN (TO: 3)\n"
+RESTORED = LOST + "WSREP: Restored state OPEN -> JOINER (4)\n"
 
 
 @pytest.mark.parametrize(
@@ -157,6 +158,7 @@ LOST = MET + "WSREP: Shifting JOINER -> OPEN (TO: 3)\n"
         (LOST, PARKED, "killed after 60 s"),
         (LOST, "", "killed after 60 s"),
         (LOST + MET, PARKED, ""),
+        (RESTORED, "", ""),
     ],
 )
 def test_a_joiner_gives_up_on_a_primary_that_is_gone(
@@ -186,6 +188,7 @@ def test_a_joiner_does_not_wait_for_a_primary_that_has_lost_a_member(
 
 
 VOID = LOST + "WSREP: Shifting OPEN -> PRIMARY (TO: 5)\n"
+ABORTED = "WSREP: 1.0 (galera-2): State transfer to -1.-1 (left the group) failed: Invalid argument\n"
 
 
 @pytest.mark.parametrize(
@@ -195,6 +198,14 @@ VOID = LOST + "WSREP: Shifting OPEN -> PRIMARY (TO: 5)\n"
         (LOST, ""),
         (VOID, "killed after 12 s"),
         (VOID + "WSREP: Shifting PRIMARY -> JOINER (TO: 5)\n", ""),
+        (VOID + ABORTED, "killed after 12 s"),
+        (RESTORED, ""),
+        (RESTORED + "WSREP: 1.0 (galera-2): State transfer to -1.-1 (left the group) complete.\n", ""),
+        (RESTORED + ABORTED, "killed after 12 s"),
+        (RESTORED + ABORTED + RESTORED.removeprefix(MET), "killed after 12 s"),
+        (RESTORED + ABORTED + "WSREP: Shifting JOINER -> JOINED (TO: 6)\n", ""),
+        (MET + ABORTED, ""),
+        (ABORTED + RESTORED, ""),
     ],
 )
 def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str, ends: str) -> None:
