@@ -282,9 +282,9 @@ is_transfer_void() {
         # The others went on without this member. Its server requests a new transfer only when that script has ended.
         return 0
     elif [[ $changes == *'OPEN -> JOINER' ]]; then
-        # Nobody had a quorum, so the transfer may have survived. If the donor reports a failure, Galera no longer knows
-        # that this member is its joiner (gcs_group_handle_join_msg).
-        sed -n '/-> JOINER (TO:/,$p' "$log_file" | grep -aF '(left the group) failed' >/dev/null
+        # Nobody had a quorum, so the transfer may have survived. If a donor that was cut off reports a failure, Galera
+        # no longer knows that this member is its joiner (gcs_group_handle_join_msg).
+        sed -n '/JOINER -> OPEN/,$p' "$log_file" | grep -aF '(left the group) failed' >/dev/null
     else
         return 1
     fi
