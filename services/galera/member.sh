@@ -6,7 +6,8 @@
 : "${data_dir:=/var/lib/mysql}"                 # the volume
 : "${keep_dir:=$data_dir/.galera-swarm}"        # state that outlives the container: view, vote, lineage
 : "${run_dir:=/dev/shm/galera-swarm}"           # the container's own state; in memory, since it has passwords
-: "${log_file:=/run/galera-swarm/mariadbd.log}" # MariaDB appends .err to a name without an extension
+# In memory, because decisions rely on it, and a full disk would drop lines such as that of a lost inconsistency vote.
+: "${log_file:=$run_dir/mariadbd.log}"          # MariaDB appends .err to a name without an extension
 : "${secrets_dir:=/run/secrets}"
 : "${tls_dir:=/etc/galera-swarm/tls}" # certificates, which can change at run time (tls.sh)
 : "${config_dir:=/etc/mysql}"

@@ -16,10 +16,14 @@ readonly voted_out_dir=$keep_dir/voted-out resync_file=$keep_dir/operator/resync
 readonly donor_file=$keep_dir/operator/donor
 
 # The server's log is lost with the container, so its verdict is saved at once (the messages of replicator_smm.cpp).
+# The data's position has passed the transaction that failed, so an IST would silently leave it out. Galera guards against
+# that with a zero UUID in grastate.dat, but only warns if it cannot write one, as on a full btrfs (saved_state.cpp).
 mark_inconsistent() {
     local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to vote on|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
     [[ $(noted "$mark_file") != inconsistent ]] && grep -qsaE "\[ERROR\][^:]*[]:] $verdicts" "$log_file" || return 0
-    note_durably "$mark_file" inconsistent
+    if ! note_durably "$mark_file" inconsistent; then
+        rm -f "$data_dir/grastate.dat" && sync "$data_dir" # needs no space, and also forces an SST
+    fi
 }
 
 record_vote() { # if the server's log says that it has lost one

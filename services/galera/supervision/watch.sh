@@ -4,7 +4,7 @@
 # an unresponsive server. Stops the server for an election if quorum cannot return, or if the component that it is
 # joining is no longer Primary.
 
-readonly log_limit=$((32 * 1024 * 1024)) patience_alone=2 patience_together=60 patience_broken=5
+readonly log_limit=$((8 * 1024 * 1024)) patience_alone=2 patience_together=60 patience_broken=5
 : "${patience_mute:=60}" # seconds
 
 watch_server() { # runs in the background until it is killed
@@ -32,9 +32,9 @@ watch_server() { # runs in the background until it is killed
         ((tick % 5)) || consider_mute "$now"
         ((tick % 5)) || [[ $now != @(primary|nonprimary) ]] || renew_certificates
         ((tick % 5)) || [[ $now != primary ]] || demand_tls
+        ((tick % 5)) || trim_log
         ((tick % 10)) || { [[ $now != joining ]] || tell_transfer; }
         ((tick % 30)) || tell_room
-        ((tick % 60)) || trim_log
         ((tick % 600)) || forget_departed_peers
     done
 }
@@ -44,7 +44,6 @@ watch_change() { # PHASE
     case $1 in
     primary)
         clear_reason
-        count_port_misses # a fast start may not have shown the port yet
         report primary "This member is Primary: $(noted "$run_dir/status")"
         permit=$(noted "$run_dir/permit")
         [[ -z $permit || $(made_by) != "$permit" ]] || finish_initial_bootstrap "$permit"
@@ -108,7 +107,7 @@ met_primary() { [[ -e $run_dir/was_primary ]] || grep -qF 'Shifting OPEN -> PRIM
 # Is the server in a Primary component now? Outside one, the last state in its log is OPEN or CLOSED.
 in_primary() { [[ $(state_changes) == *' -> '@(PRIMARY|JOINER|DONOR/DESYNCED|JOINED|SYNCED) ]]; }
 
-# Galera logs "Restored state" when the members of a component that lost its quorum have all reconnected.
+# Galera logs "Restored state" instead of "Shifting" when a member resumes a state, as after a loss of quorum.
 state_changes() { grep -aoE '(Shifting|Restored state) [^ ]+ -> [^ ]+' "$log_file"; }
 
 # Cancels a join when no member is Primary any more, since waiting would block the election. A member that was killed
@@ -167,23 +166,11 @@ primary_has_restarted() { # (answers on stdin)
 
 # A server that has left the group by itself (failed IST, inconsistency) keeps running and never rejoins.
 consider_restarting() {
-    count_port_misses
-    tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || ((port_misses >= 5)) || return 0
+    tail -c 65536 "$log_file" | grep -qF 'Shifting OPEN -> CLOSED' || return 0
     record_vote
     say "The server has left the cluster by itself; restarting it"
     # After a SHUTDOWN statement, allow time to flush pages.
     leave_to_vote "$(tail -c 65536 "$log_file" | grep -q 'Normal shutdown' || printf 10)"
-}
-
-# On a full disk, the log lacks that line. Galera listens on port 4567 (11D7) until it leaves the group. Between calls,
-# the subshell of watch_server keeps port_misses. It is -1 until the port was seen, since the user may have set another.
-port_misses=-1
-count_port_misses() {
-    if grep -qsE ':11D7 0+:0000 0A ' "$proc_dir"/net/tcp{,6}; then
-        port_misses=0
-    elif ((port_misses >= 0)); then
-        port_misses=$((port_misses + 1))
-    fi
 }
 
 # Restarts a server that was once Primary and has not answered SQL for a minute while a Primary component continues
@@ -250,7 +237,8 @@ tell_room() { # warns of a filling disk before it causes a failure
     [[ -z $room ]] || report disk-low "${room#; }"
 }
 
-# Truncates in place: the server appends, and tail follows the truncation.
+# The log shares the 64 MiB of /dev/shm with the state files. It is truncated in place: the server appends, and tail
+# follows the truncation.
 trim_log() {
     local size
     size=$(stat -c %s "$log_file" 2>/dev/null || printf 0)

@@ -113,9 +113,10 @@ def test_a_table_that_cannot_grow_on_a_full_disk(members: Members) -> None:
     members.sql(1, "CREATE TABLE ledger.one_page (n INT PRIMARY KEY, b BLOB)")
     members.sql(1, "INSERT INTO ledger.one_page VALUES (1, SPACE(8000)), (2, SPACE(8000))")
     assert members.sql(3, count) == ((2,),)
+    # On a full btrfs, Galera's further writes to this file fail, and only the log tells of the vote.
+    members.inside(3, "cd /var/lib/mysql && cp -p grastate.dat copy && mv copy grastate.dat")
+    assert members.inside(3, '. /opt/galera-swarm/member.sh; stat -f -c %T "$log_file"') == "tmpfs"
     fill(members, 3)
-    # On a server, the log is on the same disk, and loses all further lines.
-    members.inside(3, "cd /run/galera-swarm && cp -p mariadbd.log copy && mv copy mariadbd.log")
     members.sql(1, "INSERT INTO ledger.one_page VALUES (3, SPACE(400))")
     # Its crash recovery either waits for space or fails.
     eventually("the cause", lambda: code(members, 3) in ("disk-full", "no-room"))

@@ -58,6 +58,16 @@ def test_a_lost_vote_is_recorded_once(shell: Shell, ending: str) -> None:
     assert incident.statement == "DROP VIEW v"
 
 
+@pytest.mark.parametrize(("has_room", "keeps_position"), [("true", True), ("false", False)])
+def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
+    shell: Shell, has_room: str, keeps_position: bool
+) -> None:
+    shell.log.write_text(FAILED)
+    (shell.data / "grastate.dat").write_text(f"uuid: {UUID}\nseqno: -1\n")
+    shell.run(f"note_durably() {{ {has_room}; }}; mark_inconsistent")
+    assert (shell.data / "grastate.dat").exists() == keeps_position
+
+
 @pytest.mark.parametrize(
     ("line", "is_marked"),
     [

@@ -205,7 +205,7 @@ ABORTED = "WSREP: 1.0 (galera-2): State transfer to -1.-1 (left the group) faile
         (RESTORED + ABORTED + RESTORED.removeprefix(MET), "killed after 12 s"),
         (RESTORED + ABORTED + "WSREP: Shifting JOINER -> JOINED (TO: 6)\n", ""),
         (MET + ABORTED, ""),
-        (ABORTED + RESTORED, ""),
+        (MET + ABORTED + RESTORED.removeprefix(MET), ""),
     ],
 )
 def test_a_joiner_whose_transfer_was_dropped_joins_again(shell: Shell, log: str, ends: str) -> None:
@@ -239,18 +239,6 @@ def test_a_joiner_ends_a_state_exchange_that_hangs(shell: Shell, log: str, meanw
     tick = f"consider_hung_exchange; ((tick != 10)) || echo '{meanwhile}' >>$log_file"
     ticks = TICKS.format(answers="").replace("consider_giving_up", tick)
     assert shell.run(f"exchange=\n{ticks}").splitlines()[-1:] == ([ends] if ends else [])
-
-
-@pytest.mark.parametrize(
-    ("listens", "restarts"),
-    [("nnyynnnnn", True), ("nnnnnnnnn", False), ("yyyyyyyyy", False), ("ynnnynnnn", False)],
-)
-def test_a_server_that_has_left_the_group_without_a_log(shell: Shell, listens: str, restarts: bool) -> None:
-    shell.log.write_text(MET)
-    sockets = {"y": "0: 00000000:11D7 00000000:0000 0A 0", "n": "0: 2D6410AC:11D7 236410AC:8B9B 06 0"}
-    ticks = "".join(f"echo {sockets[one]} >$proc_dir/net/tcp; consider_restarting\n" for one in listens)
-    setup = "proc_dir=$run_dir; mkdir $proc_dir/net; leave_to_vote() { echo restarts; }"
-    assert shell.run(f"{setup}\n{ticks}").endswith("restarts") == restarts
 
 
 @pytest.mark.parametrize(("log", "given"), [("nothing", "10"), ("mariadbd: Normal shutdown", "unlimited")])
