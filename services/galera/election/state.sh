@@ -50,7 +50,9 @@ find_state() {
     read_grastate
     safe=$saved_safe
     read -r mark marked_uuid marked_seqno marked_flaw <<<"$(noted "$mark_file")"
-    if [[ $saved_uuid == "$null_uuid" && -z $mark ]]; then # up to 0.4.0 no mark was written
+    if [[ $mark != @(discarded|bootstrap) ]] && is_inconsistency_logged; then # the disk had no room for the mark
+        mark=inconsistent
+    elif [[ $saved_uuid == "$null_uuid" && -z $mark ]]; then # up to 0.4.0 no mark was written
         # An unfinished record of voted_out.sh tells the same: `event` reports the vote, `data` is the moved data.
         ! is_pending event || mark=inconsistent
         ! is_pending data || mark=discarded

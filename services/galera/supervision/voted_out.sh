@@ -15,14 +15,21 @@ readonly voted_out_dir=$keep_dir/voted-out resync_file=$keep_dir/operator/resync
 # would deliver the very data that the operator has rejected.
 readonly donor_file=$keep_dir/operator/donor
 
-# The server's log is lost with the container, so its verdict is saved at once (the messages of replicator_smm.cpp).
-# The data's position has passed the transaction that failed, so an IST would silently leave it out. Galera guards against
-# that with a zero UUID in grastate.dat, but only warns if it cannot write one, as on a full btrfs (saved_state.cpp).
-mark_inconsistent() {
+is_inconsistency_logged() { # the messages of replicator_smm.cpp
     local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to vote on|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
-    [[ $(noted "$mark_file") != inconsistent ]] && grep -qsaE "\[ERROR\][^:]*[]:] $verdicts" "$log_file" || return 0
+    grep -qsaE "^[^[]*\[ERROR\][^:]*[]:] $verdicts" "$log_file"
+}
+
+# The server's log is lost with the container, so its verdict is saved at once. The data's position has passed the
+# transaction that failed, so an IST would silently leave it out. Galera guards against that with a zero UUID in
+# grastate.dat, but only warns if it cannot write one, as on a full btrfs (saved_state.cpp).
+mark_inconsistent() {
+    if ! is_inconsistency_logged || [[ $(noted "$mark_file") == inconsistent ]]; then
+        return 0
+    fi
     if ! note_durably "$mark_file" inconsistent; then
-        rm -f "$data_dir/grastate.dat" && sync "$data_dir" # needs no space, and also forces an SST
+        # This needs no space, and forces an SST even if the container ends. Until then, find_state reads the log.
+        rm -f "$data_dir/grastate.dat" && sync "$data_dir"
     fi
 }
 

@@ -66,6 +66,7 @@ def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
     (shell.data / "grastate.dat").write_text(f"uuid: {UUID}\nseqno: -1\n")
     shell.run(f"note_durably() {{ {has_room}; }}; mark_inconsistent")
     assert (shell.data / "grastate.dat").exists() == keeps_position
+    assert shell.run('find_state; echo "$data $flaw"') == "null inconsistent"
 
 
 @pytest.mark.parametrize(
@@ -77,9 +78,10 @@ def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
         ("2 [ERROR] [MY-000000] [Galera] Node consistency compromized, leaving cluster...\n", True),
         ("0 [ERROR] WSREP: ./gcs/src/gcs_group.cpp:group_post():4: Reversing history: 9 -> 7\n", True),
         ("2 [ERROR] Slave SQL: Duplicate entry 'WSREP: Inconsistency detected'\n", False),
+        ("7 [Warning] Access denied for user '[ERROR] x: Got negative vote'@'%'\n", False),
         (VOTES, False),
     ],
-    ids=range(7),
+    ids=range(8),
 )
 def test_an_inconsistency_is_on_disk_when_the_server_leaves(shell: Shell, line: str, is_marked: bool) -> None:
     shell.log.write_text(line)
