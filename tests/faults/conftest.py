@@ -16,6 +16,7 @@ from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
 from tests.e2e.conftest import pytest_runtest_makereport  # noqa: F401 - a hook
 from tests.e2e.stack import temporary_stack
+from tests.faults.overlay import await_direct_links
 
 #: Images beside the database's, and what the stack's config says, for each of the database's modes.
 #: A test gets `balanced` only if it asks for it.
@@ -56,6 +57,7 @@ def whole(cluster: Cluster) -> None:
     """Each fault starts with three Synced members, whatever the previous one left behind."""
     cluster.start(*cluster.members)
     cluster.await_synced()
+    await_direct_links(cluster)
 
 
 @pytest.fixture(scope="session")

@@ -12,6 +12,7 @@ from tests.e2e.cluster import Cluster, Member
 from tests.e2e.ledger import connect
 from tests.e2e.stack import await_condition
 from tests.e2e.witness import witnessed
+from tests.faults.overlay import await_direct_links
 
 #: The first test of a mode waits for its stack, and for images where they have to be built.
 pytestmark = [pytest.mark.faults, pytest.mark.timeout(2700)]
@@ -57,6 +58,7 @@ def test_one_server_apart_from_two(cluster: Cluster, measured: list[Figure], sec
         healed = time.monotonic()
         cluster.await_synced()
         took = time.monotonic() - healed
+        linked = took + await_direct_links(cluster)
     for member in cluster.members:
         assert cluster.status(member)["wsrep_cluster_state_uuid"] == cluster.uuid
     step = f"network 1|2 for {seconds} s"
@@ -66,6 +68,7 @@ def test_one_server_apart_from_two(cluster: Cluster, measured: list[Figure], sec
         Figure(
             step=step, what="together again: all Synced", value=took, note=f"{witness.rows} rows, none lost"
         ),
+        Figure(step=step, what="together again: direct links", value=linked),
     ]
 
 

@@ -134,7 +134,7 @@ def test_a_full_disk(cluster: Cluster, measured: list[Figure]) -> None:
         cluster.on(victim, f"rm -f {filler} {filler}.*")
         cluster.await_synced()
         took = time.monotonic() - begun
-    assert cluster.ask(victim, "SELECT COUNT(*) FROM growing.t") == [(1000,)]
+    assert cluster.ask(victim, "SELECT COUNT(*) FROM growing.t") == [(1000,)], cluster.evidence(victim, 40)
     step = "a full disk on one server"
     measured += [
         Figure(step=step, what="no write acknowledged", value=witness.longest_pause_seconds, target=3.0),
