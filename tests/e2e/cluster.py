@@ -87,11 +87,8 @@ class Cluster:
 
     def containers(self) -> dict[str, str]:
         """The container of each member, and since when it runs."""
-        look = "docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps -q --filter label=%s)"
-        return {
-            member.name: self.on(member, look % f"com.docker.swarm.service.name={member.service}")
-            for member in self.members
-        }
+        look = "docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps -q --filter %s)"
+        return {member.name: self.on(member, look % of_service(member)) for member in self.members}
 
     def synced(self) -> bool:
         return synced(self.endpoints, self.password)
@@ -188,7 +185,7 @@ class Cluster:
         tasks = f"docker service ps {member.service} --filter node={member.hostname}"
         states = self.on(self.members[0], tasks + " --format '{{.CurrentState}}'")
         return not re.search("Ready|Starting|Running", states) and not self.on(
-            member, f"docker ps -q --filter {_of_service(member)}"
+            member, f"docker ps -q --filter {of_service(member)}"
         )
 
     def wipe(self, member: Member) -> None:
@@ -201,13 +198,13 @@ class Cluster:
 
     def log(self, member: Member) -> str:
         """The whole log of the member's running container."""
-        return self.on(member, f"docker logs $(docker ps -q --filter {_of_service(member)}) 2>&1")
+        return self.on(member, f"docker logs $(docker ps -q --filter {of_service(member)}) 2>&1")
 
     def evidence(self, member: Member, lines: int = 12) -> str:
         """The last status lines of the member's newest container."""
         return self.on(
             member,
-            f"c=$(docker ps -aq --filter {_of_service(member)} | head -n 1);"
+            f"c=$(docker ps -aq --filter {of_service(member)} | head -n 1);"
             f" [ -z \"$c\" ] || docker logs --tail 400 $c 2>&1 | grep '^galera-swarm: ' | tail -n {lines}",
         )
 
@@ -226,7 +223,8 @@ def _switched(member: Member, *, on: bool) -> str:
     return f"docker node update {change} {member.hostname}"
 
 
-def _of_service(member: Member) -> str:
+def of_service(member: Member) -> str:
+    """The filter of `docker ps` that selects the member's containers."""
     return f"label=com.docker.swarm.service.name={member.service}"
 
 

@@ -1,6 +1,6 @@
 """Whether the overlay network connects every pair of members."""
 
-from tests.e2e.cluster import PATIENCE_SECONDS, Cluster, Member
+from tests.e2e.cluster import PATIENCE_SECONDS, Cluster, Member, of_service
 from tests.e2e.stack import await_condition
 
 
@@ -12,7 +12,7 @@ def await_direct_links(cluster: Cluster) -> float:
     """
 
     def inside(member: Member, script: str) -> str:
-        container = f"$(docker ps -q --filter label=com.docker.swarm.service.name={member.service})"
+        container = f"$(docker ps -q --filter {of_service(member)})"
         return cluster.on(member, f"docker exec {container} bash -c '{script}' 2>/dev/null || true")
 
     def are_linked() -> bool:
