@@ -218,6 +218,7 @@ start_server() { # ADDRESS START_POSITION(- for none) OPTION...
     [[ $result == "$(noted "$keep_dir/server")" ]] || note_durably "$keep_dir/server" "$result" || return 1
     shorten_gcache_scan
     : >"$log_file"
+    rm -f "$run_dir/died_at"
     chown mysql: "$log_file"
     (become_mysql "$server" --defaults-file="$run_dir/my.cnf" --wsrep-cluster-address="gcomm://$address" \
         --wsrep-node-address="$node_address" "${options[@]}") &

@@ -15,9 +15,23 @@ readonly voted_out_dir=$keep_dir/voted-out resync_file=$keep_dir/operator/resync
 # would deliver the very data that the operator has rejected.
 readonly donor_file=$keep_dir/operator/donor
 
-is_inconsistency_logged() { # the messages of replicator_smm.cpp
-    local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to vote on|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
-    grep -qsaE "^[^[]*\[ERROR\][^:]*[]:] $verdicts" "$log_file"
+is_inconsistency_logged() { # the messages of replicator_smm.cpp, and of wsrep-lib for a failed commit
+    local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to (vote on|apply write set)|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
+    grep -qsaE "^[^[]*\[ERROR\][^:]*[]:] $verdicts" "$log_file" || died_before_verdict
+}
+
+# The server stores the position of a transaction that it failed to apply, and then waits for the vote. A kill or crash in
+# between leaves no verdict, so the failure counts as a lost vote. The message is from wsrep_applier.cc.
+died_before_verdict() {
+    local position=""
+    { read -r _ position _ <"$run_dir/died_at"; } 2>/dev/null
+    [[ $position =~ ^[0-9]+$ ]] && LC_ALL=C awk -v at="$position" '
+        / apply failed: -?[0-9]+, seqno [0-9]+$/ && $NF + 0 > at + 0 { found = 1 }
+        END { exit !found }' "$log_file"
+}
+
+keep_last_poll() { # EXIT_STATUS of the server
+    (($1 == 0)) || [[ ! -e $run_dir/progress ]] || mv -f "$run_dir/progress" "$run_dir/died_at"
 }
 
 # The server's log is lost with the container, so its verdict is saved at once. The data's position has passed the

@@ -80,12 +80,28 @@ def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
         ("2 [ERROR] Slave SQL: Duplicate entry 'WSREP: Inconsistency detected'\n", False),
         ("7 [Warning] Access denied for user '[ERROR] x: Got negative vote'@'%'\n", False),
         (VOTES, False),
+        (f"2 [ERROR] WSREP: Failed to apply write set: gtid: {UUID}:7 server_id: {UUID}\n", True),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_an_inconsistency_is_on_disk_when_the_server_leaves(shell: Shell, line: str, is_marked: bool) -> None:
     shell.log.write_text(line)
     shell.run('"$program_dir/notify" --status disconnecting --primary no')
+    assert (shell.data / "galera-swarm-mark").exists() == is_marked
+
+
+@pytest.mark.parametrize(
+    ("position", "status", "is_marked"),
+    [(10, 137, True), (11, 137, False), ("-", 137, False), (10, 0, False)],
+)
+def test_a_server_that_dies_before_the_vote_on_its_failure_gets_an_sst(
+    shell: Shell, position: int | str, status: int, is_marked: bool
+) -> None:
+    shell.log.write_text("2 [Warning] WSREP: Event 3 Write_rows_v1 apply failed: 135, seqno 11\n")
+    (shell.run_dir / "progress").write_text(f"1 {position} pausing 3\n")
+    shell.run("mark_inconsistent")
+    assert not (shell.data / "galera-swarm-mark").exists(), "a running server may still win the vote"
+    shell.run(f"keep_last_poll {status}; record_vote")
     assert (shell.data / "galera-swarm-mark").exists() == is_marked
 
 
