@@ -69,10 +69,11 @@ keep_reserve() { # reserves space, since views and votes must be recorded even o
         rm -f "$keep_dir/reserve"
 }
 
-room_left() { # prints a suffix for messages if less than 64 MiB are free
+# shellcheck disable=SC2120 # the other files pass the argument
+room_left() { # [KIB]; prints a suffix for messages if less than that is free, by default 64 MiB
     local kilobytes
     kilobytes=$(df -Pk "$data_dir" 2>/dev/null | awk 'NR == 2 { print $4 }')
-    [[ ! $kilobytes =~ ^[0-9]+$ ]] || ((kilobytes >= 65536)) || printf '; the data volume has only %s KiB left' "$kilobytes"
+    [[ ! $kilobytes =~ ^[0-9]+$ ]] || ((kilobytes >= ${1:-65536})) || printf '; the data volume has only %s KiB left' "$kilobytes"
 }
 
 disk_full_or() { if [[ -n $(room_left) ]]; then printf disk-full; else printf '%s' "$1"; fi; } # CODE

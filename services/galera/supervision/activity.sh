@@ -8,11 +8,15 @@ readonly only_reads='^([ (]|\\[NT])*(SELECT|SHOW|WITH)' # in upper case; the cli
 readonly changes_schema='^([ ]|\\[NT]|/\*.*\*/)*(ALTER|CREATE|DROP|OPTIMIZE|REPAIR|TRUNCATE)'
 
 sample_work() { # 0 if the server worked on a transaction since the last sample, 2 if unknown; sets cause
-    local result thread working="" on_disk=""
+    local result thread working="" on_disk="" alters=""
     read_note "$run_dir/server_pid"
     local tasks=$proc_dir/$result/task
     find_threads || return 2
     [[ $cause != disk-full ]] || return 1
+    if [[ $cause == stalled && -z $alters ]] && is_out_of_space; then
+        [[ -z ${ahead-} ]] || cause=disk-full # until a peer is known to be ahead, there may be nothing to apply
+        return 1
+    fi
     [[ -n $threads ]] || threads=$(cd "$tasks" 2>/dev/null && echo *)
     for thread in $threads; do
         ! thread_works "$thread" || working=yes
@@ -23,11 +27,15 @@ sample_work() { # 0 if the server worked on a transaction since the last sample,
     return 1
 }
 
+# A full btrfs searches for space before it writes each page, even of an allocated file such as the gcache. Threads and
+# disk look busy, but a transaction of a few megabytes takes minutes, and then usually fails.
+is_out_of_space() { [[ -n $(room_left 1024) ]]; }
+
 # Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread. Readers
 # are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on a full disk.
-# Sets cause, now (the position), desynced, and threads to the kernel's thread ids if the server reports them.
+# Sets cause, now (the position), desynced, alters, and threads to the kernel's thread ids if the server reports them.
 find_threads() { # 1 if the server was too slow
-    local id user command seconds state statement answered="" alters=""
+    local id user command seconds state statement answered=""
     local asked="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"
     local -A counts=()
     cause=stalled threads=""

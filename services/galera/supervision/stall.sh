@@ -47,6 +47,9 @@ note_progress() { # removes its values from the array `is`; keeps position and s
     examiner=$!
 }
 
+# Galera counts a transaction only once it is in the gcache, so a member that cannot store it shows no backlog.
+doubt_backlog() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
+
 # ---- only while the position stands still -----------------------------------------------------------------------------------
 
 examine_stall() { # POSITION

@@ -33,6 +33,7 @@ watch_server() { # runs in the background until it is killed
         ((tick % 5)) || [[ $now != @(primary|nonprimary) ]] || renew_certificates
         ((tick % 5)) || [[ $now != primary ]] || demand_tls
         ((tick % 5)) || { mark_inconsistent; trim_log; } # on a full disk, a server is slow to leave after a lost vote
+        ((tick % 5)) || doubt_backlog
         ((tick % 10)) || { [[ $now != joining ]] || tell_transfer; }
         ((tick % 30)) || tell_room
         ((tick % 600)) || forget_departed_peers

@@ -229,16 +229,53 @@ def test_a_schema_change_may_wait_for_threads_that_work_for_it(
     assert sampled(member) == verdict
 
 
+@pytest.mark.parametrize(
+    ("kilobytes", "statement", "more", "verdict"),
+    [
+        (64, "SELECT 1", "ahead=p0", "disk-full"),
+        (64, "SELECT 1", "ahead=", "stalled"),
+        (2048, "SELECT 1", "ahead=p0", "works"),
+        (64, "ALTER TABLE t", "ahead=p0", "works"),
+    ],
+    ids=["behind", "not known to be behind", "some space is left", "a schema change"],
+)
+def test_busy_threads_do_not_excuse_a_member_without_space(
+    member: Shell, kilobytes: int, statement: str, more: str, verdict: str
+) -> None:
+    member.peers.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
+    rows = [
+        APPLIER.format("Write_rows"),
+        CLIENT.format(statement),
+        "thread\t2:102",
+        "wsrep_last_committed\t10",
+    ]
+    (member.run_dir / "rows").write_text("\n".join([*rows, ""]))
+    for n in (0, 1):
+        fake_proc(member.peers.root / f"proc{n}", member.data, {102: BURNS[n]}, BUSY_DISK[n])
+    assert sampled(member, more) == verdict
+
+
+@pytest.mark.parametrize(("kilobytes", "output"), [(0, "examines"), (2048, "")])
+def test_a_member_without_space_is_examined_without_a_backlog(
+    member: Shell, kilobytes: int, output: str
+) -> None:
+    member.peers.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
+    (member.run_dir / "in_step").write_text("3\n")
+    poll = "declare -A is=([wsrep_last_committed]=10 [wsrep_received]=13); note_progress; wait"
+    assert member.run(f"examine_stall() {{ echo examines; }}; doubt_backlog; {poll}; {poll}") == output
+
+
 def test_a_sample_that_the_server_does_not_answer_in_time_proves_nothing(member: Shell) -> None:
     (member.run_dir / "rows").write_text("")
     assert sampled(member) == "unknown"
 
 
-def sampled(member: Shell) -> str:
+def sampled(member: Shell, variables: str = "") -> str:
     (member.run_dir / "server_pid").write_text("100\n")
     return member.run(
         'as_supervisor() { cat "$run_dir/rows"; }; declare -A ran=() switched=() was_runnable=(); '
-        f'flow=pausing disk_before="" desynced=""; proc_dir={member.peers.root}/proc0; sample_work; '
+        f'flow=pausing disk_before="" desynced="" {variables}; '
+        f"proc_dir={member.peers.root}/proc0; sample_work; "
         f"proc_dir={member.peers.root}/proc1; sample_work; "
         'case $? in 0) echo works ;; 1) echo "$cause" ;; *) echo unknown ;; esac'
     )
