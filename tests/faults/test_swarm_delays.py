@@ -8,7 +8,7 @@ import pytest
 
 from bench.results import Figure
 from components.load_balancer.config import WRITER_PORT
-from tests.e2e.cluster import Cluster, Member
+from tests.e2e.cluster import Cluster, Member, of_service
 from tests.e2e.ledger import Endpoint
 from tests.e2e.witness import witnessed
 from tests.faults.test_network import apart
@@ -25,8 +25,7 @@ def killed_together(cluster: Cluster, endpoints: list[Endpoint]) -> tuple[float,
     """Kills all members' containers; the seconds without a write, and until all are Synced."""
 
     def kill(member: Member) -> None:
-        label = f"com.docker.swarm.service.name={member.service}"
-        cluster.on(member, f"docker kill $(docker ps -q --filter label={label})")
+        cluster.on(member, f"docker kill $(docker ps -q --filter {of_service(member)})")
 
     with witnessed(cluster, endpoints) as witness, ThreadPoolExecutor(len(cluster.members)) as pool:
         begun = time.monotonic()

@@ -56,6 +56,10 @@ class FakePeers:
         path.write_text(f"#!/bin/{by}\n{body}\n")
         path.chmod(0o755)
 
+    def free_space(self, kilobytes: int) -> None:
+        """Makes a fake `df` report this much free space."""
+        self.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
+
     def member(self, name: str, address: str) -> "Shell":
         shell = Shell(peers=self, name=name, address=address)
         listening = self.root / "peers" / address

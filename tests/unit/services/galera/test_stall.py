@@ -242,7 +242,7 @@ def test_a_schema_change_may_wait_for_threads_that_work_for_it(
 def test_busy_threads_do_not_excuse_a_member_without_space(
     member: Shell, kilobytes: int, statement: str, more: str, verdict: str
 ) -> None:
-    member.peers.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
+    member.peers.free_space(kilobytes)
     rows = [
         APPLIER.format("Write_rows"),
         CLIENT.format(statement),
@@ -259,7 +259,7 @@ def test_busy_threads_do_not_excuse_a_member_without_space(
 def test_a_member_without_space_is_examined_without_a_backlog(
     member: Shell, kilobytes: int, output: str
 ) -> None:
-    member.peers.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
+    member.peers.free_space(kilobytes)
     (member.run_dir / "in_step").write_text("3\n")
     poll = "declare -A is=([wsrep_last_committed]=10 [wsrep_received]=13); note_progress; wait"
     assert member.run(f"examine_stall() {{ echo examines; }}; doubt_backlog; {poll}; {poll}") == output
@@ -307,7 +307,7 @@ def fake_proc(root: Path, data: Path, threads: dict[int, str], disk: str) -> Non
 def test_a_member_joins_on_a_full_disk_only_to_replace_its_data(
     shell: Shell, peers: FakePeers, kilobytes: int, data: str, discard: str, code: str
 ) -> None:
-    peers.program("df", f"printf 'Filesystem\\n/dev/x 1 2 {kilobytes} 100%% /\\n'")
+    peers.free_space(kilobytes)
     asked = (
         f'verdict_field() {{ echo {discard}; }}; data={data}; may_join || sed -n s/^code=//p <<<"$verdict"'
     )

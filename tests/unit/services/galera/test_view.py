@@ -258,7 +258,7 @@ def test_failed_writes_leave_no_temporary_files(shell: Shell) -> None:
 
 
 def test_a_running_member_reports_a_full_volume(shell: Shell) -> None:
-    shell.peers.program("df", "printf 'Filesystem\\n/dev/x 1 2 0 100%% /\\n'")
+    shell.peers.free_space(0)
     assert shell.run("tell_room") == "galera-swarm: the data volume has only 0 KiB left [v1 disk-low]"
 
 
@@ -266,7 +266,7 @@ def test_a_running_member_reports_a_full_volume(shell: Shell) -> None:
     ("kilobytes", "text"), [("12", "; the data volume has only 12 KiB left"), ("99999999", "")]
 )
 def test_messages_mention_a_full_volume(shell: Shell, kilobytes: str, text: str) -> None:
-    shell.peers.program("df", f"printf 'Filesystem\n/dev/x 1 2 {kilobytes} 99%% /\n'")
+    shell.peers.free_space(kilobytes)
     assert shell.run("room_left") == text
 
 
