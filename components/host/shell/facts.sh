@@ -54,8 +54,10 @@ tell_network() {
   [ ! -x "$firewall_path" ] || { iptables -w 5 -S INPUT; nft list tables; } | grep -e '-j GALERA-SWARM-INPUT' -e 'inet galera-swarm$' | tell filtered
 }
 
-# The mount points of those paths that lie on dm-crypt, also through LVM or RAID, and those that fstab has in vain.
-# The root filesystem cannot be late, and Docker's unit requires a data disk already.
+# Prints `encrypted-mount` for a path's mount point if it is on dm-crypt, also through LVM or RAID, and `unmounted` for
+# each directory on the way up to it that fstab lists but that is not mounted.
+# It skips the root filesystem, which is always mounted before Docker starts, and the data disk, which Docker's unit
+# already requires.
 mounts_of() {
   local path
   for path; do
@@ -69,7 +71,8 @@ mounts_of() {
   done
 }
 
-# What is listed stays: a locked disk cannot be seen.
+# Mount points that mounts_file records are always reported as encrypted, because mounts_of cannot detect the
+# encryption while a disk is locked.
 tell_mounts() {
   local key path
   runs_systemd || return 0

@@ -8,6 +8,11 @@
 #                 the user set        changed it
 # The member that receives a statement records the event's status, because the others get every event as
 # SLAVESIDE_DISABLED, whatever the user specified. They then correct their copies from the register.
+#
+# These functions share the locals of keep_events (events.sh), including:
+#   wished   the configured event_scheduler (ON, OFF or DISABLED), or ON if a user switched it on before the register
+#            existed. It decides whether a new register starts switched on.
+#   pace     the seconds until the next poll. ask_server sets it to 5 if it cannot open a session.
 
 readonly register=mysql.galera_swarm_events
 readonly longest_gap=600   # seconds after which a missed due time is skipped, as after any downtime

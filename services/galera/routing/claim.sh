@@ -69,6 +69,14 @@ resign() { # for a member that is not Synced and Primary, or that no load balanc
 # Each rule returns 0 if it applies, and the first rule that applies decides.
 # Reads, as locals of contend:
 #   older, younger            the other members' addresses, one a line
+# Reads, as files in $run_dir:
+#   serves (serves_file)      the cached health result: yes, spare, behind or no (poll.sh)
+#   stalled                   the best HTTP status that a stalled member may return, and the cause (stall.sh)
+#   draining (drain_file)     handing-over or leaving, while the member prepares to stop (leaving.sh)
+# Reads and writes, as files in $run_dir:
+#   writer (claim_file)       exists while this member is the writer
+#   reserved (reserved_file)  is not empty from before the claim until the handover has ended
+#   cut (cut_file)            exists while the load balancers are to cut the writer port's remaining sessions
 # Keeps between turns, as locals of contend:
 #   silent_since, refusals    by address, the failed health checks of older members (an_older_one_serves)
 #   unanswered_since          by address, when a member stopped answering about its reservation (is_reserved_by)

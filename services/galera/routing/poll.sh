@@ -73,7 +73,15 @@ judge_failed_poll() { # prints the reason; 0 if the member may serve
     [[ $word != no || $reason == 'no answer over SQL'* ]]
 }
 
-# Runs apart from keep_claim, since a poll may be slow.
+# Runs apart from keep_claim, since a poll may be slow. Its locals hold the state between polls:
+#   looker, looks        the PID of the SQL client, and the number of polls since it last logged in
+#   asks, hears          the file descriptors that write to that client and read from it
+#   synced_by            the last answer that was judged Synced; the same answer needs no new judgement
+#   position, suspected  the last seqno, and whether transactions seemed to wait then (note_progress in stall.sh)
+#   examiner             the PID of the job that examines a suspected stall
+#   late, ticks          the consecutive polls without an answer, and the server's CPU time at the last such poll
+#   queued               the consecutive answers that showed a donor with more than most_queued write sets queued
+#   refused, served      the consecutive polls whose login was refused, and the result that the first of them got
 keep_noting() {
     local looker="" looks=0 asks="" hears="" synced_by="" position=- suspected="" examiner="" late=0 queued=0 ticks="" refused=0 served=no
     trap '' PIPE # a closed session is reopened
@@ -144,6 +152,14 @@ ask_looker() { # 1 if the session was closed, 2 on a timeout
 }
 
 # Polls the server and caches the result for health checks: yes, spare (203), behind (404) or no.
+# The new result is in now, with its reason in judged; the previous result is in word and reason.
+# On no, the load balancers close all sessions, so the doubtful cases get milder results:
+# - A late poll may only mean overload, so the previous result can stay for a while (judge_late_poll).
+# - A member that was desynced by hand may lag. It is spare only if no other member serves, so that desyncing all
+#   members does not close the ports.
+# - A donor whose queue stays long would return old rows. It is behind: it keeps its sessions but gets no new ones.
+# - A refused login may affect only our accounts. A member that was serving is spare for most_late_polls polls, and
+#   after that only as a last resort.
 note_service() {
     local judged word=no reason now=no verdict=0
     local -A is=()

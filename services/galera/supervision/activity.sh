@@ -33,7 +33,12 @@ is_out_of_space() { [[ -n $(room_left 1024) ]]; }
 
 # Finds the appliers and the sessions that may block them: DDL and large commits run in the client's thread. Readers
 # are skipped, or they would hide a stall. The first statement needs no temporary file, so it works on a full disk.
-# Sets cause, now (the position), desynced, alters, and threads to the kernel's thread ids if the server reports them.
+# Sets alters, a local of sample_work, if DDL is running. Also sets these locals of examine_stall (stall.sh):
+#   cause      what the server seems to wait for: disk-full, stalled-lock, or stalled if that is unknown
+#   threads    the kernel's ids of those threads, if the server reports them; if empty, all threads are sampled
+#   now        the seqno of the last commit, which stands_still compares with position, the seqno at the start
+#   desynced   not empty if wsrep_local_state is 2 (Donor/Desynced), as during a backup or an SST
+# While flow is mute, the status is not queried, so now and desynced keep their values.
 find_threads() { # 1 if the server was too slow
     local id user command seconds state statement answered=""
     local asked="SHOW PROCESSLIST; SELECT 'thread', CONCAT(id, ':', tid) FROM information_schema.processlist"

@@ -52,6 +52,13 @@ doubt_backlog() { ! is_out_of_space || rm -f "$run_dir/in_step"; }
 
 # ---- only while the position stands still -----------------------------------------------------------------------------------
 
+# Samples the server for as long as its position, the seqno of its last commit (wsrep_last_committed), stands still.
+# The functions below and those in activity.sh share its locals:
+#   position   the seqno when this examination began; it does not change
+#   at         the seqno of the latest health poll; read_progress (peers/exchange.sh) sets it, with flow and backlog
+#   now        the seqno of the latest sample, not a time; find_threads (activity.sh) sets it
+#   desynced   not empty while the server is Donor/Desynced; find_threads sets it too
+# The argument `now` of take_lock is unrelated: it means "do not wait".
 examine_stall() { # POSITION
     local lock at flow backlog idle=0 cause="" status="" disk_before="" threads="" position=$1 now=$1 desynced=""
     local ahead="" able=0 paused=0 leaving=0 heard=0 peers=0
@@ -77,6 +84,7 @@ examine_stall() { # POSITION
     end_stall
 }
 
+# The latest poll must be less than 6 s old, and neither it (at) nor the latest sample (now) may show another seqno.
 stands_still() { read_progress 6000000 && [[ $at == "$position" && $now == "$position" ]] && runs_in_component; }
 
 runs_in_component() {
