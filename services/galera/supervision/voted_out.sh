@@ -17,11 +17,13 @@ readonly donor_file=$keep_dir/operator/donor
 
 is_inconsistency_logged() { # the messages of replicator_smm.cpp, and of wsrep-lib for a failed commit
     local verdicts='(Inconsistency detected|Vote 0 .* is inconsistent|Failed to (vote on|apply write set)|Got negative vote|Node consistency compromi|[^ ]* ?Reversing history)'
-    grep -qsaE "^[^[]*\[ERROR\][^:]*[]:] $verdicts" "$log_file" || died_before_verdict
+    local time_and_thread='[0-9][-0-9:.TZ+ ]*' # the log also quotes statements, which can span lines
+    grep -qsaE "^$time_and_thread\[ERROR\][^:]*[]:] $verdicts" "$log_file" || died_before_verdict
 }
 
 # The server stores the position of a transaction that it failed to apply, and then waits for the vote. A kill or crash in
 # between leaves no verdict, so the failure counts as a lost vote. The message is from wsrep_applier.cc.
+# If the log is lost with the container, recover_state looks for the failed write set instead.
 died_before_verdict() {
     local position=""
     { read -r _ position _ <"$run_dir/died_at"; } 2>/dev/null

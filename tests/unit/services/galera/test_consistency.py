@@ -81,8 +81,12 @@ def test_a_lost_vote_that_cannot_be_marked_still_forces_an_sst(
         ("7 [Warning] Access denied for user '[ERROR] x: Got negative vote'@'%'\n", False),
         (VOTES, False),
         (f"2 [ERROR] WSREP: Failed to apply write set: gtid: {UUID}:7 server_id: {UUID}\n", True),
+        (f"2027-01-03  5:21:52 {FAILED}", True),
+        ("2027-01-03T15:00:00.1+01:00 2 [ERROR] [MY-000000] [Galera] Inconsistency detected: x\n", True),
+        ("7 [Warning] WSREP: Query: 'CREATE\nSELECT '[ERROR] stock: Inconsistency detected''\n", False),
+        ("7 [Warning] WSREP: Query: 'CREATE /*\n  [ERROR] stock: Inconsistency detected */'\n", False),
     ],
-    ids=range(9),
+    ids=range(13),
 )
 def test_an_inconsistency_is_on_disk_when_the_server_leaves(shell: Shell, line: str, is_marked: bool) -> None:
     shell.log.write_text(line)
