@@ -168,6 +168,7 @@ MODULES = (
         23,
         "services/galera/supervision/voted_out.sh operations/consistency/repair.py",
     ),
+    Module("galera_service/votes", 3, 38, _members("supervision/voted_out", "election/state")),
     Module("galera_service/checks", 7, 18, "services/checks/ status/checks.py components/cluster_checks.py"),
     Module("galera_service/refused", 2, 33, "settings/grants.py tests/e2e/galera_service/forbidden.py"),
     Module(

@@ -20,7 +20,7 @@
 #               position  data at uuid:seqno      discard   override: what it may delete: a UUID, foreign or unusable
 #               unknown   not determined (yet)    consent   override: it may bootstrap from uuid:seqno without a view,
 #                                                           or with lost or inconsistent data
-#     flaw      no | ddl (may hold part of a schema change beyond its position) | inconsistent; absent up to 0.4.0
+#     flaw      no | ddl (a schema change or the last write may be incomplete) | inconsistent; absent up to 0.4.0
 #               filled | unfilled: its last schema change was CREATE TABLE ... SELECT, and that table has rows, or none
 #     view_uuid view_seqno view    the last Primary view that it recorded; view_seqno is -1 if unknown
 #     quiet     if its data ends in a run of view changes, the first seqno of that run

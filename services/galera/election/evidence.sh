@@ -11,7 +11,7 @@ state_text() { # DATA UUID SEQNO SAFE [FLAW]
     foreign) printf 'data that never belonged to a cluster' ;;
     *) printf 'an unknown position' ;;
     esac
-    [[ ${5-} != ddl ]] || printf ', perhaps with an interrupted schema change'
+    [[ ${5-} != ddl ]] || printf ', perhaps with an interrupted schema change or a failed write'
     [[ ${5-} != *filled ]] || printf ', with a table that CREATE TABLE ... SELECT left %s' "$5"
     [[ ${5-} != inconsistent ]] || printf ', inconsistent at %s:%s' "$2" "$3"
     [[ $4 == - ]] || printf ', safe_to_bootstrap %s (only a hint)' "$4"

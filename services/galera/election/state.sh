@@ -134,16 +134,23 @@ recover_state() {
         why="grastate.dat has the cluster UUID $saved_uuid, but the data has $found"
     else
         data=position uuid=$found
-        # flaw=ddl means that the schema may not match the position. It has three causes:
+        # flaw=ddl means that the data may not match the position. It has four causes:
         # 1. The server died during DDL, unless that was an ALTER TABLE which the recovery has rolled back.
         has_saved_uuid || { was_alter_undone "$before" && write_grastate "$uuid" -1 0; } || flaw=ddl
         # 2. An unfinished bootstrap from the same position began with that flaw.
         [[ $mark != bootstrap || $marked_seqno != "$seqno" || $marked_flaw == no ]] || flaw=ddl
         # 3. A schema change may not have reached the disk.
         [[ $mark != unsynced ]] || flaw=ddl
+        # 4. The last write failed here, and the container may have ended before the vote on that failure.
+        ! has_failed_write_set "$seqno" || flaw=ddl
         [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw)
     fi
 }
+
+# An applier saves a write set that it cannot apply as GRA_THREAD_SEQNO_v2.log (wsrep_binlog.cc), and stores that seqno as
+# its position. No later write commits until the vote is over. An ignored error leaves the same file, so the file does not
+# prove an inconsistency.
+has_failed_write_set() { compgen -G "$data_dir/GRA_*_${1}[._]*" >/dev/null; } # SEQNO
 
 # CREATE TABLE ... SELECT writes no undo log on the client's member, so InnoDB records no position for it there. The other
 # members commit the table before its rows. Galera does not treat it as DDL, so its definition is newer than grastate.dat.
@@ -208,7 +215,7 @@ prepare_bootstrap() {
     note_last_gtid || return 1
     note_durably "$mark_file" "bootstrap $uuid $seqno $flaw" || return 1
     if [[ $flaw != no ]]; then
-        say "A schema change may have been interrupted here, so the other members will receive an SST"
+        say "A schema change or write may be incomplete here, so the other members will receive an SST"
         first=$((seqno + 1))
         rm -f "$data_dir/galera.cache" || return 1
     fi

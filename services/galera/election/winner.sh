@@ -109,7 +109,7 @@ _rank_schema_change() { # RANK MEMBER
     case ${field[$2.flaw]} in
     filled) printf -v "$1" 3 ;;   # it has the rows of its last CREATE TABLE ... SELECT, perhaps the only copy
     no) printf -v "$1" 2 ;;       # no schema change was interrupted
-    ddl) printf -v "$1" 1 ;;      # it may hold part of a schema change
+    ddl) printf -v "$1" 1 ;;      # it may hold part of a schema change, or lack its last write
     unfilled) printf -v "$1" 0 ;; # it has the table of its last CREATE TABLE ... SELECT, but no rows in it
     *) return 1 ;;
     esac
