@@ -145,7 +145,10 @@ def test_a_replaced_server_gets_all_that_ran_on_it(
     # The second server held the backups. The new repository gets a backup, and then a restore test.
     shown = status(stack).stdout
     assert "3 of 3 members Synced" in shown, shown
-    expected = r"(?m)^(backup|restore test) +none |but unhealthy: backup;"
+    if re.search(r"(?m)^backup +none ", shown):
+        assert "but unhealthy: backup;" in shown, shown
+    # The agents have restarted, and may not have archived the log yet.
+    expected = r"(?m)^(backup|restore test|log) +none |but unhealthy: backup;"
     assert not _UNWELL.search(re.sub(expected, "", shown)), shown
     if number == 1:
         await_condition(

@@ -283,3 +283,14 @@ def test_late_work_that_still_runs_says_so(world: World, clock: FakeClock, claim
     clock.now += 3 * 86400
     world.notes[claim] = Note("galera-3", clock.now)
     assert [one.what for one in daemon.health_now(world.agent(3)) if "is running" in one.trouble] == [what]
+
+
+@pytest.mark.parametrize(("has_gap", "state"), [(False, "none"), (True, "failed")])
+def test_a_restart_of_the_agent_hides_no_gap(
+    world: World, clock: FakeClock, has_gap: bool, state: str
+) -> None:
+    clock.now += 1
+    (world.agent(3).config.spool / daemon.ARCHIVED).unlink(missing_ok=True)
+    if has_gap:
+        world.notes["gap"] = Note("galera-3", clock.now, "the backup repository is new")
+    assert states(world)["log"] == state
