@@ -276,7 +276,7 @@ MODULES = (
     Module("galera_stack/lost_server", 9, 2, f"{_HOSTS} {_SWARM}", "spine"),
     Module("galera_stack/network_options", 1, 13, "components/overlay_network.py tools/plugins/docker/"),
     Module("galera_stack/spine", 9, 0, f"{_SWARM} components/galera/ providers/galera/ settings/", "spine"),
-    Module("galera_stack/takeover", 40, 4, f"__main__.py components/ providers/ {_AGENT}", alone=True),
+    Module("galera_stack/takeover", 48, 4, f"__main__.py components/ providers/ {_AGENT}", alone=True),
     Module("galera_stack/trouble", 6, 14, f"{_HOSTS} providers/softlayer/ sandbox/"),
     Module("galera_stack/upgrade", 12, 6, f"{_members('server/upgrade')} providers/galera/upgrade_path.py"),
     Module("galera_stack/words", 4, 0, "client/ operations/galera/", "spine"),

@@ -40,7 +40,7 @@ IMAGES["39b5e9bc"] = [
     *("prom/prometheus:v3.13.2", "prom/mysqld-exporter:v0.19.0", "prom/node-exporter:v1.11.1"),
     *("prom/alertmanager:v0.33.1", "python:3.13-slim"),
 ]
-IMAGES["d777852c"] = IMAGES["39b5e9bc"]
+IMAGES["200fb03f"] = IMAGES["d777852c"] = IMAGES["39b5e9bc"]
 #: 7c108cc asks for a property that SoftLayer may not have, and the sandbox does not.
 ASKED = {
     "resourceTableId]": "provisionTransaction[guestId]]",
@@ -198,7 +198,7 @@ def restore(stack: Stack, *options: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("running_sandbox")
-@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4", "39b5e9bc", "d777852c"])
+@pytest.mark.parametrize("release", ["fdc8343", "fbccfe4", "39b5e9bc", "d777852c", "200fb03f"])
 def test_the_data_backups_and_metrics_of_a_release_stay(tmp_path: Path, release: str) -> None:
     with deployed_by(release, tmp_path, "loadBalancer", "backup", "monitoring") as stack:
         outputs = stack.outputs()
