@@ -124,7 +124,7 @@ _SWARM = "components/swarm components/network_anchor.py providers/swarm/ provide
 _CONSISTENCY = _members(
     "supervision/consistency", "server/flavor", "supervision/voted_out", "supervision/write-set"
 )
-_RECOVERY = _members("entrypoint", "election/", "peers/exchange", "peers/view")
+_RECOVERY = _members("entrypoint", "server/signals", "election/", "peers/exchange", "peers/view")
 
 MODULES = (
     # Members as plain containers.

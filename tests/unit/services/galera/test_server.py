@@ -1,5 +1,6 @@
 """The server's configuration, the member's address, and the SQL of the accounts."""
 
+import shutil
 import subprocess
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 from settings import my_cnf, sizing
 from settings.model import StackConfig
 from tests.e2e.docker_keys import REACHING
+from tests.member_scripts import program_dir
 from tests.unit.services.galera.shell import Shell
 from tests.unit.services.galera.tables import SERVICE
 
@@ -24,6 +26,35 @@ def test_a_stop_while_the_entrypoint_loads_its_parts_is_handled(tmp_path: Path) 
     (tmp_path / "member.sh").write_text("kill $$\n")
     stopped = subprocess.run([SERVICE / "entrypoint"], env={"program_dir": str(tmp_path)}, check=False)
     assert stopped.returncode == 0
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["a=$(stop) b=$(echo)", "a=($(stop) $(echo))", "[[ $(stop) == $(echo) ]]", ': "$(stop)" "$(echo)"'],
+)
+def test_a_stop_between_two_command_substitutions_is_not_lost(tmp_path: Path, command: str) -> None:
+    """The fake `say` stands for any code that runs while there is no server."""
+    for script in program_dir().glob("*.sh"):
+        (tmp_path / script.name).touch()
+    shutil.copy(program_dir() / "signals.sh", tmp_path)
+    (tmp_path / "member.sh").write_text(f"""
+        has_handlers() {{ grep -q '^SigCgt.*[13579bdf]$' /proc/$$/status; }} # HUP's is the last to be set
+        stop() {{
+            until has_handlers || ((SECONDS > 20)); do :; done
+            kill $$
+            while kill -0 "$member" 2>/dev/null && ((SECONDS < 20)); do :; done
+        }}
+        say() {{ member=$BASHPID; [[ $1 == Stopped ]] || {{ {command}; echo went on; }}; }}
+        run_dir=/; end_discovery() {{ echo unregistered; }}
+    """)
+    stopped = subprocess.run(
+        [SERVICE / "entrypoint"],
+        env={"program_dir": str(tmp_path)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert (stopped.returncode, stopped.stdout, stopped.stderr) == (0, "unregistered\n", "")
 
 
 def test_the_networks_of_the_kernel(shell: Shell) -> None:

@@ -1,0 +1,60 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
+# How a member stops when its container gets a signal.
+#
+# A shell that traps a signal must not run $(...). If the signal is pending when bash 5.2 parses a command substitution,
+# bash skips the trap and carries on (parse_command in eval.c). So PID 1 only passes the signal to a child, which does
+# the work. The signal kills that child, except while it waits for its server.
+
+run_as_pid_1() { # FUNCTION; exits with its status, or with 0 after a stop
+    local child stopping="" signalled waited
+    "$1" &
+    child=$!
+    trap 'signalled=yes stopping=yes; kill -TERM "$child" 2>/dev/null' TERM INT QUIT
+    trap 'signalled=yes' HUP USR1 USR2
+    wait_for "$child"
+    trap - TERM INT QUIT # end_discovery runs $(...)
+    [[ -z $stopping ]] || { say "Stopped" && waited=0; }
+    [[ ! -d $run_dir ]] || end_discovery
+    exit "$waited"
+}
+
+# Waits until the server has exited, and stops it on a signal. Sets server_status, and stopping after a signal.
+wait_for_server() {
+    trap on_stop TERM
+    wait_for "$server_pid"
+    trap - TERM
+    server_status=$waited
+}
+
+wait_for() { # PID; sets waited to its exit status. A signal interrupts the wait, not the process.
+    while :; do
+        signalled=""
+        wait "$1"
+        waited=$?
+        [[ -n $signalled ]] || return 0
+    done
+}
+
+# A server that was Primary may shut down for as long as it works; a joiner has no data to lose. Swarm repeats the
+# signal when a stopping task is updated (swarmkit, agent/task.go), so a second signal must not speed up the stop.
+on_stop() {
+    local result
+    signalled=yes
+    [[ -z $stopping ]] || return 0
+    stopping=yes
+    read_phase
+    if [[ $result == primary && ! -e $drain_file ]]; then
+        { drain; stop_server; } & # in the background, so that the server's exit is noticed at any time
+    else
+        stop_server
+    fi
+}
+
+stop_server() {
+    set_phase stopping
+    set_reason stopping "Stopping the server"
+    kill -TERM "$server_pid" 2>/dev/null
+    [[ -e $run_dir/was_primary ]] || { sleep 3 && kill -KILL "$server_pid" 2>/dev/null; } &
+    kill_when_idle "$server_pid" &
+}
