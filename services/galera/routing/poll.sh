@@ -24,6 +24,8 @@ serves_clients() { # prints the reason; 0 yes, 1 no, 2 if the server does not an
     judge
 }
 
+# In a read-only cluster, read_only.sh sets read_only and keeps read_only_file, and the members go on serving reads.
+# Without that file, somebody has set read_only on this member alone.
 judge() { # evaluates the array `is`
     if ((!${#is[@]})); then
         printf 'no answer over SQL' && return 2
@@ -187,13 +189,15 @@ note_service() {
         [[ $judged != Synced ]] || synced_by="${!is[*]} ${is[*]}"
     fi
     if [[ $judged == 'login refused' ]]; then refused=$((${refused-0} + 1)); else refused=0; fi
-    # Its state is unknown, so it yields to a member that is known to serve, once the others have had to log in too.
+    # This member's state is unknown, so it yields to a member that is known to serve. It waits first, because the
+    # other members may be refused too, and notice that only when their clients reconnect after ten polls.
     ((refused != 1)) || served=$now
     if ((refused)) && [[ $served != no ]]; then
         if ((refused <= most_late_polls)) || is_last_resort; then now=spare; else now=no; fi
     fi
     printf '%s\n' "${is[event_scheduler]-}" >"$run_dir/scheduler_seen"
-    [[ $judged != 'local state 3' ]] || return 0 # Joined: the phase already refuses clients; do not cache it longer
+    # While the server is Joined, its phase refuses clients. A cached "no" would still refuse them once it is Synced.
+    [[ $judged != 'local state 3' ]] || return 0
     printf '%s %s %s\n' "${EPOCHREALTIME/[.,]/}" "$now" "$judged" >"$serves_file"
 }
 
@@ -224,6 +228,8 @@ is_last_resort() {
 
 # A full server has one more connection for administrators, which any client occupies while it logs in. So from 90 % of
 # max_connections until they are below 80 %, our clients and an SST use the extra port (client_config).
+# They include crowded_file, which has the login for that port while the server is crowded, and is otherwise empty.
+# The entrypoint creates the file only if the flavor has an extra port.
 note_crowding() { # removes its values from the array `is`
     local used=${is[Threads_connected]-} most=${is[max_connections]-} draft=$crowded_file.new
     unset 'is[Threads_connected]' 'is[max_connections]'

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # names are shared with the files this is sourced beside
-# Everything specific to MariaDB: server options, the creation of data and accounts, and position recovery. Another
-# Galera flavor replaces this file.
+# Everything specific to MariaDB: server options, the creation of data and accounts, position recovery, the loading of
+# other servers' dumps, and closing sessions between transactions. Another Galera flavor replaces this file.
 
 readonly recovery_options=(--wsrep-recover --wsrep-on=ON --wsrep-cluster-address=gcomm:// --disable-log-error
     --skip-networking --innodb-buffer-pool-dump-at-shutdown=OFF --innodb-buffer-pool-load-at-startup=OFF)
@@ -109,6 +109,7 @@ time_zone_statements() { # prints nothing if the image lacks the tool
 # Recreates our accounts, during the initial bootstrap and after the init scripts. The account mysql runs a donor's
 # mariadb-backup and closes sessions. It has no password: only the server's system user can log in, on the socket.
 # Only temporary servers run this. They get hashes, since a policy plugin may refuse a random or an unchanged password.
+# root and galera_swarm_agent keep their grants of roles, such as a role that root has created in an init script.
 account_statements() {
     local root monitor table ours="User IN ('', 'root', 'mysql') OR User LIKE 'galera\\_swarm%'"
     ours="($ours) AND User <> 'galera_swarm_writer'" # read_only.sh replaces this role of earlier releases
@@ -143,6 +144,7 @@ account_statements() {
 # Makes a dump loadable. In a MySQL dump, renames collations to the names of MariaDB 11.4.5 and removes the source's
 # GTIDs. Lines that begin with INSERT hold rows and stay unchanged. No line is deleted, since errors cite line
 # numbers. In a dump of an older MariaDB, mysql.user is a table, where it is now a view.
+# MySQL's own database `mysql` cannot be loaded, so the dump fails there with foreign_accounts (bootstrap/scripts.sh).
 adapt_dump() { # FILE (its text on stdin)
     # shellcheck disable=SC2016 # MySQL's quotes
     if grep -aq '^-- MySQL dump ' < <(unpacked "$1" 2>/dev/null | head -n 9); then
@@ -198,7 +200,8 @@ renew_system_tables() { # DIR; sets failure
 # - a session with longer pauses, in the first half of a pause of its usual length.
 # Later, any moment between transactions will do. This runs in the server, so that no delay separates the last
 # check from the KILL. Reads of innodb_trx must be more than 0.1 s apart, or InnoDB repeats its cached result and a
-# transaction could be missed.
+# transaction could be missed. So each turn watches the sessions for at least 120 ms, and then until a busy session has
+# just ended a statement (ended_now), or until 400 ms have passed.
 end_pausing() { # LOGIN HOSTS -> sessions that are left
     local client hosts careful_seconds=12
     [[ ! -s $reserved_file ]] || careful_seconds=3 # a former writer's sessions are cut after 5 s
