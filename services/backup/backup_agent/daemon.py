@@ -286,9 +286,7 @@ def health_now(agent: Agent) -> list[health.Health]:
             trouble = last_retry(text_of(config.spool / ERRORS))
         lines.append(health.of_archive(notes, now(), int(at), trouble))
     elif abs(now() - int(text_of(config.spool / _STARTED) or now())) < health.GRACE_LOG:
-        # A new agent gets time for its first upload, but that must not hide a known gap.
-        waiting = health.Health("log", 0, "none")
-        lines.append(health.of_archive(notes, now(), 0, "") if notes.has_gap else waiting)
+        lines.append(health.of_new_agent(notes, text_of(config.secret("place"))))
     return lines
 
 

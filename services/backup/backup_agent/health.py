@@ -95,6 +95,15 @@ def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
     return Health("log", at, "good" if now - at < GRACE_LOG else "late", trouble or notes["apart"].text)
 
 
+def of_new_agent(notes: Notes, place: str) -> Health:
+    """The archive's health while an agent has time for its first upload. place: its repository."""
+    if notes.has_gap:
+        return Health("log", 0, "failed", notes["gap"].text)
+    if notes["place"].text not in ("", place):  # the gap is recorded only once the new repository is open
+        return Health("log", 0, "failed", "the backup repository has changed, and is being opened")
+    return Health("log", 0, "none")
+
+
 def metrics(lines: Sequence[Health]) -> str:
     """The lines in Prometheus's text format. An agent that does not archive reports the log as late, since
     the alert takes the best value."""

@@ -294,3 +294,16 @@ def test_a_restart_of_the_agent_hides_no_gap(
     if has_gap:
         world.notes["gap"] = Note("galera-3", clock.now, "the backup repository is new")
     assert states(world)["log"] == state
+
+
+@pytest.mark.parametrize(
+    ("recorded", "state"), [("", "none"), ("7 db-1:/b", "none"), ("6 db-1:/b", "failed")]
+)
+def test_the_log_has_failed_until_a_new_repository_is_opened(
+    world: World, clock: FakeClock, recorded: str, state: str
+) -> None:
+    config = world.agent(3).config
+    config.secret("place").write_text("7 db-1:/b")
+    (config.spool / daemon.ARCHIVED).unlink(missing_ok=True)
+    world.notes["place"] = Note("galera-3", clock.now, recorded)
+    assert states(world)["log"] == state
