@@ -119,6 +119,7 @@ forget_overrides() { # NAME...
 
 recover_state() {
     local position found before=""
+    local -a failed=()
     [[ $saved_uuid != "$null_uuid" || -n $mark ]] || before=$(table_definitions)
     position=$(run_recovery | recovered_position)
     if [[ ! $position =~ ^($uuid_pattern):(-?[0-9]+)$ ]]; then
@@ -142,21 +143,28 @@ recover_state() {
         # 3. A schema change may not have reached the disk.
         [[ $mark != unsynced ]] || flaw=ddl
         # 4. The last write failed here, and the container may have ended before the vote on that failure.
-        ! has_failed_write_set "$seqno" || flaw=ddl
-        [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw)
+        #    A table that was filled after the failure shows that the vote was over, and may have the only copy of its rows.
+        mapfile -t failed < <(failed_write_sets "$seqno")
+        [[ $flaw != no || -n $mark ]] || flaw=$(copied_table_flaw "${failed[@]}")
+        [[ ${#failed[@]} == 0 || $flaw == filled ]] || flaw=ddl
     fi
 }
 
 # An applier saves a write set that it cannot apply as GRA_THREAD_SEQNO_v2.log (wsrep_binlog.cc), and stores that seqno as
 # its position. No later write commits until the vote is over. An ignored error leaves the same file, so the file does not
 # prove an inconsistency.
-has_failed_write_set() { compgen -G "$data_dir/GRA_*_${1}[._]*" >/dev/null; } # SEQNO
+failed_write_sets() { compgen -G "$data_dir/GRA_*_${1}[._]*"; } # SEQNO
 
 # CREATE TABLE ... SELECT writes no undo log on the client's member, so InnoDB records no position for it there. The other
 # members commit the table before its rows. Galera does not treat it as DDL, so its definition is newer than grastate.dat.
-copied_table_flaw() { # prints filled or unfilled for the newest such table; no without one, or if the server logs an error
-    local table out=$run_dir/copied_table
-    table=$(find "$data_dir" -maxdepth 2 -name '[!#]*.frm' -newer "$data_dir/grastate.dat" -printf '%T@ %P\n' |
+# Prints filled or unfilled for the newest such table; no without one, or if the server logs an error.
+copied_table_flaw() { # [FILE...] that the table must also be newer than
+    local table file out=$run_dir/copied_table
+    local -a is_newer=()
+    for file in "$data_dir/grastate.dat" "$@"; do
+        is_newer+=(-newer "$file")
+    done
+    table=$(find "$data_dir" -maxdepth 2 -name '[!#]*.frm' "${is_newer[@]}" -printf '%T@ %P\n' |
         grep -vE ' (mysql|sys)/' | sort -n | sed -nE '$s|^\S+ ([[:alnum:]_@/]+)\.frm$|\1|p')
     table=${table//@0060/@0060@0060} # quoted in MariaDB's encoding of file names: @0060 is a backtick, @002e a dot
     rm -f "$out"

@@ -26,6 +26,8 @@ LIMIT_SECONDS = 150.0
 """The default timeout; long, since the machine may be busy with other tests."""
 DEFAULT_TIMEOUTS = tuple(map("=".join, galera_environment(Database(), wan=False).items()))
 """The settings of a new stack's failure detection. Members without them run as with `fast`."""
+STORE_POSITION = "SET wsrep_on = OFF; FLUSH LOCAL ENGINE LOGS"
+"""InnoDB also does this by itself, once a second."""
 
 
 def docker(*words: str, stdin: str | None = None, check: bool = True, timeout: float = 120) -> str:

@@ -15,7 +15,7 @@ from operations.galera import overrides
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.conftest import closed_at_the_end
 from tests.e2e.galera_service.fake_ssh import fake_stack
-from tests.e2e.galera_service.members import NOTES, Members, eventually
+from tests.e2e.galera_service.members import NOTES, STORE_POSITION, Members, eventually
 from tests.e2e.galera_service.small_disks import FILLER, make_room, small_disks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -183,8 +183,14 @@ def test_all_crash_while_a_create_select_is_applied(three: Members, is_altering:
     assert_copied(three, name)
 
 
-def test_all_crash_before_a_create_select_is_applied(three: Members) -> None:
+@pytest.mark.parametrize("after_failed_ddl", [False, True])
+def test_all_crash_before_a_create_select_is_applied(three: Members, after_failed_ddl: bool) -> None:
     """The second recovery of galera-3 shows that reading the table has kept the position."""
+    if after_failed_ddl:  # galera-3 saves it as a failed write, at the position that it keeps
+        with pytest.raises(pymysql.MySQLError, match="1050"):
+            three.sql(1, "CREATE TABLE d.t (id INT PRIMARY KEY)")
+        for n in (1, 2, 3):
+            three.root_client(n, f"SET wsrep_sync_wait = 1; SELECT 1 FROM d.t LIMIT 1; {STORE_POSITION}")
     with three.connection(1, 60) as one, three.connection(2, 60) as two:
         for dump in (one, two):
             dump.query("FLUSH TABLES WITH READ LOCK")

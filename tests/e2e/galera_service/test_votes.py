@@ -6,14 +6,12 @@ from contextlib import contextmanager
 import pymysql
 import pytest
 
-from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, Members, eventually
+from tests.e2e.galera_service.members import DEFAULT_TIMEOUTS, STORE_POSITION, Members, eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 TABLE = "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)"
 ROWS = "SELECT id FROM d.t ORDER BY id"
-#: InnoDB also does this by itself, once a second.
-STORE_POSITION = "SET wsrep_on = OFF; FLUSH LOCAL ENGINE LOGS"
 
 
 @contextmanager

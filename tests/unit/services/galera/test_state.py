@@ -1,5 +1,7 @@
 """How a member classifies the data in its volume."""
 
+import os
+
 import pytest
 
 from tests.unit.services.galera.shell import Shell
@@ -128,6 +130,29 @@ def test_only_an_alter_that_was_rolled_back_allows_an_ist(
         (shell.data / "mysql" / name).touch()
     shell.peers.program("mariadbd", f"cd {shell.data}/mysql; {recovery}; echo '{position(UUID_A, 42)}'")
     assert [shell.run(FLAW), shell.run(FLAW)] == [f"position 42 {flaw}"] * 2
+
+
+@pytest.mark.parametrize(
+    ("in_order", "rows", "flaw"),
+    [
+        ("GRA_6_42_v2.log copy.frm", "filled", "filled"),
+        ("GRA_6_42_v2.log copy.frm", "unfilled", "ddl"),
+        ("copy.frm GRA_6_42_v2.log", "filled", "ddl"),
+        ("GRA_6_42_v2.log copy.frm GRA_7_42_v2.log", "filled", "ddl"),
+    ],
+)
+def test_a_table_that_was_filled_after_a_failed_write_counts(
+    shell: Shell, in_order: str, rows: str, flaw: str
+) -> None:
+    with_data(shell, CRASHED)
+    (shell.data / "d").mkdir()
+    for second, name in enumerate(["grastate.dat", *in_order.split()]):
+        path = shell.data / ("d" if name.endswith(".frm") else "") / name
+        path.touch()
+        os.utime(path, (second, second))
+    recovers(shell, position(UUID_A, 42))
+    fake = f'setup_server() {{ echo {rows} >"$run_dir/copied_table"; }}'
+    assert shell.run(f"{fake}; {FLAW}") == f"position 42 {flaw}"
 
 
 @pytest.mark.parametrize(
