@@ -38,7 +38,7 @@ def test_a_stop_between_two_command_substitutions_is_not_lost(tmp_path: Path, co
         (tmp_path / script.name).touch()
     shutil.copy(program_dir() / "signals.sh", tmp_path)
     (tmp_path / "member.sh").write_text(f"""
-        has_handlers() {{ grep -q '^SigCgt.*[13579bdf]$' /proc/$$/status; }} # HUP's is the last to be set
+        has_handlers() {{ grep -q '^SigCgt.*[89a-f]..$' /proc/$$/status; }} # USR2's is the last to be set
         stop() {{
             until has_handlers || ((SECONDS > 20)); do :; done
             kill $$
