@@ -10,7 +10,8 @@ from contextlib import AbstractContextManager, nullcontext
 
 from commands.command import Command
 from commands.tree import COMMANDS, overview, parse
-from tools.errors import PartlyDoneError, ToolError, of_another_user
+from tools.errors import PartlyDoneError, explained
+from tools.proxies import proxy_variables
 
 FAILED, PARTLY_DONE, INTERRUPTED = 1, 5, 130
 #: The hidden command with which the installed `galera-swarm` completes a command line.
@@ -36,6 +37,7 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
         return 0
     gc.set_threshold(50_000)  # imports create many objects and little garbage
     atexit.register(gc.freeze)  # skips the collection at exit, 0.2 s after `status`
+    os.environ.update(proxy_variables(os.environ))
     who = "galera-swarm"
     try:
         if words[0] == CHECK_MAKE:
@@ -48,14 +50,11 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
         if enter and command.name != "setup":
             _enter(command, options.stack)
         if not command.uses_ssh:
-            return _run(command, options)
+            return command.run(options) or 0
         from operations.deploy.ssh_agent import unlocked_keys
 
         with unlocked_keys(options.stack), _lock(command, options):
-            return _run(command, options)
-    except (ToolError, PermissionError) as exc:
-        print(f"{who}: {of_another_user(exc) if isinstance(exc, OSError) else exc}", file=sys.stderr)
-        return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED
+            return command.run(options) or 0
     except KeyboardInterrupt:
         print(f"\n{who}: interrupted; run it again to continue", file=sys.stderr)
         return INTERRUPTED
@@ -63,6 +62,9 @@ def main(words: Sequence[str], *, enter: bool = True) -> int:
         # The reader has seen enough, as with `| head`. Python would report it again at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return FAILED
+    except Exception as exc:  # noqa: BLE001 - no command ends in a traceback
+        print(f"{who}: {explained(exc)}", file=sys.stderr)
+        return PARTLY_DONE if isinstance(exc, PartlyDoneError) else FAILED
 
 
 def _enter(command: Command, stack: str) -> None:
@@ -83,18 +85,6 @@ def _lock(command: Command, options: Namespace) -> AbstractContextManager[object
     from operations.lifecycle.exclusive import locked
 
     return locked(EngineStack.open(options.stack), command.name)
-
-
-def _run(command: Command, options: Namespace) -> int:
-    try:
-        return command.run(options) or 0
-    except ToolError:
-        raise
-    except Exception as exc:
-        # Each package has its own error classes, and importing them all here would slow every command down.
-        if type(exc).__module__.partition(".")[0] in ("operations", "components", "providers", "settings"):
-            raise ToolError(str(exc)) from exc
-        raise
 
 
 def _completions(before: Sequence[str]) -> list[str]:

@@ -48,6 +48,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except KeyboardInterrupt:
         print("galera-swarm: interrupted", file=sys.stderr)
         return 130
+    except Exception as error:  # noqa: BLE001 - no command ends in a traceback
+        print(f"galera-swarm: unexpected {type(error).__name__}: {error}", file=sys.stderr)
     return 1
 
 

@@ -20,6 +20,16 @@ from galera_swarm import pin
 from galera_swarm.pin import File
 
 _PACKAGE = Path(__file__).resolve().parent
+#: Python runs this file at its start. Pulumi's language host calls the engine on 127.0.0.1 before it loads
+#: the program, and gRPC would send these calls to a proxy. No other process is affected.
+PROXY_EXCEPTION = {
+    "galera_swarm_proxy.pth": (
+        b"import os, sys;"
+        b" any(word.endswith('pulumi-language-python-exec') for word in getattr(sys, 'orig_argv', ()))"
+        b" and os.environ.update(no_grpc_proxy=','.join(filter(None, ("
+        b"'127.0.0.1', os.environ.get('no_grpc_proxy'), os.environ.get('no_proxy')))))\n"
+    )
+}
 
 
 class Wheel(NamedTuple):
@@ -38,6 +48,7 @@ def pack(program: Mapping[str, File], version: str) -> Wheel:
     ]
     files = {
         "galera_swarm.pth": File(f"{pin.PROGRAM}\n".encode()),
+        **{path: File(content) for path, content in PROXY_EXCEPTION.items()},
         **{f"galera_swarm/{file.relative_to(_PACKAGE)}": File(file.read_bytes()) for file in own},
         **{f"{pin.PROGRAM}/{path}": file for path, file in program.items()},
     }

@@ -13,7 +13,7 @@ from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from galera_swarm import carried, typed_copy
+from galera_swarm import carried, packing, typed_copy
 
 _PACKAGE = "galera_swarm"
 _BUILD_ALONE = "galera_swarm/wheel.py"
@@ -32,7 +32,7 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
             package = [path for path in files if path.startswith(f"{_PACKAGE}/") and path != _BUILD_ALONE]
             project = {path: f"{_PACKAGE}/project/{path}" for path in carried.project_files(root)}
             files = {**dict(zip(package, package)), **project}
-            for path, content in typed_copy.files(root).items():
+            for path, content in {**typed_copy.files(root), **packing.PROXY_EXCEPTION}.items():
                 build_data["force_include"][self._write(path, content)] = path
         build_data["force_include"].update({self._source(path): place for path, place in files.items()})
 

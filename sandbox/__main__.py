@@ -8,7 +8,7 @@ from sandbox.cli.parser import parse
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Run one command and return its exit status. Expected errors become one line on standard error."""
+    """Run one command and return its exit status. An error becomes one line on standard error."""
     options = parse(arguments)
     try:
         status: int = options.run(options)
@@ -17,6 +17,9 @@ def main(arguments: list[str] | None = None) -> int:
         return 1
     except KeyboardInterrupt:
         return 130
+    except Exception as exc:  # noqa: BLE001 - no command ends in a traceback
+        print(f"sandbox: unexpected {type(exc).__name__}: {exc}", file=sys.stderr)
+        return 1
     return status
 
 

@@ -28,6 +28,7 @@ from tools.checkout import (
     import_path,
     stack_config,
 )
+from tools.proxies import proxy_variables
 from tools.stack_endpoint import endpoint_of, lists_servers
 
 OVERRIDE = "GALERA_SWARM_BACKEND"
@@ -55,6 +56,7 @@ def engine_environment() -> dict[str, str]:
     path = os.pathsep.join([str(BIN), str(VENV / "bin"), os.environ.get("PATH", os.defpath)])
     common = {
         **import_path(),
+        **proxy_variables(os.environ),
         "PATH": path,
         "HOME": str(Path.home()),  # the Docker provider's SSH options refer to it
         "VIRTUAL_ENV": str(VENV),

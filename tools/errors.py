@@ -1,6 +1,7 @@
 """The tools' error classes: a sentence about what is wrong, and the command that fixes it."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 
 class ToolError(Exception):
@@ -23,6 +24,26 @@ class PartlyDoneError(ToolError):
         parts = "".join(f"\n  - {part}" for part in missing)
         super().__init__(f"only partly done: {done}, but:{parts}", remedy)
         self.missing = tuple(missing)
+
+
+def explained(error: Exception) -> ToolError:
+    """Any error as a message with its cause. The traceback of an unexpected one goes into a private file."""
+    if isinstance(error, ToolError):
+        return error
+    if isinstance(error, PermissionError):
+        return of_another_user(error)
+    # Each package has its own error classes, and importing them all here would slow every command down.
+    if type(error).__module__.partition(".")[0] in ("operations", "components", "providers", "settings"):
+        return ToolError(str(error))
+    import tempfile
+    import traceback
+
+    message = f"unexpected {''.join(traceback.format_exception_only(error)).strip()}"
+    with suppress(OSError):
+        with tempfile.NamedTemporaryFile("w", prefix="galera-swarm-", suffix=".log", delete=False) as log:
+            traceback.print_exception(error, file=log)
+        message += f"\n  details for a bug report: {log.name}"
+    return ToolError(message)
 
 
 def of_another_user(error: PermissionError) -> ToolError:

@@ -8,6 +8,7 @@ from importlib.util import find_spec
 
 from tools.checkout import DEV_STACK
 from tools.environment import OVERRIDE, logged_in, stack_environment
+from tools.errors import explained
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -19,7 +20,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     stack = words[0] if words else os.environ.get("STACK") or DEV_STACK
     if not find_spec("yaml") and logged_in() and not os.environ.get(OVERRIDE):
         sys.exit("tools/env: the stack's backend is not known before `galera-swarm setup`")
-    wanted = stack_environment(stack)
+    try:
+        wanted = stack_environment(stack)
+    except Exception as exc:  # noqa: BLE001 - no command ends in a traceback
+        sys.exit(f"tools/env: {explained(exc)}")
     for name in sorted(os.environ.keys() - wanted.keys()):
         print(f"unset {name}")
     for name, value in sorted(wanted.items()):

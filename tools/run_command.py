@@ -25,7 +25,7 @@ from tools.environment import (
     for_the_engine,
     stack_environment,
 )
-from tools.errors import ToolError, of_another_user
+from tools.errors import ToolError, explained
 
 #: Pulumi commands that take the stack's lock.
 _CHANGING = frozenset({"up", "update", "destroy", "down", "dn", "refresh"})
@@ -68,9 +68,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             command += ["--config-file", str(effective_config(stack))]
         if verb == "stack" and "init" in command and in_checkout and not source:
             return _create_stack(command, environment)
-    except (ToolError, PermissionError) as exc:
-        why = of_another_user(exc) if isinstance(exc, PermissionError) else exc
-        print(f"tools/run: {why}", file=sys.stderr)
+    except Exception as exc:  # noqa: BLE001 - no command ends in a traceback
+        print(f"tools/run: {explained(exc)}", file=sys.stderr)
         return 1
     try:
         os.execvpe(command[0], command, environment)  # noqa: S606
@@ -78,6 +77,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         remedy = "galera-swarm setup" if command[0] in _OF_THE_SETUP else None
         print(f"tools/run: {ToolError(f'there is no command {command[0]}', remedy)}", file=sys.stderr)
         return 127
+    except OSError as exc:
+        print(f"tools/run: {command[0]} cannot be started: {exc.strerror}", file=sys.stderr)
+        return 126
 
 
 def _named_stack(command: Sequence[str], verb: str) -> str | None:

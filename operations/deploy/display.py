@@ -1,6 +1,7 @@
 """Shows a Pulumi run: a line for each phase and, on a terminal, a live line below them."""
 
 import shutil
+import subprocess
 import sys
 import tempfile
 import threading
@@ -17,13 +18,17 @@ _TERMINAL_SECONDS = 0.25
 #: In a log, a line after this much silence shows that the run is alive, and what it waits for.
 _LOG_SECONDS = 30.0
 _CLEAR = "\r\033[K"
+_NO_CAUSE = (
+    "Pulumi was stopped before it reported a cause, and wrote nothing to stderr. If nobody interrupted it,"
+    " `dmesg` shows whether this machine ran out of memory."
+)
 
 
 def run_with_progress(command: list[str], environment: Mapping[str, str], events: RunEvents) -> int:
     """Run a Pulumi command and show its phases; returns its exit status."""
     display = Display(events)
     with display.ticking():
-        return supervise([*command, "--json"], environment, display.read, with_stderr=True)
+        return supervise([*command, "--json"], environment, display.read, stderr=subprocess.STDOUT)
 
 
 def run_verbosely(command: list[str], environment: Mapping[str, str], events: RunEvents) -> int:
@@ -45,7 +50,7 @@ def failure(verb: str, stack: str, events: RunEvents) -> str:
     log.touch(mode=0o600)
     log.write_text("".join(f"{line}\n" for line in events.log), "utf-8")
     kept = "; finished steps are kept, and the next run continues from them" * bool(events.finished)
-    causes = "\n".join(events.causes()) or "Pulumi was stopped before it reported a cause."
+    causes = "\n".join(events.causes()) or _NO_CAUSE
     return f"pulumi {verb} failed{kept} (all messages: {log})\n\n{causes}"
 
 

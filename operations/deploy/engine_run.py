@@ -4,6 +4,7 @@ import io
 import json
 import os
 import sys
+import tempfile
 from collections.abc import Mapping
 from contextlib import redirect_stderr
 from dataclasses import dataclass
@@ -165,8 +166,10 @@ class EngineStack:
             *self.config_options(),
         ]
         lines: list[str] = []
-        with step("Previewing", 10):
-            status = supervise(command, self.environment, lines.append)
+        with step("Previewing", 10), tempfile.TemporaryFile("w+", errors="replace") as file:
+            status = supervise(command, self.environment, lines.append, stderr=file)
+            file.seek(0)
+            stderr = file.read()
         try:
             plan: dict[str, Any] = json.loads("".join(lines))
         except json.JSONDecodeError:
@@ -174,9 +177,10 @@ class EngineStack:
         if status != 0 or not plan:
             events = RunEvents()
             diagnostics = [json.dumps({"diagnosticEvent": one}) for one in plan.get("diagnostics", ())]
-            for line in diagnostics or lines:
+            for line in [*(diagnostics if plan else lines), *stderr.splitlines()]:
                 events.read(line)
             raise ToolError(failure("preview", self.name, events))
+        sys.stderr.write(stderr)
         return plan
 
     def ask(self, *words: str) -> str:

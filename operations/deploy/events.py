@@ -28,12 +28,16 @@ _UNCHANGED = frozenset({"same", "read", "refresh", "discard", "read-discard"})
 _ECHO = re.compile(r"(update|preview|destroy|refresh) failed|an unhandled error occurred: program exited.*")
 _WRAPPING = re.compile(
     r"^(error: |Exception calling application: |\d+ errors? occurred:\s*\* "
-    r"|Traceback (?s:.*)\nproviders\.[\w.]+: (?!(?s:.*)\nTraceback )"  # a bug keeps its traceback
+    r"|Traceback (?s:.*)\nproviders\.[\w.]+: (?!(?s:.*)\nTraceback )"  # a bug keeps its class
     r"|\S+ resource '.*?' has a problem: )+"
 )
 #: The warning of StatelessProvider.unseen. Those of several threads may share a line.
 _UNREAD = re.compile(
     r"warning: (.+? could not be read), so its recorded state is kept(: .*?)(?=warning: |$)", re.M
+)
+#: The frames of a traceback, with the place of the last one. The log keeps them all.
+_FRAMES = re.compile(
+    r'Traceback \(most recent call last\):\n(?: .*\n)*  File "(.*)", line (\d+).*\n(?: .*\n)*'
 )
 _COLOR = re.compile(r"<\{%.*?%\}>|\x1b\[[0-9;]*m")
 
@@ -91,7 +95,10 @@ class RunEvents:
             f"{', '.join(names)}: {text}" if names and not text.startswith(tuple(names)) else text
             for text, names in self._errors.items()
         ]
-        return found or [_WRAPPING.sub("", "\n".join(self._other[-10:]))] * bool(self._other)
+        if not found and self._other:
+            lines = _without_frames(_WRAPPING.sub("", "\n".join(self._other[-200:]))).splitlines()
+            return ["\n".join(lines[-20:])]
+        return [_without_frames(text) for text in found]
 
     def _once(self, text: str | None) -> str | None:
         if text is None or text in self._announced:
@@ -100,7 +107,8 @@ class RunEvents:
         return text
 
     def _diagnostic(self, event: Mapping[str, Any]) -> str | None:
-        text, severity = _COLOR.sub("", str(event.get("message") or "")).strip(), event.get("severity")
+        message = _COLOR.sub("", str(event.get("message") or "")).rstrip()
+        text, severity = message.strip(), event.get("severity")
         name = _name(event.get("urn") or "")
         if not text or severity == "debug":
             return None
@@ -109,6 +117,7 @@ class RunEvents:
             return f"warning: {text}"
         if severity != "error":
             self.activity = text.splitlines()[-1]
+            self._other += [message] * (severity == "info#err")  # the stderr of the program or a plugin
         elif not _ECHO.fullmatch(cause := _WRAPPING.sub("", text)):
             names = self._errors.setdefault(cause, [])
             names += [name] if name and name not in names else []
@@ -132,6 +141,10 @@ class RunEvents:
         self.activity = ""
         is_synced = step["type"].endswith("galera:SyncedMember") and step["op"] in ("create", "update")
         return f"{name.removesuffix('-synced')} is Synced" if is_synced else None
+
+
+def _without_frames(text: str) -> str:
+    return _FRAMES.sub(r"\1:\2: ", text)
 
 
 def _name(urn: str) -> str:

@@ -4,6 +4,7 @@ import signal
 import subprocess
 from collections.abc import Callable, Mapping
 from types import FrameType
+from typing import IO
 
 from tools.checkout import IS_OWN_PROGRAM, ROOT, VENV
 
@@ -19,7 +20,7 @@ def supervise(
     environment: Mapping[str, str],
     read: Callable[[str], object] | None = None,
     *,
-    with_stderr: bool = False,
+    stderr: IO[str] | int | None = None,
 ) -> int:
     """Run a command to its end and return its exit status. `read` gets the lines of its output.
 
@@ -31,7 +32,7 @@ def supervise(
         cwd=ROOT,
         env=dict(environment),
         stdout=subprocess.PIPE if read else None,
-        stderr=subprocess.STDOUT if with_stderr else None,
+        stderr=stderr,
         encoding="utf-8",
         errors="replace",
     )

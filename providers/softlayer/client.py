@@ -176,7 +176,7 @@ def _softlayer() -> tuple[Callable[[str, Credentials, float], RawCall], tuple[ty
     failures = (SoftLayer.SoftLayerError, ExpatError, XmlRpcError)
 
     def make(endpoint: str, credentials: Credentials, timeout: float) -> RawCall:
-        # proxy=None and an empty config file: neither https_proxy nor ~/.softlayer may redirect the calls.
+        # The proxy is the environment's, except for the sandbox. ~/.softlayer may not redirect the calls.
         transport = XmlRpcTransport(
             endpoint_url=endpoint, timeout=(min(CONNECT_TIMEOUT_SECONDS, timeout), timeout), proxy=None
         )

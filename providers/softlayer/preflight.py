@@ -11,8 +11,10 @@ import http.client
 import urllib.error
 import urllib.request
 import xmlrpc.client
+from urllib.parse import urlsplit
 from xml.parsers.expat import ExpatError
 
+from providers.softlayer.client import LOOPBACK_HOSTS
 from providers.softlayer.faults import Kind, classify
 
 PATIENCE_SECONDS = 15.0
@@ -59,6 +61,13 @@ def _ask(endpoint: str, username: str, api_key: str) -> None:
     else:
         headers["authenticate"] = {"username": username, "apiKey": api_key}
     request.data = xmlrpc.client.dumps(({"headers": headers},), "getCurrentUser", allow_none=True).encode()
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler(_proxies(endpoint)))
     with opener.open(request, timeout=PATIENCE_SECONDS) as answer:
         xmlrpc.client.loads(answer.read(), use_builtin_types=True)
+
+
+def _proxies(endpoint: str) -> dict[str, str]:
+    """The proxy that the real calls will use. Unlike their library, urllib does not know `all_proxy`."""
+    given, url = urllib.request.getproxies(), urlsplit(endpoint)
+    proxy = given.get(url.scheme) or given.get("all")
+    return {url.scheme: proxy} if proxy and url.hostname not in LOOPBACK_HOSTS else {}

@@ -160,6 +160,7 @@ def _proxies(sources: Collection[Source], options: Mapping[str, str]) -> dict[st
             or options.get(f"Acquire::{scheme}::Proxy")
             or options.get("Acquire::http::Proxy")
             or os.environ.get(f"{scheme}_proxy")
+            or os.environ.get(f"{scheme.upper()}_PROXY")
         )
         if proxy and proxy != "DIRECT":
             found[f"{scheme}_proxy"] = proxy

@@ -112,6 +112,20 @@ def fake_ssh(monkeypatch, tmp_path):
     return tmp_path / "ssh"
 
 
+def test_an_unexpected_error_is_named_and_its_traceback_is_in_a_private_file(monkeypatch, capsys, tmp_path):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    broken = replace(COMMANDS["backup"], run=lambda _: int("Good morning"), uses_ssh=False)
+    monkeypatch.setitem(COMMANDS, "backup", broken)
+    assert main(["backup"], enter=False) == 1
+    (log,) = tmp_path.glob("*.log")
+    assert capsys.readouterr().err == (
+        "galera-swarm backup: unexpected ValueError: invalid literal for int() with base 10: 'Good morning'\n"
+        f"  details for a bug report: {log}\n"
+    )
+    assert log.read_text().startswith("Traceback")
+    assert log.stat().st_mode & 0o077 == 0
+
+
 @pytest.mark.parametrize(
     ("error", "status", "text"),
     [

@@ -151,7 +151,8 @@ def serve(engine_address: str | None) -> None:
     """Serve until Pulumi, the parent process, exits."""
     engine = None
     if engine_address:
-        engine = engine_pb2_grpc.EngineStub(grpc.insecure_channel(engine_address))
+        channel = grpc.insecure_channel(engine_address, options=[("grpc.enable_http_proxy", 0)])
+        engine = engine_pb2_grpc.EngineStub(channel)
     servicer = CommandServer(engine)
     sizes = [(f"grpc.max_{way}_message_length", _MAX_MESSAGE_BYTES) for way in ("receive", "send")]
     pool = futures.ThreadPoolExecutor(max_workers=_CONCURRENT_CALLS)

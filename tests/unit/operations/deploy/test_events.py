@@ -1,15 +1,18 @@
 """What a user sees of a Pulumi run: phases, warnings, and the cause of a failure last."""
 
 import json
+import re
 import sys
 import traceback
 
 import pytest
 
 from operations.deploy import display
+from operations.deploy.engine_run import EngineStack
 from operations.deploy.events import RunEvents
 from operations.deploy.status_check import StatusCheck
 from providers.swarm.errors import SwarmError
+from tools.errors import ToolError
 
 STACK = "urn:pulumi:dev::db::pulumi:pulumi:Stack::db-dev"
 GUEST = "galera-swarm:softlayer:Server$pulumi-python:dynamic/softlayer:VirtualGuest"
@@ -96,7 +99,20 @@ def test_a_run_is_a_line_for_each_phase_member_and_warning():
             ["2 problems:\n  - a\n  - b"],
         ),
         ([diagnostic("error", failure_of(SwarmError("a"), SwarmError("b: c\n  log")))], ["b: c\n  log"]),
-        ([diagnostic("error", bug := failure_of(SwarmError("a"), KeyError("b")))], [bug]),
+        (
+            [
+                diagnostic("info#err", line)
+                for line in (
+                    "Traceback (most recent call last):",
+                    '  File "a.py", line 1, in <module>',
+                    '  File "b.py", line 2, in call',
+                    "    raise RpcError",
+                    "RpcError: the proxy returned 403",
+                )
+            ]
+            + [diagnostic("error", "an unhandled error occurred: program exited with non-zero exit code: 1")],
+            ["b.py:2: RpcError: the proxy returned 403"],
+        ),
         (["error: the stack is currently locked"], ["the stack is currently locked"]),
     ],
 )
@@ -106,6 +122,24 @@ def test_a_failure_ends_with_its_causes(monkeypatch, tmp_path, lines, causes):
     assert shown(events, *lines) == []
     assert display.failure("up", "dev", events).endswith("\n\n" + "\n".join(causes))
     assert causes[0].rpartition(": ")[2] in (tmp_path / "up-dev.log").read_text()
+
+
+def test_a_bug_is_named_with_its_place_and_only_the_log_has_its_traceback():
+    events = RunEvents()
+    events.read(diagnostic("error", bug := failure_of(SwarmError("a"), KeyError("b"))))
+    (cause,) = events.causes()
+    assert re.search(r"test_events.py:\d+: KeyError: 'b'$", cause)
+    assert "Traceback" not in cause
+    assert events.log == [f"error: {bug}"]
+
+
+def test_a_failed_preview_shows_the_stderr_of_pulumi(monkeypatch, tmp_path):
+    monkeypatch.setattr(display, "LOGS", tmp_path)
+    (tmp_path / "pulumi").write_text("#!/bin/sh\necho '{\"steps\": []}'; echo 'panic: no memory' >&2; exit 2")
+    (tmp_path / "pulumi").chmod(0o755)
+    stack = EngineStack(name="dev", local=False, in_checkout=False, environment={"PATH": str(tmp_path)})
+    with pytest.raises(ToolError, match=r"\n\npanic: no memory$"):
+        stack.plan()
 
 
 def test_a_log_gets_plain_lines_and_the_exit_status_is_kept(capsys):
