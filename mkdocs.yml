@@ -80,6 +80,7 @@ nav:
       - reference/environment.md
       - reference/ports.md
       - reference/alerts.md
+      - reference/server-checks.md
       - reference/applications.md
       - reference/member.md
       - reference/member-files.md

@@ -1,12 +1,16 @@
-"""Asks a server about its data disk, its Docker and its view of the swarm. Nothing here changes anything."""
+"""Asks a server about its disks, memory, firewall, Docker and swarm. Nothing here changes anything."""
 
 import json
+import shlex
+import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from client.outputs import Outputs
+from providers.existing.mounts import AWAITED_MOUNTS
 from providers.ssh import Session
 from providers.swarm.docker_view import LocalSwarm, Node, parse_local_swarm, parse_node
 
@@ -37,35 +41,119 @@ class StuckTask:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Filesystem:
+    """A filesystem that Docker or the stack writes to. Space that is reserved is neither free nor used.
+
+    holds: "data" (Docker's directory), "system" or "backups". inodes: 0 if it has no limit, as btrfs.
+    """
+
+    mount: str
+    holds: str
+    free_kib: int
+    used_kib: int
+    free_inodes: int = 0
+    inodes: int = 0
+
+    @property
+    def space_left(self) -> float:
+        """The free share of its space."""
+        return self.free_kib / total if (total := self.free_kib + self.used_kib) else 1.0
+
+    @property
+    def inodes_left(self) -> float:
+        """The free share of its inodes."""
+        return self.free_inodes / self.inodes if self.inodes else 1.0
+
+
+@dataclass(frozen=True, kw_only=True)
 class Survey:
     """What one server reports.
 
     root: Docker's directory; empty on a server that is not prepared. disk: what is wrong with its filesystem.
     local: None if Docker does not answer, and then `engine` says why.
-    nodes, services, tasks: empty except on a manager that has a leader.
+    facts: the values of each key of server_survey.sh. ahead: of this machine's clock, in seconds.
+    nodes, services, tasks: empty except on a manager that has a leader, and after `with_swarm`.
     """
 
     root: str = ""
     disk: str = ""
-    free_kib: int | None = None
+    filesystems: Sequence[Filesystem] = ()
     engine: str = ""
     local: LocalSwarm | None = None
+    facts: Mapping[str, Sequence[str]] = field(default_factory=dict, repr=False)
+    ahead: float | None = None
     nodes: Sequence[Node] = ()
     services: Mapping[str, Any] = field(default_factory=dict)
     tasks: Sequence[StuckTask] = ()
 
+    def values(self, key: str) -> Sequence[str]:
+        """Every value of a fact."""
+        return self.facts.get(key, ())
+
+    def value(self, key: str) -> str:
+        """The first value of a fact; empty if there is none."""
+        return next(iter(self.values(key)), "")
+
+    @property
+    def swarm_spec(self) -> Mapping[str, Any]:
+        """The swarm's settings, which only a manager with a leader knows."""
+        return (json.loads(self.value("swarm") or "{}").get("Cluster") or {}).get("Spec") or {}
+
+    @property
+    def awaited_mounts(self) -> str:
+        """The mount points that keep Docker from starting now."""
+        return "" if self.local else ", ".join(self.values("awaited"))
+
+
+def backup_directory(outputs: Outputs, server: str) -> str:
+    """The directory of the backups, if it is on this server."""
+    host, _, path = outputs.get("backup", {}).get("place", "").partition(":")
+    return path if host == server and path.startswith("/") else ""
+
 
 def survey(server: Session) -> Survey:
-    """Raises SshError."""
-    output = server.run("sh", stdin=_SCRIPT.read_text(), timeout_seconds=40).stdout
-    facts = dict(line.partition("=")[::2] for line in output.splitlines())
-    found = Survey(
-        root=facts.get("root", ""),
-        disk=": ".join(filter(None, (facts.get("disk"), facts.get("kernel")))),
-        free_kib=int(facts["free"]) if facts.get("free", "").isdigit() else None,
-        engine=facts.get("engine", ""),
-        local=parse_local_swarm(facts["swarm"]) if "swarm" in facts else None,
+    """The server's own state and its view of the swarm. Raises SshError."""
+    return with_swarm(server, survey_host(server))
+
+
+def survey_host(server: Session, backups: str = "", *, is_passive: bool = False) -> Survey:
+    """The cheap part, in one command. is_passive: a stopped Docker stays stopped. Raises SshError."""
+    values = {"backups": backups, "awaited_mounts": AWAITED_MOUNTS, "passive": "yes" * is_passive}
+    head = "".join(f"{name}={shlex.quote(value)}\n" for name, value in values.items())
+    return parse_survey(server.run("sh", stdin=head + _SCRIPT.read_text(), timeout_seconds=60).stdout)
+
+
+def parse_survey(output: str) -> Survey:
+    """From the output of server_survey.sh, which has just ended."""
+    facts: dict[str, list[str]] = {}
+    for line in output.split("\n"):
+        key, _, value = line.partition("=")
+        facts.setdefault(key, []).append(value)
+    found = Survey(facts=facts)
+    return replace(
+        found,
+        root=found.value("root"),
+        disk=": ".join(filter(None, (found.value("disk"), found.value("kernel")))),
+        filesystems=_filesystems(found),
+        engine=found.value("engine"),
+        local=parse_local_swarm(found.value("swarm")) if "swarm" in facts else None,
+        ahead=int(found.value("time")) - time.time() if found.value("time").isdecimal() else None,
     )
+
+
+def _filesystems(found: Survey) -> list[Filesystem]:
+    """Each one once, under its most important use. `df` prints a dash for a number that is unknown."""
+    by_mount: dict[str, Filesystem] = {}
+    for holds in ("data", "system", "backups"):
+        for *words, mount in (row.split(maxsplit=4) for row in found.values(holds)):
+            free, used, free_inodes, inodes = (int(word) if word.isdecimal() else 0 for word in words)
+            sizes = {"free_kib": free, "used_kib": used, "free_inodes": free_inodes, "inodes": inodes}
+            by_mount.setdefault(mount, Filesystem(mount=mount, holds=holds, **sizes))
+    return [*by_mount.values()]
+
+
+def with_swarm(server: Session, found: Survey) -> Survey:
+    """Adds the nodes, services and tasks that a manager lists. Raises SshError."""
     if not found.local or not found.local.is_manager:
         return found
     done = server.run("timeout 30 sh", stdin=_SWARM, timeout_seconds=45)

@@ -1,12 +1,20 @@
 # shellcheck shell=sh
-# Prints the state of a server's data disk and Docker as KEY=value lines. It only reads.
+# Prints the state of a server as KEY=value lines. It only reads. Every `status` runs it, so it starts few programs.
+# Optional variables: backups (their directory), awaited_mounts (a command), passive (do not start a stopped Docker).
 
-PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-[ -s /var/lib/galera-swarm/prepared ] || exit 0
+export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+state=/var/lib/galera-swarm firewall=/usr/local/sbin/galera-swarm-firewall
+[ -s $state/prepared ] || exit 0
+
+runs_systemd() { [ -d /run/systemd/system ]; }
 
 root=$(sed -n 's/.*"data-root" *: *"\([^"]*\)".*/\1/p' /etc/docker/daemon.json 2>/dev/null)
-info=$(timeout 20 docker info -f 'root={{.DockerRootDir}}{{println}}swarm={{json .Swarm}}' 2>&1)
-status=$?
+info='' status=1
+# A docker command starts a stopped daemon through its socket.
+if [ -z "${passive:-}" ] || ! runs_systemd || systemctl -q is-active docker; then
+  info=$(timeout 20 docker info -f 'root={{.DockerRootDir}}{{println}}swarm={{json .Swarm}}' 2>&1)
+  status=$?
+fi
 reported=$(printf '%s\n' "$info" | sed -n 's/^root=//p')
 if [ -n "$reported" ]; then
   root=$reported
@@ -15,7 +23,7 @@ elif [ "$status" = 124 ]; then
   echo "engine=it has not answered within 20 s"
 else
   # Only the last start counts. Docker prints the error that ends it without a log level.
-  if [ -d /run/systemd/system ]; then
+  if runs_systemd; then
     journalctl -t dockerd -n 400 --no-pager -o cat
   else
     tail -n 400 /var/log/docker.log
@@ -47,6 +55,82 @@ if ! is_mounted; then
 elif findmnt -no OPTIONS -T "$root" | tail -n 1 | grep -Eq '(^|,)(ro|emergency_ro|shutdown)(,|$)'; then
   echo "disk=is read-only"
   [ -z "$source" ] || echo "kernel=$(kernel_error)"
-else
-  df -Pk "$root" | awk 'NR == 2 { print "free=" $4 }'
 fi
+[ ! -e $state/encrypted-disk ] || echo encrypted=yes
+! runs_systemd || eval "${awaited_mounts:-}" | sed 's/^/awaited=/'
+
+# $1 is the key. A network filesystem may hang.
+print_space() {
+  key=$1
+  shift
+  rows=$(timeout -k 1 10 df -k --output=avail,used,iavail,itotal,target "$@" 2>/dev/null)
+  [ $? -lt 124 ] || { echo "unknown=the free space of $*"; return; }
+  printf '%s\n' "$rows" | sed "1d; s/^/$key=/"
+}
+
+print_disks() {
+  print_space data "$root" "$root/volumes"
+  # containerd writes to /tmp and /run for every `docker exec`, and so for every health check.
+  set -- $state /var/log /var/lib/containerd /tmp /run
+  print_space system /etc "$@"
+  for path; do [ -w "$path" ] || [ ! -d "$path" ] || echo "read-only=$path"; done
+  [ -z "${backups:-}" ] || print_space backups "$backups"
+}
+
+print_rules() {
+  if rules=$(iptables -w 5 -S && iptables -w 5 -t nat -S PREROUTING); then
+    printf '%s\n' "$rules" | sed -nE 's/^-A ([A-Z-]+) (.* )?-j ((DOCKER|GALERA-SWARM)[A-Z-]*)$/jump=\1 \3/p'
+  else
+    echo "unknown=the rules of iptables"
+  fi
+  [ ! -e /sys/class/net/docker_gwbridge ] ||
+    grep -aqE '"iptables" *: *false|--iptables=false' /etc/docker/daemon.json "/proc/$(cat /run/docker.pid)/cmdline" ||
+    echo needs-chains=yes
+  grep -qx closes=yes $firewall || return 0
+  echo closes=yes
+  ! nft list chain inet galera-swarm forward | grep -q 'jump own' || echo table=yes
+  ! rules=$(ip6tables -w 5 -S INPUT) || case $rules in *'-j GALERA-SWARM-INPUT'*) ;; *) echo open-ipv6=yes ;; esac
+}
+
+print_kernel() {
+  echo "ip-forward=$(cat /proc/sys/net/ipv4/ip_forward)"
+  grep -lE '^\s*-?net.ipv4.(ip_forward|conf.all.forwarding)\s*=\s*0' /etc/sysctl.conf /etc/sysctl.d/*.conf |
+    sed 's/^/stops-forwarding=/'
+  sed -nE 's/^(MemTotal|MemAvailable): *([0-9]+).*/\1=\2/p' /proc/meminfo
+}
+
+# systemd stops in emergency mode if a device in fstab is missing, unless its line allows that.
+print_missing_devices() {
+  while read -r device target type options _; do
+    case $type:,$options, in swap:* | *,nofail,* | *,noauto,* | *,_netdev,* | *,x-systemd.automount,*) continue ;; esac
+    case $device in
+      /dev/*) [ -e "$device" ] ;;
+      UUID=* | LABEL=* | PARTUUID=* | PARTLABEL=*) mountpoint -q "$target" || findfs "$device" >/dev/null ;;
+    esac || echo "missing-device=$device"
+  done </etc/fstab
+}
+
+print_boot() {
+  if runs_systemd; then
+    timeout 10 systemctl list-unit-files --no-legend docker.service containerd.service galera-swarm-firewall.service \
+      ssh.service ssh.socket sshd.service sshd.socket | sed 's/^/unit=/'
+    echo "target=$(readlink /etc/systemd/system/default.target)"
+    print_missing_devices
+  else
+    for link in /etc/rc[2-5].d/S??docker; do [ ! -e "$link" ] || is_linked=yes; done
+    [ -n "${is_linked:-}" ] || echo "unit=docker.service disabled"
+  fi
+  [ -x $firewall ] || ! grep -qE '^Requires=galera-swarm-firewall|galera-swarm-firewall boot' \
+    /etc/systemd/system/docker.service.d/10-galera-swarm.conf /etc/default/docker || echo "lacks-program=$firewall"
+  [ -n "$source" ] || [ ! -e "$root/.galera-swarm-disk" ] || ! mountpoint -q "$root" || echo not-in-fstab=yes
+  # The running Docker has accepted an older file.
+  [ -z "$(find /etc/docker/daemon.json -newer /run/docker.pid)" ] || echo "daemon-json=$(tr -d '\r\n' </etc/docker/daemon.json)"
+}
+
+{
+  print_disks
+  print_rules
+  print_kernel
+  print_boot
+} 2>/dev/null </dev/null
+echo "time=$(date +%s)"

@@ -117,8 +117,8 @@ COMMANDS = (
         name="doctor",
         summary="Check the servers without changing anything, and list every problem with its fix",
         details="Checks login, sudo, OS, clock, memory, disk, ports, swarm, routes, registries and the\n"
-        "network between the servers; on a running stack also the overlay network. `up` runs these checks\n"
-        "before it touches a new existing server.\n"
+        "network between the servers. `up` runs these checks before it touches a new existing server.\n"
+        "On a running stack it also checks the overlay network, and all that `status` checks of a server.\n"
         "Exit code 0: no problems. 2: problems. 1: the configuration is invalid.",
         options=(JSON,),
         run=_doctor,

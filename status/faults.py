@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 from client.accounts import Inventory
 from client.declared import Declared
+from client.server_clocks import skew
 from client.service_drift import changed_parts
 from providers.galera.accounts import POLICY_ADVICE
 from services.agent_common.masking import printable
-from status.clocks import skew
 from status.live import StackNow
 
 #: For each name in `problems`, its words in the first line of the screen.
@@ -63,14 +63,15 @@ def _cause(service: str, now: StackNow) -> str:
     swarm = now.diagnosis.swarm
     if parts := changed_parts(swarm.services[service], now.declared.definitions.get(service, {})):
         advice = f"It differs from its definition ({', '.join(parts)}). {_UP}"
-    elif broken := now.diagnosis.faults():
-        advice = f"Repair {', '.join(one.server for one in broken)} first."
+    elif broken := {fault.server: None for fault in now.diagnosis.findings() if fault.stops_containers}:
+        advice = f"Repair {', '.join(broken)} first."
     errors = dict.fromkeys(one.error or one.state for one in swarm.tasks if one.service == service)
     return f"Docker reports: {'; '.join(errors)}. {advice}" if errors else advice
 
 
 def _servers(now: StackNow) -> Iterator[str]:
-    return map(str, now.diagnosis.faults() if now.diagnosis else ())
+    findings = now.diagnosis.findings() if now.diagnosis else ()
+    return (str(fault) for fault in findings if not fault.is_warning)
 
 
 def _accounts(now: StackNow) -> Iterator[str]:

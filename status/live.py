@@ -13,8 +13,10 @@ from client.declared import Declared
 from client.hosts import Host, hosts
 from client.members import Answer, members_of, query
 from client.outputs import BackupAgent, Outputs
-from client.server_faults import FULL_BELOW_KIB, Diagnosis
-from providers.existing.mounts import AWAITED_MOUNTS, HOW_TO_MOUNT
+from client.server_clocks import Clock
+from client.server_faults import Diagnosis
+from client.server_host_checks import exhausted
+from client.server_survey import Survey, backup_directory, survey_host
 from providers.galera.evidence import last_words
 from providers.galera.reports import DISK_FULL, Report
 from providers.replication import agent_name
@@ -24,7 +26,6 @@ from services.checks.checks_agent.report import Report as ChecksReport
 from status import checks
 from status.addresses import Probe, planned_probes, run_probes
 from status.certificates import ShownNow, ask_certificates, tls_endpoints
-from status.clocks import Clock, read_clock
 from status.costs import CostsNow
 from status.schema_change import SchemaChange, read_schema_change
 from status.services import VIEWS
@@ -69,7 +70,7 @@ class StackNow:
 
     shown: the rows of each of the VIEWS. upkeep: maintenance advice for the stack's owner.
     checked: the report of `cluster-checks`, if the stack has that service.
-    diagnosis: a closer look at the servers, taken only if something is amiss.
+    diagnosis: of the servers that answered; with the swarm's tasks only if something is amiss.
     """
 
     answering: frozenset[str]
@@ -117,8 +118,7 @@ class _Answer:
     members: tuple[MemberNow, ...] = ()
     rows: Mapping[View, Any] = field(default_factory=dict)
     certificates: tuple[ShownNow, ...] = ()
-    clock: Clock | None = None
-    has_short_node_certificates: bool = False
+    survey: Survey | None = None
     is_swarm_silent: bool = False
     checked: ChecksReport | None = None
     probes: tuple[Probe, ...] = ()
@@ -148,7 +148,9 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
     lacks_leader = any(a.is_swarm_silent for a in answers) and not any(a.nodes for a in answers)
     # A server that has formed a swarm of its own lists fewer managers.
     listing = sorted(answers, key=lambda a: -sum(bool(node.get("ManagerStatus")) for node in a.nodes))
+    diagnosis = Diagnosis(outputs, {a.hostname: a.survey for a in answers if a.survey})
     return StackNow(
+        diagnosis=diagnosis,
         lacks_leader=lacks_leader,
         declared=declared or Declared(),
         probes=tuple(one for a in answers for one in a.probes),
@@ -160,8 +162,10 @@ def _ask_servers(outputs: Outputs, declared: Declared | None) -> StackNow:
         problems=(*(a.problem for a in answers if a.problem), *[_NO_LEADER] * lacks_leader),
         shown=tuple(tuple(a.rows[view] for a in answers if view in a.rows) for view in VIEWS),
         certificates=tuple(one for a in answers for one in a.certificates),
-        clocks=tuple(a.clock for a in answers if a.clock),
-        has_short_node_certificates=any(a.has_short_node_certificates for a in answers),
+        clocks=diagnosis.clocks,
+        has_short_node_certificates=any(
+            are_short_lived(seen.swarm_spec) for seen in diagnosis.surveys.values()
+        ),
     )
 
 
@@ -179,34 +183,30 @@ def _ask(host: Host, outputs: Outputs, declared: Declared | None) -> _Answer:
     )
     try:
         with connect(host.target(), deadline_seconds=PATIENCE_SECONDS) as session:
+            seen = survey_host(session, backup_directory(outputs, hostname))
+            unknown = replace(unknown, survey=seen)
+            if seen.awaited_mounts:  # every call of Docker would hang
+                return unknown
             nodes = _listed(session, "node")
-            if not nodes and (awaited := _awaited_mounts(session)):
-                return replace(unknown, problem=f"Docker on {hostname} waits for {awaited}: {HOW_TO_MOUNT}")
             return _Answer(
                 hostname=hostname,
+                survey=seen,
                 probes=unknown.probes and run_probes(session, unknown.probes),
                 is_swarm_silent=nodes is None,
                 nodes=nodes or (),
                 services=(_listed(session, "service") or ()) if nodes else (),
                 members=tuple(
-                    _ask_member(session, hostname, member, service, declared)
+                    _ask_member(session, seen, hostname, member, service, declared)
                     for member, service in members.items()
                 ),
                 rows={view: view.ask(session, hostname, place, outputs) for view, place in places.items()},
                 certificates=ask_certificates(session, hostname, endpoints),
-                clock=read_clock(session, hostname, 2 * PATIENCE_SECONDS),
-                has_short_node_certificates=bool(nodes) and are_short_lived(session, PATIENCE_SECONDS),
                 checked=checks.ask_checks(session, outputs["checks"]["service"])
                 if "checks" in outputs
                 else None,
             )
     except SshError as fault:
         return replace(unknown, problem=str(fault), is_reachable=isinstance(fault, CommandTimedOutError))
-
-
-def _awaited_mounts(session: Session) -> str:
-    command = f"systemctl -q is-active docker || {AWAITED_MOUNTS}"
-    return ", ".join(session.run(command, timeout_seconds=PATIENCE_SECONDS).stdout.splitlines())
 
 
 def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:
@@ -221,13 +221,13 @@ def _listed(session: Session, kind: str) -> tuple[dict[str, Any], ...] | None:
 
 
 def _ask_member(
-    session: Session, hostname: str, member: str, service: str, declared: Declared | None = None
+    session: Session, seen: Survey, hostname: str, member: str, service: str, declared: Declared | None = None
 ) -> MemberNow:
     """The member's state and, unless it is Synced, the end of its log."""
     answer = query(session, service, with_tables=True)
     facts = answer.facts
     explains = answer.is_running and answer.state != "Synced"
-    reason = _full_disk(session) if answer.failure else _reason(answer)
+    reason = _full_disk(seen) if answer.failure else _reason(answer)
     return MemberNow(
         member=member,
         server=hostname,
@@ -260,10 +260,7 @@ def _reason(answer: Answer) -> Report | None:
     return answer.report("reason") or (Report(code="sql-error", text=error[0]) if error else None)
 
 
-def _full_disk(session: Session) -> Report | None:
-    """On a full disk Docker cannot create the container in which the member would report that."""
-    command = """df -Pk "$(docker info -f '{{.DockerRootDir}}')" | awk 'NR == 2 { print $4 }'"""
-    free = session.run(command, timeout_seconds=PATIENCE_SECONDS).stdout.strip()
-    if not free.isdigit() or int(free) >= FULL_BELOW_KIB:
-        return None
-    return Report(code=DISK_FULL, text=f"The data disk of its server is full: {free} KiB are free")
+def _full_disk(seen: Survey) -> Report | None:
+    """On a full disk Docker can neither create nor enter the container in which the member would say so."""
+    full = exhausted(seen, "data", "system")
+    return Report(code=DISK_FULL, text=f"On its server, {full}") if full else None

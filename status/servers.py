@@ -1,4 +1,4 @@
-"""Takes a closer look at the servers if the status shows a sign of damage. A healthy stack is spared it."""
+"""Lists the swarm's nodes and tasks if the status shows a sign of damage. A healthy stack is spared it."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -7,19 +7,24 @@ from dataclasses import replace
 from client.hosts import Host, hosts
 from client.outputs import Outputs
 from client.server_faults import Diagnosis
-from client.server_survey import Survey, survey
+from client.server_survey import Survey, with_swarm
 from providers.ssh import SshError, connect
+from services.agent_common.masking import printable
 from status.live import PATIENCE_SECONDS, StackNow
 
 
 def diagnosed(outputs: Outputs, now: StackNow) -> StackNow:
-    """The status with its `diagnosis`, if it needs one."""
-    if not now.declared.services or _looks_well(outputs, now):
-        return now
-    reached = [host for name, host in hosts(outputs).items() if name in now.answering]
-    with ThreadPoolExecutor(max_workers=len(reached) or 1) as pool:
-        surveys = zip(reached, pool.map(_survey, reached), strict=True)
-    return replace(now, diagnosis=Diagnosis(outputs, {host.name: one for host, one in surveys if one}))
+    """The status with its complete `diagnosis`, and with the servers' warnings in `upkeep`."""
+    diagnosis = now.diagnosis or Diagnosis(outputs, {})
+    managers = {
+        name: seen for name, seen in diagnosis.surveys.items() if seen.local and seen.local.is_manager
+    }
+    if managers and (diagnosis.faults() or not _looks_well(outputs, now)):
+        with ThreadPoolExecutor(max_workers=len(managers)) as pool:
+            listed = pool.map(_with_swarm, [hosts(outputs)[name] for name in managers], managers.values())
+        diagnosis = Diagnosis(outputs, {**diagnosis.surveys, **dict(zip(managers, listed, strict=True))})
+    warnings = (printable(str(fault)) for fault in diagnosis.findings() if fault.is_warning)
+    return replace(now, diagnosis=diagnosis, upkeep=(*warnings, *now.upkeep))
 
 
 def _looks_well(outputs: Outputs, now: StackNow) -> bool:
@@ -35,7 +40,7 @@ def _looks_well(outputs: Outputs, now: StackNow) -> bool:
     return are_running and all(one.state in ("Synced", "Donor/Desynced") for one in now.members)
 
 
-def _survey(host: Host) -> Survey | None:
+def _with_swarm(host: Host, seen: Survey) -> Survey:
     with suppress(SshError), connect(host.target(), deadline_seconds=PATIENCE_SECONDS) as session:
-        return survey(session)
-    return None
+        return with_swarm(session, seen)
+    return seen

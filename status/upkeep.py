@@ -5,11 +5,11 @@ from datetime import date
 from typing import Any
 
 from client.outputs import Outputs
+from client.server_clocks import common_offset
 from providers.swarm import docker_releases
 from settings import default_tls, release_series, running
 from settings.model import StackConfig
 from settings.shape import read_shape
-from status.clocks import common_offset
 from status.live import StackNow
 
 #: The key of the database image, of either flavor. Its version comes from the members, not from the tag.

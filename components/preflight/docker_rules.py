@@ -24,10 +24,10 @@ def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Fin
     if facts.one("engine") in ("snap", "other"):
         problem = "its docker command is a snap, Podman, or a client without a daemon"
         yield Finding(name, "Docker", problem, "replace it with Docker Engine from a deb or rpm package")
-    elif not info and (facts.has_foreign_engine or not is_new):
+    elif not info and facts.has_foreign_engine and is_new:
         yield Finding(name, "Docker", "its daemon does not answer", "start it: `sudo systemctl start docker`")
     yield from _release(server)
-    yield from _forwarding(server)
+    yield from _startup(server) if is_new else ()
     if not info:
         yield from _installation(server)
         return
@@ -44,8 +44,11 @@ def engine(server: Contact, settings: Settings, *, is_new: bool) -> Iterator[Fin
         yield from _daemon_settings(server, settings)
 
 
-def _forwarding(server: Contact) -> Iterator[Finding]:
-    """Docker enables forwarding only when it starts."""
+def _startup(server: Contact) -> Iterator[Finding]:
+    """A new server's Docker starts at boot. It enables forwarding only when it starts."""
+    if server.facts.one("at-boot") == "disabled":
+        problem, fix = "it is disabled, so it does not start after a reboot", "run `systemctl enable docker`"
+        yield Finding(server.name, "Docker", problem, fix, is_warning=True)
     files = ", ".join(server.facts.all("stops-forwarding"))
     fix = f"run `sudo sysctl -w net.ipv4.ip_forward=1`, and set it to 1 in {files or 'your hardening rules'}"
     if server.facts.info and server.facts.one("ip-forward") == "0":
@@ -87,9 +90,6 @@ def _daemon_settings(server: Contact, settings: Settings) -> Iterator[Finding]:
     if facts.info.get("LoggingDriver") == "json-file" and not facts.one("logs-rotate"):
         problem = "its daemon does not rotate container logs (log-opts max-size)"
         yield Finding(name, "Docker", problem, by_hand, is_warning=True)
-    if facts.one("at-boot") == "disabled":
-        problem, fix = "it is disabled, so it does not start after a reboot", "run `systemctl enable docker`"
-        yield Finding(name, "Docker", problem, fix, is_warning=True)
     flags = facts.one("dockerd").replace("--config-file=/etc/docker/daemon.json", "")
     if host.registry_mirrors and ("--registry-mirror" in flags or "--config-file" in flags):
         problem = "its daemon takes mirrors from its command line or another file than daemon.json"

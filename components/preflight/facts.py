@@ -12,7 +12,6 @@ from components.host import DiskPlan, HostPlan
 from components.host.data_disk import disk_check
 from components.host.engine import engine_control
 from components.host.features import kernel_checks
-from components.host.firewall import PROGRAM_PATH
 from components.host.packages import family_check
 from components.host.script import STATE_DIR, assignment, shell
 from providers.existing.mounts import AWAITED_MOUNTS, DOCKER_DROP_IN, ENCRYPTED_MOUNTS, MOUNT_MARK
@@ -37,7 +36,7 @@ def facts_script(disk: DiskPlan, images: Sequence[str], encrypted: bool = False)
     plan = HostPlan(disk=disk, encrypted_overlay=encrypted)
     parts = [family_check(), kernel_checks(plan), engine_control(plan.engine), disk_check(disk)]
     values = {name: value for part in parts for name, value in part.values.items()}
-    values |= {"state_dir": STATE_DIR, "firewall_path": PROGRAM_PATH, "images": images}
+    values |= {"state_dir": STATE_DIR, "images": images}
     values |= {"engine_repository": plan.engine.repository}
     values |= {"mounts_file": ENCRYPTED_MOUNTS, "awaited_mounts": AWAITED_MOUNTS}
     values |= {"mount_mark": MOUNT_MARK, "mounts_drop_in": DOCKER_DROP_IN}

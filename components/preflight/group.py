@@ -171,13 +171,13 @@ class Group:
             yield Finding(name, "address", problem, f"set privateIp to one of its addresses ({own})")
         yield from server.findings
         yield from rules.host_keys(server, is_new=is_new)
-        if locked := rules.locked_disk(server, thorough=thorough):
+        if locked := rules.locked_disk(server):
             yield locked
             return  # the other checks would judge the empty mount point
         members = sum(one.server.name == name for one in settings.members)
         yield from hardware.room(server, self._sizes, {} if is_new else self._sizes_before, members)
         if is_new or thorough:
-            yield from rules.system(server)
+            yield from rules.system(server, is_new=is_new)
             yield from rules.memory(
                 server, int(self._sizes["GALERA_BUFFER_POOL_MB"]), settings, is_new=is_new
             )
@@ -201,8 +201,6 @@ class Group:
                 server, [one for one in ports_of(settings.config, name) if str(one) not in record["ports"]]
             )
         if thorough:
-            yield from rules.free_space(server)
-            yield from rules.firewall(server, settings)
             yield from rules.shared_users(server)
 
     def _reach(self, source: Contact, usable: Sequence[Contact], *, thorough: bool) -> list[Finding]:

@@ -68,7 +68,7 @@ def room(
     """Require free space for the derived redo log and gcache. before: the sizes in use."""
     more = members * sum(int(sizes.get(name, 0)) - int(before.get(name, 0)) for name in (REDO_LOG, GCACHE))
     free = server.facts.number("free")
-    is_reported = not before and free < DISK_LIMIT  # by rules.free_space
+    is_reported = not before and free < DISK_LIMIT  # by rules.data_disk
     if (
         more > 0
         and server.facts.one("disk") in ("", "mounted")

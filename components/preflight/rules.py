@@ -23,8 +23,8 @@ MEMBER_MB = 256
 DISK_LIMIT, DISK_WARNING = 3 * 1024, 10 * 1024
 
 
-def system(server: Contact) -> Iterator[Finding]:
-    """Operating system, tools, SSH forwarding and clock."""
+def system(server: Contact, *, is_new: bool) -> Iterator[Finding]:
+    """Operating system, tools, SSH forwarding and clock. Deployed servers' clocks only have to agree."""
     name, facts = server.name, server.facts
     if facts.one("family") not in ("debian", "redhat"):
         yield Finding(
@@ -43,7 +43,7 @@ def system(server: Contact) -> Iterator[Finding]:
     fix = "enable time synchronization on both, for example with `timedatectl set-ntp true`"
     if server.clock_offset > CLOCK_WARNING:
         problem = f"its clock differs from this workstation's by {server.clock_offset:.0f} s"
-        yield Finding(name, "clock", problem, fix, is_warning=server.clock_offset < CLOCK_LIMIT)
+        yield Finding(name, "clock", problem, fix, is_warning=not is_new or server.clock_offset < CLOCK_LIMIT)
     elif facts.one("synchronized") == "no":
         yield Finding(name, "clock", "its clock is not synchronized", "run chrony or systemd-timesyncd", True)
 
@@ -62,7 +62,7 @@ def memory(server: Contact, pool_mb: int, settings: Settings, *, is_new: bool) -
         yield Finding(server.name, "memory", problem, fix, is_warning=True)
 
 
-def free_space(server: Contact, *, gets_disk: bool = False) -> Iterator[Finding]:
+def _free_space(server: Contact, *, gets_disk: bool) -> Iterator[Finding]:
     """Docker's data directory has free space, and so has containerd's, which is never on a data disk."""
     facts = server.facts
     places = {} if gets_disk else {"Docker's data": facts.number("free")}
@@ -79,7 +79,7 @@ def data_disk(server: Contact, plan: DiskPlan) -> Iterator[Finding]:
     name, facts, device = server.name, server.facts, plan.device
     found = facts.one("disk")
     gets_disk = plan.filesystem != "none" and found != "mounted"
-    yield from free_space(server, gets_disk=gets_disk)
+    yield from _free_space(server, gets_disk=gets_disk)
     if not gets_disk:
         return
     if found == "missing":
@@ -116,11 +116,11 @@ def host_keys(server: Contact, *, is_new: bool) -> Iterator[Finding]:
             yield Finding(server.name, "host key", problem, fix, not is_new)
 
 
-def locked_disk(server: Contact, *, thorough: bool) -> Finding | None:
-    """Docker waits for a mount, so every call would hang. Only `doctor` reports an unencrypted disk."""
+def locked_disk(server: Contact) -> Finding | None:
+    """Docker waits for an encrypted filesystem, so every call would hang."""
     facts = server.facts
     awaited = ", ".join(facts.all("awaited-mount"))
-    if not awaited or not (thorough or facts.all("encrypted-mount") or facts.one("encrypted-disk")):
+    if not awaited or not (facts.all("encrypted-mount") or facts.one("encrypted-disk")):
         return None
     if facts.info:
         problem = f"{awaited} is not mounted, so Docker would not start after a reboot"
@@ -238,15 +238,6 @@ def unchanged(server: Contact, record: Mapping[str, Any], disk: DiskPlan) -> Ite
         yield Finding(
             server.name, "disk", "its data cannot be moved to another disk", f"{fix}, or replace the server"
         )
-
-
-def firewall(server: Contact, settings: Settings) -> Iterator[Finding]:
-    """The firewall rules of a prepared server are still in place."""
-    if settings.host.firewall and server.facts.one("prepared") and not server.facts.one("filtered"):
-        problem = "the stack's firewall rules are gone, so its ports may be open to everybody"
-        first = "install nftables and " if "firewalld" in server.facts.all("firewall") else ""
-        fix = f"{first}run `sudo /usr/local/sbin/galera-swarm-firewall` there"
-        yield Finding(server.name, "firewall", problem, fix)
 
 
 def shared_users(server: Contact) -> Iterator[Finding]:

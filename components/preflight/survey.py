@@ -20,7 +20,7 @@ from components.preflight.finding import Finding
 from components.preflight.group import DEFAULT_MTU, Group, Surveyed, disk_of
 from components.preflight.lost import has_only_staying_voters, obstacles
 from components.preflight.openssh import tried_with_openssh
-from providers.ssh import HostKeyChangedError, Login
+from providers.ssh import HostKeyChangedError, Login, Session
 from providers.swarm.docker_releases import needs_alpn
 from settings import Settings
 from settings.model.existing import ExistingServer
@@ -28,6 +28,8 @@ from settings.sizing import Hardware
 
 #: Seconds for a server to answer; one that another provider has just created may still be booting.
 ANSWER_SECONDS, BOOT_SECONDS = 8.0, 180.0
+#: Checks the state of the servers that the stack runs on, as `status` does. It gets a session to each.
+Diagnose = Callable[[Mapping[str, Session]], Sequence[Finding]]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,13 +59,14 @@ class Survey:
 
 
 def survey_existing(
-    settings: Settings, entries: Sequence[ExistingServer], *, thorough: bool = False
+    settings: Settings, entries: Sequence[ExistingServer], *, diagnose: Diagnose | None = None
 ) -> Survey:
     """Examine existing servers without changing anything.
 
-    A new server gets every check. One that the stack runs on gets them only if `thorough`, and may be down
+    A new server gets every check. One that the stack runs on gets them only with `diagnose`, and may be down
     otherwise: a deployment has to be able to repair a stack that is not well.
     """
+    thorough = diagnose is not None
     with ExitStack() as sessions:
         by_name = {entry.name: entry for entry in entries}
         contacts, failures = _contact_all(
@@ -80,7 +83,7 @@ def survey_existing(
                 findings.append(Finding(name, "login", failure.finding.problem, failure.finding.fix, True))
             else:
                 findings.append(failure.finding)
-        findings += group.findings(thorough=thorough)
+        findings += _diagnosed(group, group.staying, diagnose) if diagnose else group.findings(thorough=False)
         findings.sort(key=lambda finding: list(by_name).index(finding.server))
         if lost := _lost(settings, group, sessions):
             findings += obstacles(lost, group.staying, group.new, settings)
@@ -98,7 +101,9 @@ def survey_existing(
         )
 
 
-def survey_ordered(settings: Settings, logins: Mapping[str, Login], private_ips: Mapping[str, str]) -> Survey:
+def survey_ordered(
+    settings: Settings, logins: Mapping[str, Login], private_ips: Mapping[str, str], diagnose: Diagnose
+) -> Survey:
     """The checks of a running stack, on servers that it has ordered."""
 
     def enter(name: str) -> Contact:
@@ -113,7 +118,15 @@ def survey_ordered(settings: Settings, logins: Mapping[str, Login], private_ips:
     with ExitStack() as sessions:
         contacts, failures = _contact_all(list(logins), enter)
         group = Group(settings, contacts, {}, private_ips)
-        return Survey(findings=[*(one.finding for one in failures.values()), *group.findings(thorough=True)])
+        unreached = [failure.finding for failure in failures.values()]
+        return Survey(findings=[*unreached, *_diagnosed(group, contacts, diagnose)])
+
+
+def _diagnosed(group: Group, deployed: Sequence[Contact], diagnose: Diagnose) -> list[Finding]:
+    """The diagnosis comes first, and replaces a finding that has the same words."""
+    found = list(diagnose({server.name: server.session for server in deployed}))
+    known = {(finding.server, finding.problem) for finding in found}
+    return found + [new for new in group.findings(thorough=True) if (new.server, new.problem) not in known]
 
 
 def _lost(settings: Settings, group: Group, sessions: ExitStack) -> list[str]:

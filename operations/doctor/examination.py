@@ -1,13 +1,17 @@
 """Runs every check on every server, and prints all findings with their fixes."""
 
+import functools
 import io
 import json
+from collections.abc import Mapping
 from dataclasses import asdict
 
 from client.hosts import hosts
 from client.stack import DeployedStack
-from components.preflight import Survey, survey_existing, survey_ordered
+from components.preflight import Finding, Survey, survey_existing, survey_ordered
 from operations.deploy.engine_run import EngineStack
+from operations.doctor.servers import diagnose
+from providers.ssh import Session
 from settings import Settings
 from settings.validation import checked
 from tools.checkout import ROOT
@@ -33,15 +37,22 @@ def doctor(stack: str, *, json_format: bool = False) -> int:
 
 
 def _examine(settings: Settings) -> tuple[list[str], Survey]:
-    if entries := settings.config.servers.existing:
-        return [entry.name for entry in entries], survey_existing(settings, entries, thorough=True)
     deployed = DeployedStack(settings.stack)
+    if entries := settings.config.servers.existing:
+        found = survey_existing(settings, entries, diagnose=functools.partial(_diagnose_existing, deployed))
+        return [entry.name for entry in entries], found
     if "access" not in deployed.all_outputs():
         return [], Survey(findings=[])
     outputs = deployed.outputs()
     logins = {name: host.login for name, host in hosts(outputs).items()}
     addresses = {server["hostname"]: server["privateIp"] for server in outputs["servers"]}
-    return list(logins), survey_ordered(settings, logins, addresses)
+    return list(logins), survey_ordered(settings, logins, addresses, functools.partial(diagnose, outputs))
+
+
+def _diagnose_existing(deployed: DeployedStack, sessions: Mapping[str, Session]) -> list[Finding]:
+    """Before the first `up` there is no session, and the stack may not exist."""
+    is_deployed = sessions and "access" in deployed.all_outputs()
+    return diagnose(deployed.outputs() if is_deployed else {}, sessions)
 
 
 def screen(names: list[str], found: Survey) -> list[str]:

@@ -147,7 +147,7 @@ def test_after_a_reboot_docker_waits_for_both_and_nothing_is_lost(server: Server
     uptime = "cut -d . -f 1 /proc/uptime"
     late = int(server.ssh(uptime)) + DISK_DELAY_SECONDS
     status = site.run("galera-swarm status --json || true")
-    assert f"Docker on db-1 waits for {VOLUMES}, /var/lib/docker" in status
+    assert f"db-1: Docker waits for {VOLUMES}, /var/lib/docker" in status
     assert [one["reachable"] for one in json.loads(status)["servers"]] == [True]
     assert f"Docker waits for {VOLUMES}, /var/lib/docker" in site.run("galera-swarm doctor", status=2)
     await_condition("systemd's timeouts", lambda: int(server.ssh(uptime)) > late, BOOT_SECONDS, every=10)

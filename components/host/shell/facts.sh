@@ -50,8 +50,6 @@ tell_network() {
   ! ufw status | grep -q '^Status: active' || echo ufw | tell firewall
   ! systemctl -q is-active firewalld || echo firewalld | tell firewall
   sed -n 's/^src=\([^ ]*\) .*/counted \1/p' /proc/net/xt_recent/*
-  # Only where it was installed: listing rules would load kernel modules.
-  [ ! -x "$firewall_path" ] || { iptables -w 5 -S INPUT; nft list tables; } | grep -e '-j GALERA-SWARM-INPUT' -e 'inet galera-swarm$' | tell filtered
 }
 
 # Prints `encrypted-mount` for a path's mount point if it is on dm-crypt, also through LVM or RAID, and `unmounted` for

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from client.server_faults import PATCHING_LABEL, Diagnosis, Remedy
-from client.server_survey import Survey, stuck_tasks
+from client.server_survey import Filesystem, Survey, stuck_tasks
 from providers.swarm.docker_view import SERVER_LABEL, LocalSwarm, Node
 
 HOSTS = [{"hostname": n, "nodeId": n.upper(), "address": n, "hostKey": "k k", "member": n} for n in "abc"]
@@ -15,6 +15,7 @@ OUTPUTS = {
     "swarm": {"managers": [*"abc"]},
 }
 PORT = "Bind for 0.0.0.0:3306 failed: port is already allocated"
+FULL = [Filesystem(mount="/d", holds="data", free_kib=0, used_kib=10**7)]
 STOPPED = Survey(root="/d", engine="it is not running")
 AFTER_FULL_DISK = Survey(root="/d", local=LocalSwarm(state="error", error="failed to rejoin cluster"))
 
@@ -47,7 +48,7 @@ def remedies(seen, outputs=OUTPUTS) -> dict[str, Remedy]:
         (surveys() | {"a": Survey()}, None),
         (first_is("inactive"), Remedy.UP),
         (first_is("inactive", disk="is not mounted"), Remedy.REJOIN),
-        (first_is("error", free_kib=0), Remedy.SPACE),
+        (first_is("error", filesystems=FULL), Remedy.SPACE),
         (first_is("pending"), Remedy.REJOIN),
         (first_is("active", "X", nodes=[node("x", labels={})]), Remedy.REJOIN),
         (surveys(node_id="X") | {"a": first_is("active", "X")["a"]}, Remedy.UP),
@@ -56,7 +57,7 @@ def remedies(seen, outputs=OUTPUTS) -> dict[str, Remedy]:
         (surveys(availability="drain", labels={PATCHING_LABEL: "yes"}), Remedy.PATCH),
         ({"a": STOPPED}, Remedy.BY_HAND),
         ({"a": AFTER_FULL_DISK}, Remedy.RESTART),
-        ({"a": replace(AFTER_FULL_DISK, free_kib=0)}, Remedy.SPACE),
+        ({"a": replace(AFTER_FULL_DISK, filesystems=FULL)}, Remedy.SPACE),
         (surveys() | {"a": AFTER_FULL_DISK}, Remedy.REJOIN),
     ],
 )

@@ -2,12 +2,11 @@
 
 import time
 from dataclasses import replace
-from unittest.mock import Mock
 
 import pytest
 
-from providers.ssh import Completed
-from status.clocks import Clock, common_offset, read_clock
+from client.server_clocks import Clock, common_offset
+from client.server_survey import parse_survey
 from status.report import Report
 from tests.unit.status.test_faults import WELL
 from tests.unit.status.test_whole_screen import outputs
@@ -15,9 +14,8 @@ from tests.unit.status.test_whole_screen import outputs
 DAY = 86400
 
 
-def measured(ahead: int) -> Clock | None:
-    answer = Completed(exit_status=0, stdout=f"{time.time() + ahead:.0f}\n", stderr="")
-    return read_clock(Mock(run=Mock(return_value=answer)), "db", 1)
+def measured(ahead: int) -> Clock:
+    return Clock("db", parse_survey(f"time={time.time() + ahead:.0f}\n").ahead)
 
 
 @pytest.mark.parametrize(
@@ -34,6 +32,6 @@ def measured(ahead: int) -> Clock | None:
 def test_skew_among_servers_fails_and_skew_to_this_machine_warns(
     offsets: tuple[int, ...], problems: list[str], warns: bool
 ) -> None:
-    clocks = tuple(filter(None, map(measured, offsets)))
+    clocks = tuple(map(measured, offsets))
     assert Report(stack="dev", outputs=outputs(), now=replace(WELL, clocks=clocks)).problems == problems
     assert any(common_offset(clocks)) == warns

@@ -5,6 +5,7 @@ from typing import cast
 
 import pytest
 
+from client.server_survey import parse_survey
 from providers.ssh import Completed, Session
 from status.cluster import is_whole
 from status.live import MemberNow, StackNow, _ask_member
@@ -21,18 +22,18 @@ class FakeServer:
     """Answers the member's query with this text, or has no container; also reports its free disk space."""
 
     def __init__(self, answer: str | None, free_kib: int = 10**6) -> None:
-        self._answer, self._free_kib = answer, free_kib
+        self._answer, self.survey = answer, parse_survey(f"data={free_kib} 9000000 0 0 /var/lib/docker")
 
     def run(self, command: str, **_: object) -> Completed:
         if "bash -s" in command:
             return Completed(
                 exit_status=3 if self._answer is None else 0, stdout=self._answer or "", stderr=""
             )
-        return Completed(exit_status=0, stdout=f"{self._free_kib}\n" if "df " in command else "", stderr="")
+        return Completed(exit_status=0, stdout="", stderr="")
 
 
 def asked(server: FakeServer) -> MemberNow:
-    return _ask_member(cast("Session", server), "db-1", "galera-1", "galera-1")
+    return _ask_member(cast("Session", server), server.survey, "db-1", "galera-1", "galera-1")
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from rich.console import Console
 from client.declared import Declared
 from client.stack import DeployedStack
 from commands.main import main
-from providers.existing.mounts import AWAITED_MOUNTS
 from providers.ssh import Completed, Session, Target, UnreachableError
 from services.checks.checks_agent import report as agent
 from status import alerts, live, show
@@ -51,8 +50,8 @@ class FakeServer(Session):
         self.name, self._member = name, member
 
     def run(self, command: str, **_how: Any) -> Completed:
-        if command.endswith(AWAITED_MOUNTS):
-            return ok("/var/lib/docker\n" if self._member is LOCKED else "")
+        if command == "sh":
+            return ok("root=/var/lib/docker\nawaited=/var/lib/docker\n" if self._member is LOCKED else "")
         if "docker node ls" in command and self._member is not LOCKED:
             rows = [{"Hostname": host, "Status": "Ready", "Availability": "Active"} for host in HOSTS]
             return (
@@ -135,7 +134,8 @@ def shown(given: dict[str, Any], now: StackNow) -> list[str]:
 def test_a_locked_disk_is_named_and_not_taken_for_a_swarm_without_a_leader(servers: dict[str, Any]) -> None:
     servers |= {"10.0.0.1": LOCKED, "10.0.0.2": ok(SYNCED), "10.0.0.3": ok(SYNCED)}
     now = ask_stack(outputs())
-    assert [one.partition(":")[0] for one in now.problems] == ["Docker on db-1 waits for /var/lib/docker"]
+    assert not now.problems
+    assert "db-1: Docker waits for /var/lib/docker. Attach or unlock" in "".join(shown(outputs(), now))
     assert [one.state for one in now.members] == ["unreachable", "Synced", "Synced"]
     assert now.answering == set(HOSTS)
 

@@ -62,7 +62,7 @@ class FakeServers(dict[str, FakeServer]):
     def claim(self, inputs: Mapping[str, Any]) -> None:
         """What the provider leaves on a server."""
         claim = {"stack": inputs["stack"], "name": inputs["name"], "id": inputs["server_id"]}
-        facts = {"claim": json.dumps(claim), "prepared": "yes", "filtered": "yes", "engine-is-ours": "yes"}
+        facts = {"claim": json.dumps(claim), "prepared": "yes", "engine-is-ours": "yes"}
         self[inputs["ssh"]["host"]].facts |= facts | with_docker(Swarm={"LocalNodeState": "active"})
 
     def enter(self, _settings: Settings, entry: ExistingServer, _sessions: object, **_: bool) -> Contact:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from components.preflight import Survey, survey, survey_existing, survey_ordered
+from components.preflight import Finding, Survey, survey, survey_existing, survey_ordered
 from components.preflight.contact import Contact, Dialer
 from operations.doctor.examination import document, screen
 from providers.ssh import Login
@@ -169,16 +169,16 @@ def test_ordered_servers_get_the_checks_of_a_running_stack(
     settings = sound()
     logins = {f"db-{n}": Login(address=f"192.0.2.{n}") for n in (1, 2, 3)}
     for login in logins.values():
-        servers[login.address].facts = {"prepared": "yes", "filtered": "yes", "listener": MARIADB, **IN_SWARM}
-    del servers[FIRST].facts["filtered"]
+        servers[login.address].facts = {"prepared": "yes", "listener": MARIADB, **IN_SWARM}
 
     def examine(name: str, login: Login, _session: None, _script: str) -> Contact:
         return servers.enter(settings, ExistingServer(name=name, host=login.address), None)
 
     monkeypatch.setattr(Dialer, "with_any_key", lambda _self, login, _keys: (login, None))
     monkeypatch.setattr(survey, "examine", examine)
-    found = survey_ordered(settings, logins, {f"db-{n}": f"10.0.0.{n}" for n in (1, 2, 3)})
-    assert [(one.server, one.check) for one in found.findings] == [("db-1", "firewall")]
+    addresses = {f"db-{n}": f"10.0.0.{n}" for n in (1, 2, 3)}
+    found = survey_ordered(settings, logins, addresses, lambda ssh: [Finding(n, "x", "y", "z") for n in ssh])
+    assert [finding.server for finding in found.findings] == [*logins]
     assert "\ntell_overlay galera " in servers[FIRST].scripts[-1]
 
 
@@ -301,6 +301,6 @@ def test_doctor_warns_of_users_with_the_ids_of_a_container(
     monkeypatch.setattr(Dialer, "with_any_key", lambda _self, login, _keys: (login, None))
     contact = servers.enter(sound(), ExistingServer(name="db-1", host=FIRST), None)
     monkeypatch.setattr(survey, "examine", lambda *_: contact)
-    found = survey_ordered(sound(), {"db-1": Login(address=FIRST)}, {"db-1": "10.0.0.1"})
+    found = survey_ordered(sound(), {"db-1": Login(address=FIRST)}, {"db-1": "10.0.0.1"}, lambda _: [])
     fixes = [one.fix for one in found.warnings if one.check == "users"]
     assert fixes == ["give git another uid", "give dnsmasq another uid"]

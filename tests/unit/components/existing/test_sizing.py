@@ -38,7 +38,7 @@ def doctor(project: Project, **database: Any) -> list[str]:
     assert project.last
     records = {one.name: one.plain["record"] for one in project.last.of_type(EXISTING)}
     settings = sound({"servers": {"existing": ALL}, "database": database}, records=records)
-    found = survey_existing(settings, settings.config.servers.existing or (), thorough=True)
+    found = survey_existing(settings, settings.config.servers.existing or (), diagnose=lambda _: [])
     return [str(one) for one in found.findings if "size:" in str(one) and one.server == "db-1"]
 
 

@@ -1,11 +1,9 @@
 """Compares the servers' clocks with each other, and with this machine's."""
 
-import time
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import NamedTuple
 
-from providers.ssh import Session
 from services.backup.backup_agent.clocks import RUNBOOK, TOLERANCE
 
 
@@ -18,12 +16,6 @@ class Clock(NamedTuple):
     def __str__(self) -> str:
         how = "ahead" if self.ahead >= 0 else "behind"
         return f"{self.server} is {timedelta(seconds=round(abs(self.ahead)))} {how}"
-
-
-def read_clock(session: Session, server: str, seconds: float) -> Clock | None:
-    """Raises SshError after `seconds`, which also limits the error of the measurement."""
-    shown = session.run("date +%s", timeout_seconds=seconds).stdout.strip()
-    return Clock(server, int(shown) - time.time()) if shown.isdecimal() else None
 
 
 def skew(clocks: Sequence[Clock]) -> Iterator[str]:
