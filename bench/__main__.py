@@ -7,7 +7,6 @@ import sys
 from collections.abc import Sequence
 
 from rich.console import Console
-from rich.table import Table
 
 from bench import results
 from bench.by_hand import by_hand
@@ -17,6 +16,7 @@ from bench.stage import Stage, full_stage, stage
 from bench.steps import ALONE, EXISTING, FULL, STEPS, UP
 from tests.e2e.cloud import sandbox_up
 from tests.e2e.stack import EngineFailedError, Stack
+from tools.terminal.layout import Table, show
 
 BASELINE = "baseline"
 _SIZES = {
@@ -94,10 +94,11 @@ def _measure(bare: Stage, seen: list[Stage], console: Console) -> None:
 
 
 def _report(figures: list[Figure], seen: list[Stage], facts: dict[str, object], failure: str) -> None:
-    console, found = Console(), results.rows(figures)
+    found = results.rows(figures)
     if seen:
-        console.print(_phase_table(seen[-1]), "", _path_table(seen[-1]), "", sep="\n")
-    console.print(results.table(found, "figures"))
+        show("phases of the first up (seconds)", _phase_table(seen[-1]), "")
+        show("critical path of the first up (seconds)", _path_table(seen[-1]), "")
+    show("figures", results.table(found))
     more = {
         "phases": [vars(phase) for phase in seen[-1].phases] if seen else [],
         "criticalPath": [vars(link) for link in seen[-1].critical_path] if seen else [],
@@ -105,17 +106,14 @@ def _report(figures: list[Figure], seen: list[Stage], facts: dict[str, object], 
         "failure": failure,
     }
     file = results.write(results.document(found, facts, **more))
-    console.print(f"\nwritten to {file}", highlight=False, soft_wrap=True)
+    show(f"\nwritten to {file}")
     if failure:
         print(f"\nbench: stopped: {failure}", file=sys.stderr)
 
 
 def _phase_table(measured: Stage) -> Table:
-    made = Table(title="phases of the first up (seconds)", title_justify="left", box=None, pad_edge=False)
-    made.add_column("phase")
-    for name in ("resources", "start", "end", "busy"):
-        made.add_column(name, justify="right")
-    made.add_column("waited for")
+    titles = ("resources", "start", "end", "busy")
+    made = Table("phase", *titles, "waited for", right=titles, wrapped="waited for")
     for phase in measured.phases:
         numbers = (f"{value:.1f}" for value in (phase.started, phase.ended, phase.busy))
         made.add_row(phase.name, str(phase.resources), *numbers, phase.waited_for)
@@ -123,13 +121,8 @@ def _phase_table(measured: Stage) -> Table:
 
 
 def _path_table(measured: Stage) -> Table:
-    made = Table(
-        title="critical path of the first up (seconds)", title_justify="left", box=None, pad_edge=False
-    )
-    for name in ("phase", "resource"):
-        made.add_column(name)
-    for name in ("gap before", "took", "end"):
-        made.add_column(name, justify="right")
+    titles = ("gap before", "took", "end")
+    made = Table("phase", "resource", *titles, right=titles)
     for link in measured.critical_path:
         numbers = (f"{value:.1f}" for value in (link.gap, link.seconds, link.ended))
         made.add_row(link.phase, f"{link.name} ({link.kind})", *numbers)

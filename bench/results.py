@@ -9,7 +9,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from rich.table import Table
+from tools.terminal.device import Text
+from tools.terminal.layout import Table
 
 DIRECTORY = Path(__file__).resolve().parent / "results"
 
@@ -54,24 +55,19 @@ def rows(figures: Iterable[Figure]) -> list[Row]:
     ]
 
 
-def table(found: Sequence[Row], title: str) -> Table:
+def table(found: Sequence[Row]) -> Table:
     """The rows as people read them, the target beside each."""
     repeated = any(len(row.values) > 1 for row in found)
-    made = Table(title=title, title_justify="left", box=None, pad_edge=False)
-    for name, justify in (("step", "left"), ("measured", "left"), ("value", "right"), ("target", "right")):
-        made.add_column(name, justify="right" if justify == "right" else "left")
-    if repeated:
-        made.add_column("lowest … highest", justify="right")
-    made.add_column("")
-    made.add_column("note", overflow="fold")
-    style = {"ok": "green", "over": "bold red", "": ""}
+    numbers = ("value", "target", *["lowest … highest"] * repeated)
+    made = Table("step", "measured", *numbers, "", "note", right=numbers, wrapped="note")
+    style = {"ok": "green", "over": "red", "": ""}
     for row in found:
         one = row.figure
         cells = [one.step, one.what, shown(one.value, one.unit)]
         cells.append("" if one.target is None else f"≤ {shown(one.target, one.unit)}")
         if repeated:
             cells.append(f"{shown(min(row.values), one.unit)} … {shown(max(row.values), one.unit)}")
-        made.add_row(*cells, f"[{style[one.verdict]}]{one.verdict}[/]" if one.verdict else "", one.note)
+        made.add_row(*cells, Text(one.verdict, style[one.verdict]), one.note)
     return made
 
 

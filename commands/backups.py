@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from commands.command import JSON, YES, Command, option, stack_of, switch
 from commands.confirmation import agrees
 from tools.errors import PartlyDoneError, ToolError
+from tools.terminal.layout import show
 
 if TYPE_CHECKING:
     from client.outputs import Outputs
@@ -55,18 +56,17 @@ def _backups(options: Namespace) -> None:
 
 def _find(options: Namespace) -> None:
     from operations.backup.archiving import archive_now
-    from operations.backup.search import HEADING, Found, document, line, search
+    from operations.backup.search import Found, document, row, search
 
-    heading = [HEADING]
+    is_first = iter([True])
 
-    def show(one: Found) -> None:
+    def print_row(statement: Found) -> None:
         if not options.json:
-            print(*heading, line(one), sep="\n", flush=True)
-            heading.clear()
+            show(row(statement, has_heading=next(is_first, False)))
 
     with _readers(options) as (_, agents):
         unarchived = archive_now(agents)
-        found = search(agents, options.find, options.since, show)
+        found = search(agents, options.find, options.since, print_row)
     if options.json:
         print(json.dumps(document(found), indent=2))
     elif not found:
@@ -77,8 +77,6 @@ def _find(options: Namespace) -> None:
 
 
 def _list(options: Namespace) -> None:
-    from rich.console import Console
-
     from operations.backup.agents import ask_any
     from operations.backup.listing import (
         document,
@@ -105,12 +103,11 @@ def _list(options: Namespace) -> None:
             json.dumps(document(backups, tables, troubles(notes, backups)) | {"uploads": uploads}, indent=2)
         )
         return
-    console = Console(highlight=False, width=None if sys.stdout.isatty() else 160)
-    console.print(table(backups))
+    show(table(backups))
     if uploads:
-        console.print("", uploads_table(uploads))
+        show("", uploads_table(uploads))
     for text in [*troubles(notes, backups), *([not_backed_up(tables)] if tables else [])]:
-        console.print(f"\n{text}", markup=False, emoji=False)
+        show("", text)
 
 
 def _verify(options: Namespace) -> None:

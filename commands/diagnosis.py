@@ -6,6 +6,7 @@ from pathlib import Path
 
 from commands.command import JSON, Command, option, stack_of, switch
 from tools.errors import PartlyDoneError
+from tools.terminal.layout import show
 
 
 def _positive(text: str) -> int:
@@ -27,9 +28,10 @@ def _top_queries(options: Namespace) -> None:
     outputs = stack_of(options).outputs(show_secrets=True)
     password = outputs["databaseRootPassword"]
     found, missing = top_queries(outputs, password, seconds=options.seconds, everything=options.all)
-    print(
-        json.dumps(document(found, options.limit), indent=2) if options.json else table(found, options.limit)
-    )
+    if options.json:
+        print(json.dumps(document(found, options.limit), indent=2))
+    else:
+        show(table(found, options.limit))
     if missing:
         done = "the queries of some members are listed"
         raise PartlyDoneError(done, missing)

@@ -8,6 +8,7 @@ from contextlib import redirect_stdout
 from commands.command import JSON, YES, Command, stack_of, switch
 from commands.confirmation import agrees
 from tools.errors import ToolError
+from tools.terminal.layout import show
 
 
 def _drill(options: Namespace) -> int:
@@ -42,7 +43,7 @@ def _drill(options: Namespace) -> int:
     if options.json:
         print(json.dumps(report.document(stack.name, result.outcomes), indent=2))
     else:
-        print(f"\n{report.table(result.outcomes)}")
+        show("", *report.screen(result.outcomes))
     return report.exit_status(result.outcomes) or int(not result.is_clean)
 
 

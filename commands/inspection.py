@@ -5,6 +5,7 @@ from argparse import REMAINDER, Namespace
 
 from commands.command import JSON, Command, option, stack_of, switch
 from tools.errors import ToolError
+from tools.terminal.device import device_of
 
 
 def _status(options: Namespace) -> int:
@@ -48,8 +49,8 @@ def _output(options: Namespace) -> None:
     else:
         for name, one in sorted(outputs.items()):
             text = one if isinstance(one, str) and "\n" not in one else json.dumps(one)
-            is_cut = len(text) > 200 and not options.show_secrets
-            print(f"{name}: {text[:200]} …" if is_cut else f"{name}: {text}")
+            is_long = len(text) > 200 and not options.show_secrets and device_of().is_terminal
+            print(f"{name}: {f'(long; to print it: galera-swarm output {name})' if is_long else text}")
 
 
 def _connect(options: Namespace) -> None:

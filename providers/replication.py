@@ -140,7 +140,7 @@ def _await_start(props: Mapping[str, Any], *, is_new: bool) -> None:
 
     report = patience.until(poll, who="replication", gives_up=give_up)
     if report.state == "refused" or (report.state == "error" and is_new):
-        listed = "".join(f"\n  - {problem}" for problem in report.problems)
+        listed = "".join("\n  - " + problem.replace("\n", "\n    ") for problem in report.problems)
         message = f"the source cannot be replicated:{listed}\nCorrect this and run `galera-swarm up` again."
         raise ReplicationRefusedError(message)
     if report.state == "copying":

@@ -4,13 +4,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from rich.table import Table
-
 from client.outputs import Outputs
 from providers.aerospike.info_protocol import InfoError, namespaces
 from providers.aerospike.nodes import look, over
 from providers.ssh import Session, UnreachableError
-from status.view import View, table_of
+from status.view import View
+from tools.terminal.layout import Table
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,7 +62,7 @@ def ask_aerospike(session: Session, hostname: str, node: tuple[str, int]) -> Aer
 
 def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
     """One line for each node."""
-    table = table_of(
+    table = Table(
         "AEROSPIKE",
         "SERVER",
         "STATE",
@@ -73,6 +72,7 @@ def aerospike_table(outputs: Outputs, nodes: Sequence[AerospikeNow]) -> Table:
         "MIGRATIONS",
         "VERSION",
         "ENDPOINT",
+        optional=("SERVER", "ENDPOINT", "SIZE", "MIGRATIONS", "CLUSTER KEY", "ID", "VERSION"),
     )
     endpoints = {
         one["node"]: f"{one['host']}:{int(one['port'])}" for one in outputs["aerospike"].get("endpoints", ())

@@ -1,4 +1,4 @@
-"""`python -m status.after_up STACK`: the screen and the verdict with which `up` ends, as JSON."""
+"""`python -m status.after_up STACK DEVICE`: the screen and the verdict with which `up` ends, as JSON."""
 
 import gc
 import json
@@ -15,6 +15,7 @@ from status.report import MEMBERS, Report
 from status.services import VIEWS
 from status.show import rendered, settled
 from tools.errors import ToolError
+from tools.terminal.device import Device
 
 _ASK = "/opt/galera-swarm-backup/do ask foreign"
 
@@ -46,15 +47,15 @@ def _foreign_repository(report: Report) -> str:
     return ""
 
 
-def main(stack: str) -> None:
+def main(stack: str, device: Device) -> None:
     try:
         report = settled(DeployedStack(stack))
     except ToolError as exc:
         sys.exit(str(exc))
     verdict = {"are_synced": MEMBERS not in report.problems, "missing": missing(report)}
-    print(json.dumps({"screen": rendered(report), **verdict}))
+    print(json.dumps({"screen": rendered(report, device), **verdict}))
     gc.freeze()  # skips the garbage collection at exit, 0.2 s
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(sys.argv[1], Device(*json.loads(sys.argv[2])))

@@ -6,13 +6,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
-from rich.table import Table
-from rich.text import Text
-
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
-from status.view import View, table_of
+from status.view import View
+from tools.terminal.device import Text
+from tools.terminal.layout import Table
 
 #: How long Prometheus may take to answer, in seconds.
 PATIENCE_SECONDS = 8.0
@@ -81,7 +80,7 @@ def read_alerts(text: str) -> tuple[Alert, ...]:
 
 def alert_table(_outputs: Outputs, rows: Sequence[AlertsNow]) -> Table:
     """One line for each alert, or one that says that there is none."""
-    table = table_of("ALERT", "OF", "FOR", wrapped="OF")
+    table = Table("ALERT", "OF", "FOR", wrapped="OF")
     for row in rows:
         for one in row.alerts:
             table.add_row(Text(one.name, style="red"), one.of, str(one.lasts))

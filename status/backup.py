@@ -4,14 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
-from rich.table import Table
-from rich.text import Text
-
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import CommandTimedOutError, Session
 from services.agent_common.masking import printable
-from status.view import View, table_of
+from status.view import View
+from tools.terminal.device import Text
+from tools.terminal.layout import Table
 
 #: How long an agent may take to answer, in seconds.
 PATIENCE_SECONDS = 15.0
@@ -97,7 +96,7 @@ def summary(rows: Sequence[AgentNow]) -> list[Health]:
 
 def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
     """One line for each subject."""
-    table = table_of("BACKUPS", "STATE", "LAST (UTC)", "AGE", "PROBLEM", wrapped="PROBLEM")
+    table = Table("BACKUPS", "STATE", "LAST (UTC)", "AGE", "PROBLEM", wrapped="PROBLEM", optional=["AGE"])
     now = datetime.now(UTC)
     for one in summary(rows):
         # The server's clock may be ahead of this machine's.
@@ -109,7 +108,7 @@ def backup_table(_outputs: Outputs, rows: Sequence[AgentNow]) -> Table:
             state,
             when,
             age,
-            Text(printable(one.trouble) or "-"),
+            printable(one.trouble) or "-",
         )
     return table
 

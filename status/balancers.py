@@ -5,12 +5,11 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from rich.table import Table
-
 from client.outputs import Outputs
 from providers.containers import NOT_RUNNING, require_container
 from providers.ssh import Session
-from status.view import View, table_of
+from status.view import View
+from tools.terminal.layout import Table
 
 #: How long a load balancer may take to answer, in seconds.
 PATIENCE_SECONDS = 8.0
@@ -115,7 +114,7 @@ def _name(row: Mapping[str, str], names: Mapping[str, str]) -> str:
 
 def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
     """One line for each server: where its ports lead."""
-    table = table_of(
+    table = Table(
         "LOAD BALANCER",
         "STATE",
         "WRITES GO TO",
@@ -124,6 +123,7 @@ def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
         "WRITER",
         "READER",
         "STATS",
+        optional=("WRITER", "READER", "READS GO TO", "CLIENTS", "STATS"),
     )
     section = outputs["loadBalancer"]
     ports = {
@@ -136,7 +136,6 @@ def balancer_table(outputs: Outputs, balancers: Sequence[BalancerNow]) -> Table:
     if address := section.get("virtualIp"):
         holder = next((one.server for one in balancers if one.virtual_ip), "-")
         table.caption = "".join(virtual_ip_faults(balancers)) or f"virtual IP {address} is on {holder}"
-        table.caption_justify = "left"
     return table
 
 

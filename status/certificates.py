@@ -8,14 +8,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
-from rich.table import Table
-from rich.text import Text
-
 from client.outputs import Outputs
 from providers.pki import AuthorityArgs, CertificateArgs, parted, served_until, sql_served_until
 from providers.ssh import Session
 from status.services import VIEWS
-from status.view import TlsEndpoint, table_of
+from status.view import TlsEndpoint
+from tools.terminal.device import Text
+from tools.terminal.layout import Table
 
 _DATABASE = "database"
 
@@ -152,7 +151,15 @@ def _entry(service: str, whose: str, seen: str, until: datetime | None, days: in
 
 def certificate_table(found: Sequence[CertificatesNow]) -> Table:
     """A table with one row for each entry of `certificates`."""
-    table = table_of("CERTIFICATES", "STATE", "DAYS LEFT", "FIRST TO EXPIRE", "EXPIRES", "SEEN")
+    table = Table(
+        "CERTIFICATES",
+        "STATE",
+        "DAYS LEFT",
+        "FIRST TO EXPIRE",
+        "EXPIRES",
+        "SEEN",
+        optional=("DAYS LEFT", "FIRST TO EXPIRE", "SEEN"),
+    )
     now = datetime.now(UTC)
     for one in found:
         state, days = one.state(now), one.days_left(now)

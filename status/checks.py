@@ -4,14 +4,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
-from rich.text import Text
-
 from client.consistency import Difference, Findings
 from providers.containers import require_container
 from providers.ssh import Session
 from services.agent_common.masking import printable
 from services.checks.checks_agent.report import FILE, Report, parse_report
 from status.consistency import iso_time, utc_time
+from tools.terminal.device import Text
 
 #: A report is written every few seconds. An older one says nothing about now.
 _FRESH_SECONDS = 20
@@ -84,6 +83,8 @@ def paragraphs(report: Report) -> Iterator[Text]:
         yield Text("The first comparison of all rows has not finished.")
     for name, why in list(rows.skipped.items())[:_SHOWN]:
         yield Text(printable(f"  Not compared: {name} ({why})"), style="yellow")
+    if len(rows.skipped) > _SHOWN:
+        yield Text(f"  and {len(rows.skipped) - _SHOWN} more, which `galera-swarm status --json` lists")
     runbook = "docs/runbooks/cluster.md#the-cluster-is-not-checked"
     for what in report.overdue:
         yield Text(f"\nThe comparison of {what} is overdue: {_OVERDUE[what]}. See {runbook}", style="yellow")

@@ -4,10 +4,9 @@ from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from rich.text import Text
-
 from client.consistency import Findings, Incident
 from services.agent_common.masking import printable
+from tools.terminal.device import Text
 
 _SHOWN = 10
 #: The kinds of object that carry privileges, and that a refused statement can leave on the other members.
@@ -47,14 +46,14 @@ def paragraphs(found: Mapping[str, Findings], stack: str) -> Iterator[Text]:
                     f"\n{member} still keeps old data in {incident.path}. To delete it: {delete}", "yellow"
                 )
     if names := suspects(found):
-        yield Text("\n".join(_security(names)), style="red")
+        yield Text("\n".join(_security(names, stack)), style="red")
 
 
-def _security(names: list[str]) -> Iterator[str]:
+def _security(names: list[str], stack: str) -> Iterator[str]:
     yield "\nSecurity problem: these objects carry privileges, and are not the same on all members:"
     yield from (f"  {printable(name)}" for name in names[:_SHOWN])
     if len(names) > _SHOWN:
-        yield f"  and {len(names) - _SHOWN} more"
+        yield f"  and {len(names) - _SHOWN} more; to list them: galera-swarm status --json --stack {stack}"
     yield "  One member may have refused a statement that the others ran. Do not copy the majority's version."
     yield "  See docs/runbooks/cluster.md#an-account-may-have-gained-privileges"
 
@@ -64,7 +63,8 @@ def _differences(findings: Findings, stack: str) -> Iterator[str]:
     for one in findings.differences[:_SHOWN]:
         yield f"  {printable(one.object)}: on {', '.join(one.members)}"
     if len(findings.differences) > _SHOWN:
-        yield f"  and {len(findings.differences) - _SHOWN} more"
+        more = len(findings.differences) - _SHOWN
+        yield f"  and {more} more; to list them: galera-swarm status --json --stack {stack}"
     yield "  These members are the minority, which may alone have the right data."
     yield f"  For details and the repair: galera-swarm check-consistency --stack {stack}"
 

@@ -3,13 +3,12 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from rich.table import Table
-
 from client.outputs import Consul, Outputs
 from providers.consul import ConsulError
 from providers.consul.api import Api
 from providers.ssh import Session
-from status.view import TlsEndpoint, View, table_of
+from status.view import TlsEndpoint, View
+from tools.terminal.layout import Table
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,7 +44,9 @@ def consul_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
 
 def consul_table(consul: Consul, agents: Sequence[AgentNow]) -> Table:
     """One line for each agent."""
-    table = table_of("CONSUL", "ROLE", "AGENT", "LEADER", "VOTERS", "API")
+    table = Table(
+        "CONSUL", "ROLE", "AGENT", "LEADER", "VOTERS", "API", optional=("LEADER", "VOTERS", "ROLE", "API")
+    )
     names = {one["host"]: one["server"] for one in consul["endpoints"]}
     now = {agent.server: agent for agent in agents}
     for endpoint in consul["endpoints"]:

@@ -4,13 +4,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from rich.table import Table
-
 from client.outputs import Outputs
 from providers.etcd.control import etcdctl, member_status
 from providers.etcd.errors import EtcdError
 from providers.ssh import Session
-from status.view import TlsEndpoint, View, table_of
+from status.view import TlsEndpoint, View
+from tools.terminal.layout import Table
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +35,7 @@ def ask_etcd(session: Session, hostname: str, service: str) -> EtcdNow:
     try:
         status = member_status(session, service)
     except EtcdError as fault:
-        return EtcdNow(member=service, server=hostname, state=str(fault)[:60])
+        return EtcdNow(member=service, server=hostname, state=str(fault))
     if status is None:
         return EtcdNow(member=service, server=hostname, state="does not answer")
     role = "leader" if status.leader == status.member_id else "follower"
@@ -61,7 +60,8 @@ def etcd_tls_endpoints(outputs: Outputs) -> Iterator[tuple[str, TlsEndpoint]]:
 
 def etcd_table(outputs: Outputs, members: Sequence[EtcdNow]) -> Table:
     """One line for each member."""
-    table = table_of("ETCD", "SERVER", "STATE", "HEALTH", "VERSION", "DATA", "ALARMS", "ENDPOINT")
+    titles = ("ETCD", "SERVER", "STATE", "HEALTH", "VERSION", "DATA", "ALARMS", "ENDPOINT")
+    table = Table(*titles, wrapped="STATE", optional=("SERVER", "ENDPOINT", "DATA", "VERSION"))
     etcd = outputs.get("etcd", {})
     names = [one["name"] for one in etcd.get("members", ())]
     endpoints = dict(zip(names, etcd.get("endpoints", ()), strict=False))

@@ -2,12 +2,11 @@
 
 from collections.abc import Sequence
 
-from rich.table import Table
-from rich.text import Text
-
 from client.outputs import Outputs
 from providers.replication import AgentReport, ask_agent, holders_report
-from status.view import View, table_of
+from status.view import View
+from tools.terminal.device import Text
+from tools.terminal.layout import Table
 
 _FAILING = ("refused", "error", "lagging")
 _MEANINGS = {
@@ -22,17 +21,12 @@ _MEANINGS = {
 def replication_table(_outputs: Outputs, rows: Sequence[AgentReport]) -> Table:
     """One line, with problems and warnings in its last column."""
     report = holders_report(rows)
-    table = table_of("REPLICATION", "SOURCE", "ON", "LAG", "DETAILS", wrapped="DETAILS")
+    table = Table("REPLICATION", "SOURCE", "ON", "LAG", "DETAILS", wrapped="DETAILS", optional=["ON"])
     style = "red" if report.state in _FAILING else "green"
     meaning = report.progress if report.state == "copying" else _MEANINGS.get(report.state)
-    details = [
-        *([Text(meaning)] if meaning else []),
-        *(Text(problem, style="red") for problem in report.problems),
-        *(Text(warning, style="yellow") for warning in report.warnings),
-    ]
+    details = "\n".join([*filter(None, [meaning]), *report.problems, *report.warnings])
     lag = "-" if report.lag is None else f"{report.lag} s"
-    cells = (Text(report.source or "-"), report.server or "-", lag, Text("\n").join(details))
-    table.add_row(Text(report.state, style=style), *cells)
+    table.add_row(Text(report.state, style=style), report.source or "-", report.server or "-", lag, details)
     return table
 
 

@@ -2,10 +2,6 @@
 
 from collections.abc import Iterator
 
-from rich.console import RenderableType
-from rich.table import Table
-from rich.text import Text
-
 from client.outputs import Database, Outputs
 from status import checks, consistency
 from status.certificates import certificate_table, certificate_trouble, certificates, succession
@@ -16,10 +12,11 @@ from status.live import MemberNow, StackNow
 from status.report import Report
 from status.services import VIEWS
 from status.tables import table_warnings
-from status.view import table_of
+from tools.terminal.device import Text
+from tools.terminal.layout import Part, Table
 
 
-def screen(report: Report) -> Iterator[RenderableType]:
+def screen(report: Report) -> Iterator[Part]:
     """The parts from top to bottom. Problems come last, where they stay visible."""
     stack, outputs, now = report.stack, report.outputs, report.now
     database = outputs.get("database", {})
@@ -77,7 +74,8 @@ def _verdict(database: Database, now: StackNow, problems: list[str]) -> str:
 def _servers(outputs: Outputs, now: StackNow) -> Table:
     costs = now.costs if now.costs and now.costs.prices else None
     columns = ("SERVER", "ID", "PUBLIC", "PRIVATE", "DATACENTER", "SSH", "SWARM NODE", "MANAGER")
-    table = table_of(*columns, *(["PER MONTH"] if costs else []))
+    optional = ("PRIVATE", "SWARM NODE", "MANAGER", "PUBLIC", "ID", "DATACENTER", "PER MONTH")
+    table = Table(*columns, *(["PER MONTH"] if costs else []), optional=optional)
     nodes = {node.get(key): node for key in ("Hostname", "ID") for node in now.nodes}
     # A server may have another host name than the stack gave it.
     ids = {host["hostname"]: host.get("nodeId") for host in outputs["access"]["hosts"]}
@@ -98,7 +96,8 @@ def _servers(outputs: Outputs, now: StackNow) -> Table:
 
 
 def _members(database: Database, now: StackNow) -> Table:
-    table = table_of("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT")
+    optional = ("SERVER", "ENDPOINT", "CLUSTER", "COMMITTED", "SIZE")
+    table = Table("MEMBER", "SERVER", "STATE", "CLUSTER", "SIZE", "COMMITTED", "ENDPOINT", optional=optional)
     endpoints = {one["member"]: one for one in database.get("endpoints", ())}
     for member in now.members:
         endpoint = endpoints.get(member.member)
@@ -128,13 +127,13 @@ def _other_services(database: Database, now: StackNow) -> Table | None:
     rest = [service for service in now.services if service.get("Name") not in members]
     if not rest:
         return None
-    table = table_of("SERVICE", "RUNNING", "IMAGE")
+    table = Table("SERVICE", "RUNNING", "IMAGE", optional=["IMAGE"])
     for service in rest:
         table.add_row(str(service.get("Name")), str(service.get("Replicas")), str(service.get("Image")))
     return table
 
 
-def _trouble(now: StackNow) -> Iterator[RenderableType]:
+def _trouble(now: StackNow) -> Iterator[Part]:
     for problem in (*map("\n".join, stack_faults(now).values()), *now.problems):
         yield Text(f"\n{problem}", style="red")
     clusters = by_cluster(now.members)

@@ -4,14 +4,14 @@ import json
 import time
 from datetime import datetime
 
-from rich.console import Console
-
 from client.members import NO_ANSWER
 from client.stack import DeployedStack
 from status.as_json import as_json
 from status.report import MEMBERS, Report, collect
 from status.screen import screen
 from tools.errors import ToolError
+from tools.terminal.device import Device, device_of
+from tools.terminal.layout import lay_out
 
 WATCH_SECONDS = 3.0
 UNHEALTHY = 2
@@ -31,7 +31,7 @@ def show(stack: DeployedStack, *, json_format: bool = False, members_only: bool 
     if json_format:
         print(json.dumps(as_json(report), indent=2))
     else:
-        print(rendered(report), end="")
+        print(rendered(report, device_of()), end="")
     is_unhealthy = MEMBERS in report.problems if members_only else report.problems
     return UNHEALTHY if is_unhealthy else 0
 
@@ -56,23 +56,18 @@ def watch(stack: DeployedStack) -> int:
     try:
         while True:
             try:
-                last, at, stale = rendered(collect(stack)), datetime.now(), ""
+                last, at, stale = rendered(collect(stack), device_of()), datetime.now(), ""
             except ToolError as exc:
                 if not last:
                     raise
                 stale = f"Last updated at {at:%H:%M:%S}; refreshing has failed since: {exc.problem}\n"
-            Console().clear()
+            print("\033[2J\033[H" * device_of().can_redraw, end="")
             print(last, f"{stale}{datetime.now():%H:%M:%S}, until Ctrl-C", sep="\n", flush=True)
             time.sleep(WATCH_SECONDS)
     except KeyboardInterrupt:
         return 0
 
 
-def rendered(report: Report) -> str:
+def rendered(report: Report, device: Device) -> str:
     """The screen as text."""
-    # No markup: text from the servers stays text, whatever it has in brackets.
-    console = Console(markup=False, highlight=False, width=None if Console().is_terminal else 160)
-    with console.capture() as captured:
-        for part in screen(report):
-            console.print(part)
-    return captured.get()
+    return "".join(f"{line}\n" for line in lay_out(screen(report), device))

@@ -3,12 +3,11 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from rich.table import Table
-
 from client.outputs import Outputs
 from providers.ssh import Session
 from providers.wordpress.replicas import page_fault
-from status.view import View, table_of
+from status.view import View
+from tools.terminal.layout import Table
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,7 +31,7 @@ def ask_site(session: Session, hostname: str, port: int) -> SiteNow:
 
 def site_table(outputs: Outputs, sites: Sequence[SiteNow]) -> Table:
     """One line for each server."""
-    table = table_of("WORDPRESS", "STATE", "ADDRESS")
+    table = Table("WORDPRESS", "STATE", "ADDRESS", wrapped="STATE")
     site = outputs["wordpress"]
     where = {one["server"]: f"http://{one['host']}:{int(one['port'])}" for one in site["endpoints"]}
     for now in sites:

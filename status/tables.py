@@ -3,6 +3,18 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+#: For each kind, the query that lists every such table. A member reports only the first few.
+LIST_ALL = {
+    "engine": "SELECT table_schema, table_name, engine FROM information_schema.tables"
+    " WHERE engine <> 'InnoDB' AND table_schema NOT IN ('mysql', 'sys', 'information_schema',"
+    " 'performance_schema');",
+    "key": "SELECT table_schema, table_name FROM information_schema.tables WHERE engine = 'InnoDB'"
+    " AND table_type <> 'SEQUENCE' AND table_schema NOT IN ('mysql', 'sys')"
+    " AND MD5(CONCAT(table_schema, '/', table_name)) NOT IN"
+    " (SELECT MD5(CONCAT(table_schema, '/', table_name)) FROM information_schema.columns"
+    " WHERE column_key = 'PRI');",
+}
+
 
 @dataclass(frozen=True, kw_only=True)
 class TablesNow:
@@ -30,18 +42,19 @@ def table_warnings(tables: Iterable[TablesNow]) -> Iterator[str]:
         more = one.count - len(one.first)
         names = ", ".join(one.first) + (f" and {more} more" if more else "")
         many = one.count > 1
+        rest = f"\n  To list them all, run in `galera-swarm sql`:\n  {LIST_ALL[one.kind]}" if more > 0 else ""
         if one.kind == "late":
             yield "Tables could not be listed in 5 s: check yourself that all have InnoDB and a primary key."
         elif one.kind == "engine":
             yield (
                 f"{one.count} {'tables are' if many else 'table is'} not InnoDB: {names}\n  Writes to them"
                 " stay on one member. Convert them as docs/how-to/import-data.md describes: a plain ALTER"
-                " TABLE gets the other members evicted."
+                f" TABLE gets the other members evicted.{rest}"
             )
         else:
             yield (
                 f"{one.count} {'tables have' if many else 'table has'} no primary key: {names}\n  Each"
                 " changed row costs the other members a table scan, and row order may differ. Add one"
                 " as docs/how-to/schema-changes.md#add-a-primary-key describes: a plain ALTER TABLE with"
-                " AUTO_INCREMENT can number the rows differently on each member."
+                f" AUTO_INCREMENT can number the rows differently on each member.{rest}"
             )

@@ -4,10 +4,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from rich.table import Table
-
 from client.outputs import Outputs
 from providers.ssh import Session
+from tools.terminal.layout import Table
 
 TlsEndpoint = tuple[str, str, int]
 """The service, address and port at which a certificate is presented."""
@@ -31,11 +30,3 @@ class View:
     fails: Callable[[Sequence[Any]], bool]
     as_json: Callable[[Sequence[Any]], object] | None = None
     tls_endpoints: Callable[[Outputs], Iterable[tuple[str, TlsEndpoint]]] = lambda _: ()
-
-
-def table_of(*columns: str, wrapped: str = "") -> Table:
-    """An empty table of the status screen. Only the column `wrapped` breaks its lines."""
-    table = Table(box=None, pad_edge=False, header_style="dim")
-    for column in columns:
-        table.add_column(column, no_wrap=column != wrapped)
-    return table

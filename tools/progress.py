@@ -6,13 +6,15 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from tools.terminal.layout import show
+
 _TERMINAL_EVERY_SECONDS = 0.5
 _LOG_EVERY_SECONDS = 15.0
 
 
 def say(text: str) -> None:
-    """Print one line, unbuffered."""
-    print(text, flush=True)
+    """Print a message, unbuffered. In a terminal, its lines break between words."""
+    show(text)
 
 
 def duration(seconds: float) -> str:
@@ -63,4 +65,5 @@ def step(what: str, usual_seconds: float | None = None) -> Iterator[None]:
     finally:
         ended.set()
         reporter.join()
-        say(("\r\033[K" if terminal else "") + f"{what}: {outcome} in {duration(time.monotonic() - begun)}")
+        print("\r\033[K" * terminal, end="")
+        say(f"{what}: {outcome} in {duration(time.monotonic() - begun)}")

@@ -6,12 +6,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from rich.table import Table
-
 from operations.backup.agents import OUTDATED, Agent, ask_any, say
 from operations.errors import OperationError
 from providers.patience import size_text
 from services.agent_common.masking import printable
+from tools.terminal.layout import Table
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -169,19 +168,11 @@ def shown(at: datetime) -> str:
 
 def table(backups: Sequence[Stored]) -> Table:
     """The table of `galera-swarm backups`."""
-    lines = Table(box=None, pad_edge=False, header_style="bold")
-    for title in (
-        "BACKUP",
-        "TIME (UTC)",
-        "ARCHIVED UNTIL",
-        "PROVEN UNTIL",
-        "MEMBER",
-        "SIZE",
-        "POSITION",
-        "SERVER",
-        "TESTED",
-    ):
-        lines.add_column(title, no_wrap=True)
+    lines = Table(
+        *("BACKUP", "TIME (UTC)", "ARCHIVED UNTIL", "PROVEN UNTIL", "MEMBER", "SIZE", "POSITION"),
+        *("SERVER", "TESTED"),
+        optional=("ARCHIVED UNTIL", "TESTED", "PROVEN UNTIL", "SIZE", "SERVER"),
+    )
     for one in backups:
         tested = shown(one.proven) if one.proven else "-"
         lines.add_row(

@@ -10,10 +10,9 @@ from operations.backup.listing import moment, shown
 from operations.backup.moments import read_moment
 from operations.errors import OperationError
 from services.agent_common.masking import printable
+from tools.terminal.layout import Table
 
-_SHOWN_LENGTH = 160
-_ROW = "{:19}  {:18}  {:19}  {:12}  {}"
-HEADING = _ROW.format("TIME (UTC)", "GTID", "JUST BEFORE (--to)", "DATABASE", "STATEMENT")
+_WIDTHS = {"TIME (UTC)": 19, "GTID": 18, "JUST BEFORE (--to)": 19, "DATABASE": 12, "STATEMENT": 24}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,12 +67,12 @@ def _searcher(agents: list[Agent]) -> Agent:
         raise
 
 
-def line(one: Found) -> str:
-    """A row below HEADING."""
-    statement = one.statement[:_SHOWN_LENGTH] + ("…" if len(one.statement) > _SHOWN_LENGTH else "")
-    return printable(
-        _ROW.format(shown(one.time), one.gtid, one.before or "-", one.database or "-", statement)
-    )
+def row(found: Found, *, has_heading: bool) -> Table:
+    """One row of the table, which is printed while the search goes on."""
+    table = Table(*_WIDTHS, widths=_WIDTHS, wrapped="STATEMENT", has_heading=has_heading)
+    cells = (shown(found.time), found.gtid, found.before or "-", found.database or "-", found.statement)
+    table.add_row(*map(printable, cells))
+    return table
 
 
 def document(found: Sequence[Found]) -> dict[str, object]:

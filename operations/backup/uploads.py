@@ -3,8 +3,6 @@
 from contextlib import closing
 from typing import Any
 
-from rich.table import Table
-
 from client.hosts import targets
 from client.outputs import Outputs
 from operations.backup.agents import Agent, ask_any
@@ -13,6 +11,7 @@ from operations.backup.moments import read_moment
 from operations.errors import OperationError
 from providers.patience import size_text
 from providers.ssh import SshError
+from tools.terminal.layout import Table
 
 
 def _agent(outputs: Outputs, *, reads_source: bool = False) -> "closing[Agent]":
@@ -64,7 +63,7 @@ def listed_uploads(outputs: Outputs, agents: list[Agent]) -> list[dict[str, Any]
 
 def uploads_table(backups: list[dict[str, Any]]) -> Table:
     """The second table of `galera-swarm backups`."""
-    table = Table("UPLOADS", "TIME (UTC)", "SIZE", box=None, pad_edge=False, header_style="bold")
+    table = Table("UPLOADS", "TIME (UTC)", "SIZE")
     for one in backups:
         table.add_row(one["id"], shown(read_moment(one["time"])), size_text(one["bytes"]))
     return table

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
 
+from tools.terminal.layout import Part, Table
+
 #: Pulumi's marker for a value that is not known yet.
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _REPLACING = frozenset({"replace", "create-replacement", "delete-replaced", "import-replacement"})
@@ -73,23 +75,20 @@ class Change:
     description: str
 
 
-def screen(preview: Mapping[str, Any], *, has_repairs: bool = False) -> list[str]:
-    """The lines of a successful preview."""
+def screen(preview: Mapping[str, Any], *, has_repairs: bool = False) -> list[Part]:
+    """The text of a successful preview."""
     steps = list(_by_resource(preview.get("steps") or ()))
     prices, sums = _prices(preview.get("diagnostics") or ())
     if not steps:
         verdict = "make only these repairs" if has_repairs else "change nothing"
         return [f"`galera-swarm up` would {verdict}", *sums]
     changes = list(_changes(steps, prices))
-    rows = list(_rows(changes))
-    widths = [max((len(row[column]) for row in rows), default=0) for column in range(3)]
-    lines = [
-        "  ".join(cell.ljust(width) for cell, width in zip(row, (*widths, 0), strict=True)).rstrip()
-        for row in rows
-    ]
+    table = Table("CHANGE", "OF", "NAMES", "HOW", wrapped="HOW", has_heading=False)
+    for mark, *cells in _rows(changes):
+        table.add_row(f"  {mark}", *cells)
     rest = len(steps) - len(changes)
     behind = [f"and {rest} supporting resources; to list them: galera-swarm preview --raw"] if rest else []
-    return ["`galera-swarm up` would change:", "", *(f"  {line}" for line in lines), "", *sums, *behind]
+    return ["`galera-swarm up` would change:", "", table, "", *sums, *behind]
 
 
 def losses(preview: Mapping[str, Any]) -> list[str]:
@@ -253,8 +252,10 @@ def _inputs(step: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    """Up to three names; of more, the first and the last."""
-    return ", ".join(names) if len(names) <= 3 else f"{names[0]} … {names[-1]}"
+    """All names. More than three that are numbered without a gap are given as a range."""
+    stem, _, first = names[0].rpartition("-")
+    numbered = [f"{stem}-{int(first) + at}" for at in range(len(names))] if first.isdecimal() else []
+    return f"{names[0]} … {names[-1]}" if len(names) > 3 and list(names) == numbered else ", ".join(names)
 
 
 def _natural(name: str) -> list[tuple[int, str]]:
@@ -275,4 +276,4 @@ def _camel(key: str) -> str:
 def _short(value: Any) -> str:
     if value is None:
         return "none"
-    return "?" if value == UNKNOWN else str(value) if len(str(value)) <= 40 else "…"
+    return "?" if value == UNKNOWN else str(value) if len(str(value)) <= 40 else "(see --raw)"

@@ -5,14 +5,14 @@ Pulumi changed nothing and nothing was wrong; otherwise the status is collected 
 """
 
 import json
-import shutil
 import subprocess
-import sys
 from collections.abc import Mapping, Sequence
+from dataclasses import astuple
 from typing import NamedTuple
 
 from operations.deploy.processes import python, supervise
 from tools.checkout import ROOT
+from tools.terminal.device import device_of
 
 
 class Verdict(NamedTuple):
@@ -27,9 +27,8 @@ class StatusCheck:
     """A context that starts the early check, and ends it if its result was not needed."""
 
     def __init__(self, stack: str, environment: Mapping[str, str]) -> None:
-        terminal = {"FORCE_COLOR": "1", "COLUMNS": str(shutil.get_terminal_size().columns)}
-        self._command = python("status.after_up", stack)
-        self._environment = {**environment, **(terminal if sys.stdout.isatty() else {})}
+        self._command = python("status.after_up", stack, json.dumps(astuple(device_of())))
+        self._environment = dict(environment)
 
     def __enter__(self) -> "StatusCheck":
         self._early = subprocess.Popen(

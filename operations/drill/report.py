@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from services.agent_common.masking import printable
+from tools.terminal.layout import Part, Table
 
 PASSED, SLOW, SKIPPED, INCOMPLETE, FAILED = "passed", "slow", "skipped", "incomplete", "failed"
 
@@ -48,10 +49,13 @@ def document(stack: str, outcomes: Sequence[Outcome]) -> dict[str, Any]:
     return {"format": 1, "stack": stack, "passed": exit_status(outcomes) == 0, "steps": steps}
 
 
-def table(outcomes: Sequence[Outcome]) -> str:
-    """A line for each step, and the verdict."""
-    cells = [("STEP", "RESULT", "WRITE PAUSE", "TARGET", "ROWS LOST", "TARGET", "DETAIL")] + [
-        (
+def screen(outcomes: Sequence[Outcome]) -> list[Part]:
+    """A line for each step, and the verdict. A drill cannot be printed again, so no column is optional."""
+    table = Table(
+        "STEP", "RESULT", "WRITE PAUSE", "TARGET", "ROWS LOST", "TARGET", "DETAIL", wrapped="DETAIL"
+    )
+    for one in outcomes:
+        table.add_row(
             one.step,
             one.result,
             "-" if one.pause is None else f"{one.pause:.1f} s",
@@ -60,11 +64,7 @@ def table(outcomes: Sequence[Outcome]) -> str:
             "-" if one.result == SKIPPED else "0",
             printable(one.detail),
         )
-        for one in outcomes
-    ]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    lines = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in cells]
     results = [one.result for one in outcomes]
     counts = ", ".join(f"{results.count(result)} {result}" for result in dict.fromkeys(results))
     verdict = ("No row was lost, and the stack recovered", "THE DRILL IS INCOMPLETE", "THE DRILL FAILED")
-    return "\n".join([*lines, "", f"{verdict[exit_status(outcomes)]}. Steps: {counts}."])
+    return [table, "", f"{verdict[exit_status(outcomes)]}. Steps: {counts}."]

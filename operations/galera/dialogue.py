@@ -1,14 +1,11 @@
 """Shows the members' state before a recovery decision, and checks it again after the confirmation."""
 
-import sys
 from collections.abc import Callable, Sequence
-
-from rich.console import Console
-from rich.table import Table
 
 from client.members import Member
 from operations.errors import OperationError
 from operations.galera.evidence import Evidence, ask_all
+from tools.terminal import layout
 
 #: Asks the operator to confirm the member of this name.
 Confirm = Callable[[str], bool]
@@ -17,14 +14,12 @@ Confirm = Callable[[str], bool]
 def show(members: Sequence[Member]) -> list[Evidence]:
     """Query all members, and print their state."""
     seen = ask_all(members)
-    table = Table(box=None, pad_edge=False, header_style="bold")
-    for title in ("MEMBER", "SERVER", "IS", "POSITION", "LAST PRIMARY VIEW"):
-        # A position is compared by its last digits and typed into commands, so it is never wrapped.
-        table.add_column(title, overflow="fold", no_wrap=title == "POSITION")
+    titles = ("MEMBER", "SERVER", "IS", "POSITION", "LAST PRIMARY VIEW")
+    table = layout.Table(*titles, wrapped="LAST PRIMARY VIEW")
     for one in seen:
         view = f"{one.view_seqno}: {' '.join(one.view)}" if one.view else "-"
         table.add_row(one.member, one.server, one.phase, one.position, view)
-    Console(highlight=False, width=None if sys.stdout.isatty() else 160).print(table)
+    layout.show(table)
     for one in seen:
         if one.why:
             say(f"{one.member}: {one.why}")
@@ -50,7 +45,7 @@ def must_agree(seen: Sequence[Evidence], again: Sequence[Evidence], member: str)
 
 def say(text: str) -> None:
     """Print one line, unbuffered."""
-    print(text, flush=True)
+    layout.show(text)
 
 
 def _position(seen: Sequence[Evidence], member: str) -> list[str]:

@@ -20,6 +20,7 @@ from tools.install.background_build import BackgroundBuild
 from tools.install.steps import perform
 from tools.progress import duration, say
 from tools.setup import chosen
+from tools.terminal.layout import show
 
 #: Gets a description of what would be destroyed, and raises ToolError to cancel.
 Confirm = Callable[[str], None]
@@ -168,7 +169,7 @@ def preview(name: str, *, raw: bool) -> None:
             changes = stack.plan()
         finally:  # Pulumi's preview may fail for the very reason that a repair removes
             plan = _shown(planning.result())
-    say("\n".join(screen(changes, has_repairs=bool(plan.repairs))))
+    show(*screen(changes, has_repairs=bool(plan.repairs)))
 
 
 def refresh(name: str, *, verbose: bool) -> None:

@@ -15,6 +15,7 @@ from providers.galera.sql import rows, sql
 from providers.ssh import SshError, connect
 from services.agent_common.masking import printable
 from tools.progress import duration
+from tools.terminal.layout import Part, Table
 
 _DIGESTS = """
 SELECT SCHEMA_NAME, DIGEST, DIGEST_TEXT, SUM_TIMER_WAIT, COUNT_STAR, SUM_ROWS_EXAMINED
@@ -77,19 +78,21 @@ def ranked(members: Sequence[tuple[Counts, Counts]], *, everything: bool) -> lis
     return sorted(found, key=lambda one: -one.seconds)
 
 
-def table(queries: Sequence[Query], limit: int) -> str:
+def table(queries: Sequence[Query], limit: int) -> Part:
     """The first `limit` queries as a table."""
     if not queries:
         return "No statement was recorded in a database of yours. --all also shows sessions without one."
     whole = sum(one.seconds for one in queries) or 1.0
-    cells = [("TOTAL", "SHARE", "CALLS", "MEAN", "ROWS/CALL", "DATABASE", "QUERY")]
+    numbers = {"TOTAL": 12, "SHARE": 5, "CALLS": 9, "MEAN": 9, "ROWS/CALL": 9}
+    optional = ("CALLS", "DATABASE", "MEAN", "SHARE", "ROWS/CALL")
+    listed = Table(
+        *numbers, "DATABASE", "QUERY", right=list(numbers), widths=numbers, wrapped="QUERY", optional=optional
+    )
     for one in queries[:limit]:
         total = (_time(one.seconds), f"{one.seconds / whole:.1%}", str(one.calls))
         each = (_time(one.seconds / one.calls), str(one.rows_examined // one.calls))
-        cells.append((*total, *each, printable(one.database or "-"), printable(one.text)))
-    width = max(len(row[5]) for row in cells)
-    form = "{:>12} {:>6} {:>10} {:>10} {:>10}  {:{width}}  {}"
-    return "\n".join(form.format(*row, width=width) for row in cells)
+        listed.add_row(*total, *each, printable(one.database or "-"), printable(one.text))
+    return listed
 
 
 def document(queries: Sequence[Query], limit: int) -> dict[str, Any]:

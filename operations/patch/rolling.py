@@ -175,6 +175,6 @@ def await_ready(readiness: Callable[[], Readiness], seconds: float) -> Readiness
 
 
 def _described(updates: Updates) -> str:
-    count, names = len(updates.packages), ", ".join(updates.packages[:8])
-    pending = f"{count} update{'s' * (count != 1)} ({names}{', …' * (count > 8)})" if count else "up to date"
+    count, names = len(updates.packages), ", ".join(updates.packages)
+    pending = f"{count} update{'s' * (count != 1)} ({names})" if count else "up to date"
     return f"{pending}; reboot: {updates.reboot}" if updates.reboot else pending

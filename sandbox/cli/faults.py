@@ -8,9 +8,6 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
-from rich.console import Console
-from rich.table import Table
-
 from sandbox.cli.control import control
 from sandbox.cli.directory import find
 from sandbox.cli.lifecycle import exclusive
@@ -26,6 +23,8 @@ from sandbox.nodes.power import Power
 from sandbox.nodes.power_cut import WritesKeptError, await_unmounted, drop_unsynced_writes
 from sandbox.nodes.probe import choose_profile
 from sandbox.nodes.progress import Progress
+from tools.terminal.layout import Table
+from tools.terminal.layout import show as show_table
 
 #: Seconds to retry `docker pause`, which gives up quickly if a server keeps starting new processes.
 FREEZE_SECONDS = 60.0
@@ -58,7 +57,7 @@ def add(options: Namespace) -> int:
 
 def show(_: Namespace) -> int:
     """Show the fault scripts."""
-    table = Table("id", "kind", "call", "server", "when", "from", "times", "matched", "fired", box=None)
+    table = Table("id", "kind", "call", "server", "when", "from", "times", "matched", "fired")
     for each in control("GET", "faults"):
         call = f"{each['service'] or '*'}::{each['method'] or '*'}"
         table.add_row(
@@ -72,7 +71,7 @@ def show(_: Namespace) -> int:
             str(each["seen"]),
             str(each["fired"]),
         )
-    Console().print(table)
+    show_table(table)
     return 0
 
 

@@ -3,9 +3,6 @@
 import sys
 from argparse import Namespace
 
-from rich.console import Console
-from rich.table import Table
-
 from sandbox.cli.lifecycle import exclusive
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.host_facts import gather, problems
@@ -14,6 +11,7 @@ from sandbox.nodes.images import Images
 from sandbox.nodes.layout import checkout_layout
 from sandbox.nodes.probe import OPTIONAL_FEATURES, choose_profile
 from sandbox.nodes.progress import Progress
+from tools.terminal.layout import Table, show
 
 
 def check(_: Namespace) -> int:
@@ -29,7 +27,7 @@ def check(_: Namespace) -> int:
     images = Images(docker, layout, progress)
     image = images.ensure(images.nodes(())[0])
     profile, features = choose_profile(docker, layout, facts, image, fresh=True)
-    table = Table(show_header=False, box=None)
+    table = Table("check", "result", wrapped="result", has_heading=False)
     table.add_row(
         "Docker", f"Docker {facts.engine}, cgroup version {facts.cgroup_version}, {facts.cpus} CPUs"
     )
@@ -46,7 +44,7 @@ def check(_: Namespace) -> int:
     for name, is_available in features.items():
         lack = f"no: {OPTIONAL_FEATURES[name]} cannot be chosen here" if name in OPTIONAL_FEATURES else "no"
         table.add_row(name, "yes" if is_available else lack)
-    Console().print(table)
+    show(table)
     return 0
 
 
@@ -59,11 +57,11 @@ def images(options: Namespace) -> int:
         print(f"sandbox: no image {', '.join(unknown)}; there are: {', '.join(known)}", file=sys.stderr)
         return 1
     store = Images(docker, layout, progress)
-    table = Table("image", "made", "size", box=None)
+    table = Table("image", "made", "size")
     with exclusive(layout, progress):
         for name in options.name or known:
             store.ensure(known[name])
             record = docker.inspect("image", name) or {}
             table.add_row(name, str(record.get("Created", ""))[:19], f"{record.get('Size', 0) / 1e6:.0f} MB")
-    Console().print(table)
+    show(table)
     return 0

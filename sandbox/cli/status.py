@@ -4,18 +4,14 @@ import json
 from argparse import Namespace
 from typing import Any
 
-from rich.console import Console
-from rich.table import Table
-
 from sandbox.cli import serving
 from sandbox.cli.control import NotRunningError, control
 from sandbox.cli.directory import servers
 from sandbox.nodes.docker_cli import Docker
 from sandbox.nodes.layout import REGISTRY_ADDRESS, REGISTRY_PORT, Layout, checkout_layout
+from tools.terminal.layout import Table, show
 
 NOT_RUNNING = 3
-WIDTH = 1000
-"""In columns, more than any line needs: nothing is shortened, a narrow terminal wraps."""
 
 
 def status(options: Namespace) -> int:
@@ -73,13 +69,11 @@ def _show(report: dict[str, Any]) -> None:
     if not report["guests"]:
         print("servers   none")
         return
-    console = Console(width=WIDTH)
-    table = Table(box=None, pad_edge=False)
-    for heading in ("id", "name", "datacenter", "public", "private", "size", "state"):
-        table.add_column(heading, no_wrap=True)
+    titles = ("id", "name", "datacenter", "public", "private", "size", "state")
+    table = Table(*titles, optional=("private", "public", "size", "datacenter"))
     for guest in report["guests"]:
         table.add_row(*_row(guest))
-    console.print(table)
+    show(table)
 
 
 def _row(guest: dict[str, Any]) -> list[str]:

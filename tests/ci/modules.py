@@ -219,6 +219,9 @@ MODULES = (
     Module("galera_service/replication_exact", 4, 20, _REPLICATION),
     Module("galera_service/replication_managed", 3, 30, _MANAGED),
     Module("galera_service/replication_source", 3, 22, _SOURCES),
+    Module(
+        "galera_service/advised_sql", 1, 38, "services/replication/replication_agent/checks status/tables.py"
+    ),
     Module("galera_service/replication_members", 4, 19, _PRIMARY),
     Module("galera_service/replication_copy", 4, 21, _COPY),
     Module("galera_service/rules", 5, 13, _ALERTS),

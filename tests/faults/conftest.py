@@ -5,7 +5,6 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from rich.console import Console
 
 from bench import results
 from bench.machine import described, machine
@@ -17,6 +16,8 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.conftest import pytest_runtest_makereport  # noqa: F401 - a hook
 from tests.e2e.stack import temporary_stack
 from tests.faults.overlay import await_direct_links
+from tools.terminal.device import PIPE
+from tools.terminal.layout import lay_out
 
 #: Images beside the database's, and what the stack's config says, for each of the database's modes.
 #: A test gets `balanced` only if it asks for it.
@@ -88,7 +89,5 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
         return
     facts, found = machine(), results.rows(figures)
     file = results.write(results.document(found, facts), "faults")
-    with (console := Console()).capture() as text:
-        console.print(results.table(found, "recovery"))
-        console.print(described(facts), f"written to {file}", sep="\n", highlight=False, soft_wrap=True)
-    terminalreporter.write_line("\n" + text.get())
+    lines = lay_out(["", "recovery", results.table(found), described(facts), f"written to {file}"], PIPE)
+    terminalreporter.write_line("\n".join(lines))

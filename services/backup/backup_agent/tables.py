@@ -4,7 +4,7 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import chain, groupby
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -16,6 +16,7 @@ from services.agent_common.quoting import identifier, literal
 from .errors import BackupError, BrokenError
 from .long_lists import read_list, write_lists
 from .sql import Client, Rows, read_rows
+from .system import say
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 _OWN = f"FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"
@@ -63,7 +64,7 @@ class Comparison:
     skipped: Sequence[str]
     counted: Sequence[str] = ()
 
-    @property
+    @cached_property
     def omission(self) -> str:
         """What was not compared; empty if everything was."""
         parts = {
@@ -259,4 +260,8 @@ def has_any(member: Client) -> bool:
 
 
 def _some(items: Sequence[str]) -> str:
-    return "; ".join(items[:3]) + (f"; and {len(items) - 3} more" if len(items) > 3 else "")
+    """The first few, for a message that is stored. If there are more, the job's output gets them all."""
+    if len(items) <= 3:
+        return "; ".join(items)
+    say(f"the complete list: {'; '.join(items)}")
+    return f"{'; '.join(items[:3])}; and {len(items) - 3} more, which `galera-swarm verify-backup` lists"

@@ -10,7 +10,9 @@ from services.agent_common.quoting import identifier
 
 from .accounts import copyable
 from .accounts_reading import known_privileges, read_mariadb
+from .catalog import Name
 from .checks_facts import TYPES, UNREADABLE, Cluster, readable
+from .checks_statements import Shape
 from .errors import SqlError
 from .grants import ALL
 from .server import SYSTEM_DATABASES, Server, user_databases
@@ -22,6 +24,7 @@ _BY_TRANSACTION = (
     " AND generation_expression = 'ROW END' AND data_type = 'bigint'"
 )
 _WITH_DEFINERS = {"views": "table", "routines": "routine", "triggers": "trigger", "events": "event"}
+_NEED_COLUMNS = ("no primary key", "transaction history")
 _FULLTEXT = "index_type = 'FULLTEXT'"
 #: Views of information_schema, and the condition that finds each feature.
 _OF_MYSQL = {
@@ -56,6 +59,7 @@ class Schema:
     definers: by an account that the cluster will lack.
     unprivileged: triggers and events, by a definer that exists on the cluster but may not run them.
     bound_accounts: copied users that may connect only from certain addresses.
+    shapes: the tables, by their names in the other fields.
     """
 
     engines: Uses = field(default_factory=dict)
@@ -67,11 +71,16 @@ class Schema:
     definers: Uses = field(default_factory=dict)
     unprivileged: Uses = field(default_factory=dict)
     bound_accounts: list[str] = field(default_factory=list)
+    shapes: dict[str, Shape] = field(default_factory=dict)
+    is_mysql: bool = False
+    is_galera: bool = False
 
 
 def read_schema(source: Server, member: Server, wanted: Sequence[str], cluster: Cluster) -> Schema:
     """Reads the replicated databases, as far as the account may see them."""
-    schema, databases = Schema(), user_databases(source, wanted)
+    variables, databases = source.variables, user_databases(source, wanted)
+    is_galera = variables.get("wsrep_provider", "") not in ("", "none") and variables.get("wsrep_on") != "OFF"
+    schema = Schema(is_mysql=source.is_mysql, is_galera=is_galera)
     if databases:
         reader = _Reader(source, databases, cluster, schema)
         reader.tables()
@@ -80,6 +89,7 @@ def read_schema(source: Server, member: Server, wanted: Sequence[str], cluster: 
         reader.unprivileged_definers(member)
         if source.is_mysql and source.version >= (8,):
             reader.mysql_features()
+        reader.shapes()
     return schema
 
 
@@ -114,9 +124,10 @@ class _Reader:
         tables = set()
         columns = "table_name, table_type, engine, table_collation, create_options"
         for database, table, kind, engine, collation, options in self.rows("tables", "table_schema", columns):
-            name = f"{database}.{table}"
+            name = _named(database, table)
             if kind in ("VIEW", "TEMPORARY"):
                 continue
+            schema.shapes[name] = Shape(name=Name(database, table), is_versioned=kind == "SYSTEM VERSIONED")
             self.collation(collation, name)
             if engine != "InnoDB":
                 _add(schema.engines, engine or "an unavailable engine", name)
@@ -144,13 +155,33 @@ class _Reader:
             f"column_key = 'PRI' OR data_type NOT IN ({types}) OR collation_name NOT IN ({collations})",
         ):
             if (database, table) in tables:
-                self.collation(collation, f"{database}.{table}")
+                self.collation(collation, _named(database, table))
                 if key == "PRI":  # also a unique key without NULL, which serves as the primary key
                     keyless.discard((database, table))
                 if kind not in cluster.types:
                     _add(schema.types, kind, f"{database}.{table}.{column}")
         for database, table in sorted(keyless):
-            _add(schema.features, "no primary key", f"{database}.{table}")
+            _add(schema.features, "no primary key", _named(database, table))
+
+    def shapes(self) -> None:
+        """Reads the columns of the tables that need a key, or that must lose their history."""
+        names = [name for key in _NEED_COLUMNS for name in self.schema.features.get(key, ())]
+        shapes = {self.schema.shapes[name].name: self.schema.shapes[name] for name in names}
+        if not shapes:
+            return
+        among = f"table_name IN ({', '.join(self.source.literal(name.name) for name in shapes)})"
+        for database, table, column, extra, expression in self.rows(
+            "columns", "table_schema", "table_name, column_name, extra, generation_expression", among
+        ):
+            if shape := shapes.get(Name(database, table)):
+                shape.columns.append(column)
+                shape.counter = column if "auto_increment" in extra else shape.counter
+                shape.period += [column] if expression in ("ROW START", "ROW END") else []
+        expressions = "table_name, CONCAT_WS(' ', partition_expression, subpartition_expression)"
+        for database, table, expression in self.rows("partitions", "table_schema", expressions, among):
+            if shape := shapes.get(Name(database, table)):
+                used = set(re.findall("`(?:[^`]|``)+`", expression.casefold()))
+                shape.partitioned_by = [name for name in shape.columns if identifier(name).casefold() in used]
 
     def references(self) -> None:
         others = set(user_databases(self.source, ())) - self.databases
@@ -160,7 +191,7 @@ class _Reader:
             "referential_constraints", "constraint_schema", "table_name, unique_constraint_schema"
         ):
             if other not in self.databases and other not in SYSTEM_DATABASES:
-                _add(self.schema.outside, other, f"{database}.{table}")
+                _add(self.schema.outside, other, _named(database, table))
         for database, view, query in self.rows("views", "table_schema", "table_name, view_definition"):
             for other in sorted(others):
                 if f"{identifier(other)}.`" in (query or ""):
@@ -198,11 +229,11 @@ class _Reader:
         features = self.schema.features
         for feature, (view, condition) in _OF_MYSQL.items():
             for database, table in self.rows(view, "table_schema", "table_name", condition):
-                _add(features, feature, f"{database}.{table}")
+                _add(features, feature, _named(database, table))
         for database, table in set(self.rows("statistics", "table_schema", "table_name", _FULLTEXT)):
             shown = readable(self.source, f"SHOW CREATE TABLE {identifier(database)}.{identifier(table)}")
             if any("/*!50100 WITH PARSER " in one["Create Table"] for one in shown):
-                _add(features, "parser", f"{database}.{table}")
+                _add(features, "parser", _named(database, table))
         for view, owner, columns, condition in _EXPRESSIONS:
             for database, name, expression in self.rows(view, owner, columns, condition):
                 for function in called(expression or "", is_escaped=view != "views") - self.cluster.functions:
@@ -216,6 +247,11 @@ def called(expression: str | bytes, *, is_escaped: bool) -> set[str]:
     names = {word for word, following in pairwise(tokens) if following == "(" and word.isidentifier()}
     # MariaDB does not list its spatial functions.
     return {name for name in names if not name.startswith(("st_", "mbr")) and name not in TYPES.split()}
+
+
+def _named(database: str, table: str) -> str:
+    """Quoted if a dot in either part would make the name ambiguous."""
+    return str(Name(database, table)) if "." in database + table else f"{database}.{table}"
 
 
 def _add(uses: Uses, key: str, name: str) -> None:

@@ -10,7 +10,6 @@ from . import checks_privileges as privileges
 from .checks_facts import Cluster, Source
 from .gtids import by_domain
 
-_NAMES_SHOWN = 5
 _HOUR, _DAY = 3600, 86400
 #: The first release of each series that reads MySQL 8's binary log; later series all do. 10.11 stops at the
 #: first statement of a client with MySQL's default collation.
@@ -26,10 +25,8 @@ class Finding:
 
 
 def listed(names: Iterable[str]) -> str:
-    """A few names and the number of the others."""
-    unique = sorted(set(names))
-    text = ", ".join(map(presentable, unique[:_NAMES_SHOWN]))
-    return f"{text} and {len(unique) - _NAMES_SHOWN} more" if len(unique) > _NAMES_SHOWN else text
+    """Every name: nothing else lists them for the operator."""
+    return ", ".join(map(presentable, sorted(set(names))))
 
 
 def unfit_cluster(cluster: Cluster) -> Finding | None:

@@ -1,32 +1,31 @@
 """Rules about the source's tables. Pure: they judge what checks_catalog has read."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
+from services.agent_common.masking import printable
+
+from . import checks_statements as statements
 from .checks_catalog import Schema
 from .checks_rules import Finding, listed
+from .checks_statements import Shape
 
-#: What cannot be replicated, and its fix on the source.
-FEATURES = {
-    "no primary key": (
-        "Tables without a primary key",
-        "ALTER TABLE … ADD PRIMARY KEY (…), or ADD COLUMN id BIGINT AUTO_INCREMENT PRIMARY KEY INVISIBLE",
-    ),
-    "cached sequence": ("Sequences with a cache, which Galera refuses", "ALTER SEQUENCE … NOCACHE"),
+#: What cannot be replicated, and its fix on the source: a statement for each table, or a pattern that only
+#: the table's owner can complete. `{}` stands for the table.
+FEATURES: dict[str, tuple[str, str | Callable[[Shape], str]]] = {
+    "no primary key": ("Tables without a primary key", statements.add_primary_key),
+    "cached sequence": ("Sequences with a cache, which Galera refuses", "ALTER SEQUENCE {} NOCACHE"),
     "transaction history": (
         "Tables versioned by transaction ids, which mean nothing on another server",
-        "ALTER TABLE … DROP SYSTEM VERSIONING, which deletes the history",
+        statements.drop_history,
     ),
-    "encryption": (
-        "Encrypted tables, for which the cluster has no keys",
-        "ALTER TABLE … ENCRYPTION='N' (MySQL) or ENCRYPTED=NO (MariaDB)",
-    ),
+    "encryption": ("Encrypted tables, for which the cluster has no keys", "ALTER TABLE {} ENCRYPTED=NO"),
     "functional index": (
         "Tables with a functional or multi-valued index",
         "ALTER TABLE … DROP INDEX …, and index a generated column instead",
     ),
     "parser": ("Tables with a full-text parser such as ngram", "ALTER TABLE … DROP INDEX …"),
-    "page compression": ("Tables with MySQL's page compression", "ALTER TABLE … COMPRESSION=''"),
+    "page compression": ("Tables with MySQL's page compression", "ALTER TABLE {} COMPRESSION=''"),
     "required generated column": (
         "Tables with a generated column that is NOT NULL or in the primary key",
         "ALTER TABLE … MODIFY … AS (…) NULL",
@@ -40,17 +39,21 @@ FEATURES = {
         "ALTER TABLE … MODIFY … without SRID",
     ),
 }
+_ON_GALERA = (
+    "On a Galera source, a plain ALTER TABLE can make the nodes differ: see"
+    " docs/how-to/schema-changes.md#add-a-primary-key and docs/how-to/import-data.md#convert-tables-to-innodb"
+)
 _OTHER_TYPES = {"json": "LONGTEXT", "geomcollection": "GEOMETRY"}
 
 
 def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Finding]:
     """One finding for each kind of problem, however many tables have it."""
     for engine, names in sorted(schema.engines.items()):
-        yield _refusal(f"Tables with {engine} instead of InnoDB", names, "ALTER TABLE … ENGINE=InnoDB")
+        yield _rebuild(schema, f"Tables with {engine} instead of InnoDB", names, statements.to_innodb)
     for feature, names in sorted(schema.features.items()):
         # A source that is a galera-swarm cluster already runs with such a table, so its standby may too.
         is_accepted = is_stack and feature == "no primary key"
-        yield replace(_refusal(FEATURES[feature][0], names, FEATURES[feature][1]), is_warning=is_accepted)
+        yield replace(_of_feature(schema, feature, names), is_warning=is_accepted)
     for kind, names in sorted(schema.types.items()):
         fix = f"ALTER TABLE … MODIFY … {_OTHER_TYPES.get(kind, 'LONGBLOB')}"
         yield _refusal(f"Columns of type {kind.upper()}, which does not replicate to the cluster", names, fix)
@@ -60,10 +63,15 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
             f" columns or constraints use: {listed(names)}. Rewrite or drop them on the source."
         )
     for collation, names in sorted(schema.collations.items()):
+        fixes = (
+            statements.convert_table(schema.shapes[name])
+            if name in schema.shapes
+            else statements.convert_database(name)
+            for name in names
+        )
         yield Finding(
             f"The cluster lacks the collation {collation} of {listed(names)}. Choose a newer database.image,"
-            " or run ALTER DATABASE … and ALTER TABLE … CONVERT TO with CHARACTER SET utf8mb4 COLLATE"
-            " utf8mb4_unicode_520_ci on the source."
+            f" or run on the source:{_lines(fixes)}"
         )
     for database, names in sorted(schema.outside.items()):
         yield Finding(
@@ -90,6 +98,38 @@ def schema_findings(schema: Schema, *, is_stack: bool = False) -> Iterator[Findi
             " RENAME USER … TO …@'%';",
             is_warning=True,
         )
+
+
+def _of_feature(schema: Schema, feature: str, names: list[str]) -> Finding:
+    what, fix = FEATURES[feature]
+    if feature == "encryption" and schema.is_mysql:
+        fix = "ALTER TABLE {} ENCRYPTION='N'"
+    if isinstance(fix, str):
+        if "{}" not in fix:
+            return _refusal(what, names, fix)
+        fixes = (f"{fix.format(schema.shapes[name].name)};" for name in names)
+        return Finding(f"{what}: {listed(names)}. On the source, run:{_lines(fixes)}")
+    if feature == "no primary key":
+        return _rebuild(schema, what, names, fix)
+    deletions = _lines(fix(schema.shapes[name]) for name in names)
+    return Finding(f"{what}: {listed(names)}. On the source, run this, which deletes the history:{deletions}")
+
+
+def _rebuild(schema: Schema, what: str, names: list[str], fix: Callable[[Shape], str]) -> Finding:
+    """A new engine or a numbered key. MariaDB refuses both for a system-versioned table."""
+    text = f"{what}: {listed(names)}."
+    if schema.is_galera:
+        return Finding(f"{text} {_ON_GALERA}")
+    if versioned := [name for name in names if schema.shapes[name].is_versioned]:
+        text += (
+            f" Replace these system-versioned ones with InnoDB tables that have a key: {listed(versioned)}."
+        )
+    fixes = _lines(fix(schema.shapes[name]) for name in names if not schema.shapes[name].is_versioned)
+    return Finding(f"{text} On the source, run:{fixes}" if fixes else text)
+
+
+def _lines(fixes: Iterable[str]) -> str:
+    return "".join(f"\n{printable(statement)}" for statement in sorted(set(fixes)))
 
 
 def _refusal(what: str, names: list[str], fix: str) -> Finding:

@@ -1,13 +1,12 @@
 """Figures, their verdicts, the table and the file."""
 
 import json
-from io import StringIO
 from pathlib import Path
 
 import pytest
-from rich.console import Console
 
 from bench.results import Figure, document, rows, shown, table, write
+from tests.printed import piped
 
 
 def figure(value: float, **more: object) -> Figure:
@@ -42,10 +41,7 @@ def test_values_have_the_digits_they_deserve(value: float, unit: str, text: str)
 
 
 def printed(*figures: Figure) -> str:
-    console = Console(file=StringIO(), width=160)
-    console.print(table(rows(figures), "figures"))
-    assert isinstance(console.file, StringIO)
-    return console.file.getvalue()
+    return "\n".join(piped(table(rows(figures))))
 
 
 def test_the_table_shows_value_target_verdict_and_note() -> None:

@@ -158,7 +158,7 @@ def test_names_reach_no_terminal_with_their_control_characters() -> None:
 @pytest.mark.parametrize(("flag", "tested"), [("1", "PARTLY"), ("0", "-")])
 def test_a_window_whose_test_left_tables_out_is_marked(flag: str, tested: str) -> None:
     backups = stored(f"bbbb2222\t5\tgalera-3\t1\t1-1-72\t11.8.9\t9\t9\t9\t-\t{flag}")
-    assert list(table(backups).columns[-1].cells) == [tested]
+    assert [row[-1] for row in table(backups).rows] == [tested]
 
 
 def test_the_list_as_json() -> None:

@@ -178,7 +178,7 @@ def test_the_writer_is_the_clients_member_and_a_slow_step_still_passes(cluster: 
     assert cluster.killed == ["c", "b"]
     assert [(one.result, one.lost) for one in outcomes] == [("passed", 0), ("slow", 0)]
     assert report.exit_status(outcomes) == 0
-    assert report.table(outcomes).endswith("Steps: 1 passed, 1 slow.")
+    assert report.screen(outcomes)[-1].endswith("Steps: 1 passed, 1 slow.")
 
 
 @pytest.mark.parametrize("member", "abc")

@@ -1,6 +1,7 @@
 """How the members' statement counts are summed."""
 
 from operations.monitoring.top_queries import ranked, table
+from tests.printed import piped
 
 SECOND = 10**12
 READ, WRITE, CHECK = ("shop", "a", "SELECT ?"), ("shop", "b", "UPDATE `\x1b[2J`"), (None, "c", "SHOW STATUS")
@@ -13,7 +14,7 @@ def test_the_sum_over_the_members_decides() -> None:
     ]
     first, second = ranked(members, everything=False)
     assert (first.text, first.seconds, first.calls, first.rows_examined) == ("SELECT ?", 4, 40, 400)
-    shown = table([first, second], 10)
+    shown = "\n".join(piped(table([first, second], 10)))
     assert shown.splitlines()[1].split() == [
         "4.0",
         "s",

@@ -4,11 +4,11 @@ import io
 from typing import Any
 
 import pytest
-from rich.console import Console
 
 from providers.aerospike.info_protocol import framed
 from providers.ssh import Session, UnreachableError
 from status.aerospike import VIEW, AerospikeNow, aerospike_nodes, aerospike_table, ask_aerospike
+from tests.printed import piped
 
 OUTPUTS: dict[str, Any] = {
     "aerospike": {
@@ -88,10 +88,7 @@ def test_a_node_that_refuses_writes_fails(stopped: str) -> None:
 def test_the_table_has_a_line_for_each_node() -> None:
     seen = ask_aerospike(FakeServer(STATISTICS.format("true")), "db-1", ("aerospike-1", 3000))
     silent = AerospikeNow(server="db-2", node="aerospike-2")
-    console = Console(file=io.StringIO(), width=160)
-    console.print(aerospike_table(OUTPUTS, [seen, silent]))
-    assert isinstance(console.file, io.StringIO)
-    lines = [line.split() for line in console.file.getvalue().splitlines()]
+    lines = [line.split() for line in piped(aerospike_table(OUTPUTS, [seen, silent]))]
     assert lines[1] == [
         "aerospike-1", "db-1", "joined", "A01", "2", "1ADD", "7", "Community", "8.1.2.3", "10.141.0.10:3000",
     ]  # fmt: skip

@@ -19,8 +19,7 @@ def answer(*alerts: tuple[dict[str, str], str]) -> str:
 
 
 def lines(rows: list[AlertsNow]) -> list[list[str]]:
-    table = VIEW.table({}, rows)
-    return [[str(cell) for cell in row] for row in zip(*(one.cells for one in table.columns), strict=True)]
+    return [list(row) for row in VIEW.table({}, rows).rows]
 
 
 def test_the_longest_firing_alert_is_first_with_its_subject() -> None:

@@ -51,7 +51,7 @@ def test_a_server_whose_clock_is_ahead_has_nothing_from_tomorrow() -> None:
     ahead = datetime.now(UTC) + timedelta(minutes=5)
     health = (Health(what="log", at=ahead, state="good"),)
     table = VIEW.table({}, [AgentNow(server="db-1", health=health)])
-    assert [*table.columns[3].cells][-1] == "0:00:00"
+    assert table.rows[-1][3] == "0:00:00"
 
 
 def test_a_restore_test_that_failed_fails() -> None:

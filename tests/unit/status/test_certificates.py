@@ -4,7 +4,6 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
-from rich.console import Console
 
 from providers.pki.x509 import new_key, self_signed
 from providers.ssh import Session
@@ -19,6 +18,7 @@ from status.certificates import (
     succession,
     tls_endpoints,
 )
+from tests.printed import piped
 
 NOW = datetime.now(UTC).replace(microsecond=0)
 
@@ -44,11 +44,7 @@ def outputs(authority_days: float = 3000) -> dict[str, Any]:
 
 
 def lines(*parts: Any) -> list[str]:
-    console = Console(width=200)
-    with console.capture() as printed:
-        for part in parts:
-            console.print(part)
-    return [" ".join(line.split()) for line in printed.get().splitlines() if line.strip()]
+    return [line for line in piped(*parts) if line]
 
 
 def test_each_server_is_queried_at_its_own_endpoints(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -120,12 +116,9 @@ def test_what_is_due_is_yellow_and_what_has_expired_is_red() -> None:
     ]
     found = certificates(outputs(authority_days=1000), shown)
     due, expired = certificate_trouble(found)
-    assert (
-        due.plain.strip()
-        == "certificates whose renewal is due: etcd, authority; `galera-swarm up` renews them"
-    )
-    assert "have expired" in expired.plain
-    assert "consul; `galera-swarm up` renews them" in expired.plain
+    assert due.strip() == "certificates whose renewal is due: etcd, authority; `galera-swarm up` renews them"
+    assert "have expired" in expired
+    assert "consul; `galera-swarm up` renews them" in expired
     assert (due.style, expired.style) == ("yellow", "red")
 
 
@@ -155,7 +148,7 @@ def test_during_a_ca_rotation_it_shows_what_clients_need(
     shown = {name: {"authority": "".join(made[one] for one in trusted)} for name in services}
     notes = list(succession(shown))
     assert len(notes) == len(expected)
-    assert all(words in one.plain for words, one in zip(expected, notes, strict=True))
+    assert all(words in one for words, one in zip(expected, notes, strict=True))
 
 
 def test_a_stack_without_certificates_has_no_lines() -> None:

@@ -3,13 +3,13 @@
 from decimal import Decimal
 
 import pytest
-from rich.console import Console
 
 from providers.softlayer.price import Price
 from status.costs import CostsNow, ask_costs, cost_line
 from status.live import StackNow
 from status.report import Report
 from status.screen import screen
+from tests.printed import piped
 
 HOURLY = Price(hourly=Decimal(".1"), monthly=Decimal(73))
 SERVERS = [
@@ -42,13 +42,9 @@ def test_the_line_below_the_servers(now: CostsNow, line: str) -> None:
     ],
 )
 def test_each_server_has_its_price_where_one_is_known(now: CostsNow | None, row: str) -> None:
-    console = Console(width=200)
     seen = StackNow(answering=frozenset(), nodes=(), services=(), members=(), costs=now)
-    with console.capture() as captured:
-        outputs = {"servers": SERVERS, "access": {"hosts": []}}
-        for part in screen(Report(stack="dev", outputs=outputs, now=seen)):
-            console.print(part)
-    lines = [" ".join(line.split()) for line in captured.get().splitlines()]
+    outputs = {"servers": SERVERS, "access": {"hosts": []}}
+    lines = piped(*screen(Report(stack="dev", outputs=outputs, now=seen)))
     assert row in lines
     assert any(line.startswith("costs ") for line in lines) == (now is not None)
 

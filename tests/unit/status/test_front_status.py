@@ -3,10 +3,10 @@
 from typing import Any
 
 import pytest
-from rich.console import Console
 
 from status.balancers import BalancerNow, balancer_services, balancer_table, read_statistics
 from status.site import SiteNow, site_ports, site_table
+from tests.printed import piped
 
 OUTPUTS: dict[str, Any] = {
     "loadBalancer": {
@@ -66,14 +66,9 @@ def test_services_are_numbered_as_the_servers_are() -> None:
 
 @pytest.mark.parametrize("word", ["galera-2", "unreachable", "10.0.0.1:6446", "http://10.0.0.2:8080", "ok"])
 def test_the_screen_shows_where_the_ports_lead(word: str) -> None:
-    lines = Console(width=200)
-    with lines.capture() as shown:
-        balancers = (
-            BalancerNow(server="db-1", state="up", writer="galera-2"),
-            BalancerNow(server="db-2", state="unreachable"),
-        )
-        lines.print(balancer_table(OUTPUTS, balancers))
-        lines.print(
-            site_table(OUTPUTS, (SiteNow(server="db-1"), SiteNow(server="db-2", fault="unreachable")))
-        )
-    assert word in shown.get()
+    balancers = (
+        BalancerNow(server="db-1", state="up", writer="galera-2"),
+        BalancerNow(server="db-2", state="unreachable"),
+    )
+    sites = (SiteNow(server="db-1"), SiteNow(server="db-2", fault="unreachable"))
+    assert word in "\n".join(piped(balancer_table(OUTPUTS, balancers), site_table(OUTPUTS, sites)))

@@ -3,12 +3,12 @@
 from typing import Any
 
 import pytest
-from rich.console import Console
 
 from providers.etcd.control import MemberStatus
 from providers.ssh import Completed, Session
 from status import consul, etcd_members
 from status.consul import AgentNow
+from tests.printed import piped
 
 
 @pytest.mark.parametrize(
@@ -33,10 +33,7 @@ def test_each_member_of_etcd_has_a_line(
     given = {
         "etcd": {"members": [{"name": "etcd-1", "server": "db-1"}], "endpoints": ["https://10.0.0.1:2379"]}
     }
-    console = Console(width=200)
-    with console.capture() as lines:
-        console.print(etcd_members.etcd_table(given, [now]))
-    (_, line) = lines.get().splitlines()
+    (_, line) = piped(etcd_members.etcd_table(given, [now]))
     assert " ".join(line.split()).startswith(f"etcd-1 db-1 {state}")
     assert line.rstrip().endswith("https://10.0.0.1:2379")
 
@@ -53,10 +50,7 @@ def test_each_agent_of_consul_has_a_line() -> None:
         AgentNow(server="db-1", answers=True, leader="10.0.0.1:8300", voters=1),
         AgentNow(server="db-2", answers=True),
     ]
-    console = Console(width=200)
-    with console.capture() as lines:
-        console.print(consul.consul_table(given, agents))
-    assert [" ".join(line.split()) for line in lines.get().splitlines()[1:]] == [
+    assert piped(consul.consul_table(given, agents))[1:] == [
         "db-1 server ok db-1 1 https://10.0.0.1:8501",
         "db-2 client ok none 0 https://10.0.0.2:8501",
         "db-3 client unreachable - - https://10.0.0.3:8501",

@@ -4,22 +4,19 @@ import json
 from pathlib import Path
 
 import pytest
-from rich.console import Console
 
 from providers.replication import AgentReport, ask_agent
 from providers.ssh import Completed
 from services.replication.replication_agent.config import Config
 from services.replication.replication_agent.report import Report, publish
 from status.replication import VIEW
+from tests.printed import piped
 
 IDLE = AgentReport(server="db-1", state="idle")
 
 
 def shown(*rows: AgentReport) -> str:
-    console = Console(width=200)
-    with console.capture() as text:
-        console.print(VIEW.table({}, rows))
-    return text.get()
+    return "\n".join(piped(VIEW.table({}, rows)))
 
 
 @pytest.mark.parametrize(

@@ -6,13 +6,13 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 import pytest
-from rich.console import Console
 
 from providers.ssh import Completed, Session, Target, UnreachableError
 from status import live
 from status.live import ask_stack
 from status.report import Report
 from status.screen import screen
+from tests.printed import piped
 
 HOSTS = {"10.0.0.1": "db-1", "10.0.0.2": "db-2"}
 
@@ -66,11 +66,7 @@ def lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     monkeypatch.setattr(live, "connect", connect)
     (tmp_path / "key").write_text("private")
     outputs = {"access": ACCESS, **SERVICES}
-    console = Console(width=200)
-    with console.capture() as shown:
-        for part in screen(Report(stack="dev", outputs=outputs, now=ask_stack(outputs))):
-            console.print(part)
-    return [" ".join(line.split()) for line in shown.get().splitlines()]
+    return piped(*screen(Report(stack="dev", outputs=outputs, now=ask_stack(outputs))))
 
 
 def test_every_table_is_there_in_its_order(lines: list[str]) -> None:

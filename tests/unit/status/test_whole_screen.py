@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 import pytest
-from rich.console import Console
 
 from client.declared import Declared
 from client.stack import DeployedStack
@@ -19,6 +18,7 @@ from status import alerts, live, show
 from status.live import StackNow, ask_stack
 from status.report import Report
 from status.screen import screen
+from tests.printed import piped
 from tools.errors import ToolError
 
 HOSTS = ("db-1", "db-2", "db-3")
@@ -124,11 +124,7 @@ def asked(tmp_path: Path, given: dict[str, Any]) -> StackNow:
 
 
 def shown(given: dict[str, Any], now: StackNow) -> list[str]:
-    console = Console(width=200)
-    with console.capture() as lines:
-        for part in screen(Report(stack="dev", outputs=given, now=now)):
-            console.print(part)
-    return [" ".join(line.split()) for line in lines.get().splitlines()]
+    return piped(*screen(Report(stack="dev", outputs=given, now=now)))
 
 
 def test_a_locked_disk_is_named_and_not_taken_for_a_swarm_without_a_leader(servers: dict[str, Any]) -> None:

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from operations.deploy.changes import UNKNOWN, screen
+from tests.printed import piped
 
 DYNAMIC = "pulumi-python:dynamic/"
 GUEST, SYNCED = f"{DYNAMIC}softlayer:VirtualGuest", f"{DYNAMIC}galera:SyncedMember"
@@ -27,7 +28,7 @@ def guest(number: int, **more: Any) -> dict[str, Any]:
 
 def shown(*steps: dict[str, Any], messages: tuple[str, ...] = ()) -> list[str]:
     lines = screen({"steps": list(steps), "diagnostics": [{"message": f"{line}\n"} for line in messages]})
-    return [" ".join(line.split()) for line in lines[2:] if line]
+    return [line for line in piped(*lines[2:]) if line]
 
 
 def test_no_change_is_one_line() -> None:
@@ -49,6 +50,11 @@ def test_similar_items_share_one_line_and_one_price() -> None:
         "27 to order: 2.7 USD per hour",
         "and 27 supporting resources; to list them: galera-swarm preview --raw",
     ]
+
+
+def test_a_range_of_names_hides_no_gap() -> None:
+    orders = [step("create", GUEST, f"db-{number}", new=guest(number)) for number in (1, 2, 4, 5)]
+    assert shown(*orders) == ["+ 4 servers db-1, db-2, db-4, db-5 ordered"]
 
 
 def test_a_changed_and_a_cancelled_server_show_what_they_change_of_the_price() -> None:

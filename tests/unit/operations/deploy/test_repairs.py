@@ -18,6 +18,7 @@ from providers.ssh import SshError
 from providers.stateless import StatelessProvider
 from status import after_up, backup
 from status.services import VIEWS
+from tests.printed import piped
 from tests.unit.operations.deploy.fake_stack import playing
 from tools.errors import ToolError
 
@@ -151,7 +152,7 @@ def test_refresh_names_what_it_could_not_read(monkeypatch, tmp_path, capsys, fai
 
 def test_a_reset_after_a_refresh_is_named_and_confirmed() -> None:
     assert losses({"steps": [RESET]}) == ["user app@%: its password is reset"]
-    assert "its password is reset" in "".join(screen({"steps": [RESET]}))
+    assert "its password is reset" in "".join(piped(*screen({"steps": [RESET]})))
 
 
 @pytest.mark.parametrize(

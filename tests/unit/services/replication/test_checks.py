@@ -6,12 +6,14 @@ from typing import Any
 
 import pytest
 
+from services.replication.replication_agent.catalog import Name
 from services.replication.replication_agent.checks_catalog import Schema, called
 from services.replication.replication_agent.checks_facts import Cluster, Source
 from services.replication.replication_agent.checks_privileges import missing, to_replicate
 from services.replication.replication_agent.checks_rules import server_findings, unfit_cluster
 from services.replication.replication_agent.checks_schema import FEATURES, schema_findings
 from services.replication.replication_agent.checks_settings import unequal_settings
+from services.replication.replication_agent.checks_statements import Shape
 from services.replication.replication_agent.grants import read_grants
 from tests.source_grants import grant_statements
 
@@ -171,10 +173,23 @@ def test_the_manual_has_the_privileges_that_are_checked(is_mysql: bool) -> None:
 
 
 @pytest.mark.parametrize("feature", FEATURES)
-def test_a_long_list_of_tables_is_one_short_finding(feature: str) -> None:
-    (finding,) = schema_findings(Schema(features={feature: [f"shop.t{n:05}\x1b" for n in range(10_000)]}))
-    assert r"shop.t00004\x1b and 9995 more. On the source, run for each: ALTER" in finding.text
+def test_a_long_list_of_tables_is_one_finding_that_names_them_all(feature: str) -> None:
+    names = [f"t{n:05}\x1b" for n in range(10_000)]
+    (finding,) = schema_findings(with_tables(feature, *names))
+    assert finding.text.count("shop.t") == len(names)
+    assert "\x1b" not in finding.text
     assert not finding.is_warning
+
+
+def with_tables(feature: str, *names: str, is_galera: bool = False) -> Schema:
+    shapes = {f"shop.{name}": Shape(name=Name("shop", name)) for name in names}
+    return Schema(features={feature: list(shapes)}, shapes=shapes, is_galera=is_galera)
+
+
+def test_a_galera_source_is_not_advised_to_number_its_rows_on_each_node() -> None:
+    (finding,) = schema_findings(with_tables("no primary key", "t", is_galera=True))
+    assert "AUTO_INCREMENT" not in finding.text
+    assert "#add-a-primary-key" in finding.text
 
 
 @pytest.mark.parametrize(
@@ -214,5 +229,5 @@ def test_the_lines_that_match_the_sources_settings(
 
 @pytest.mark.parametrize("is_stack", [True, False])
 def test_only_a_stack_may_have_a_table_without_a_primary_key(is_stack: bool) -> None:
-    (finding,) = schema_findings(Schema(features={"no primary key": ["shop.t"]}), is_stack=is_stack)
+    (finding,) = schema_findings(with_tables("no primary key", "t"), is_stack=is_stack)
     assert finding.is_warning == is_stack

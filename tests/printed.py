@@ -1,0 +1,9 @@
+"""What a command prints into a pipe."""
+
+from tools.terminal.device import PIPE
+from tools.terminal.layout import Part, lay_out
+
+
+def piped(*parts: Part) -> list[str]:
+    """The lines, with one space between columns."""
+    return [" ".join(line.split()) for line in lay_out(parts, PIPE)]
