@@ -77,7 +77,7 @@ def _run(cloud: Cloud, call: Call, protocol: Protocol) -> Reply:
 
 
 def _run_faulty(context: RequestContext, call: Call, script: FaultScript, protocol: Protocol) -> Reply:
-    """What the client gets when a fault script fires."""
+    """Return what the client gets when a fault script fires."""
     if script.kind in ORDER_KINDS:
         return _run(context.cloud, replace(call, order_faults=script.order_faults()), protocol)
     reply = Reply(200)

@@ -54,7 +54,7 @@ class CallLog:
             self._counts.clear()
 
     def shown(self) -> dict[str, Any]:
-        """Counters by `Service::method`, and the newest calls, oldest first."""
+        """Return counters by `Service::method`, and the newest calls, oldest first."""
         with self._lock:
             return {
                 "total": sum(self._counts.values()),

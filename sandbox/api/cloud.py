@@ -27,12 +27,15 @@ class Cloud:
     guest_quota: int = GUEST_QUOTA
 
     def accepts(self, username: str, api_key: str) -> bool:
-        """Whether these are the account's credentials. `apikey` stands for any user, as in the cloud."""
+        """Return whether these are the account's credentials.
+
+        `apikey` stands for any user, as in the cloud.
+        """
         right_user = username in (self.username, "apikey")
         return right_user and hmac.compare_digest(api_key.encode(), self.api_key.encode())
 
     def guest(self, guest_id: object) -> Guest:
-        """A guest that is not gone, by its id or its global identifier."""
+        """Return a guest that is not gone, by its id or its global identifier."""
         text = str(guest_id)
         if not text.isdigit():
             text = next((str(each.id) for each in self.store.guests() if each.global_identifier == text), "0")
@@ -42,7 +45,7 @@ class Cloud:
         return found
 
     def idle_guest(self, guest_id: object, what: str) -> Guest:
-        """A guest without an active transaction; refuses the call otherwise."""
+        """Return a guest without an active transaction; refuses the call otherwise."""
         guest = self.guest(guest_id)
         busy = self.store.unfinished(guest.id)
         if busy:
@@ -53,15 +56,15 @@ class Cloud:
         return guest
 
     def visible_guests(self) -> list[Guest]:
-        """The guests that the account's listings show."""
+        """Return the guests that the account's listings show."""
         return [guest for guest in self.store.guests() if not hidden(guest)]
 
     def key(self, key_id: object) -> SshKey:
-        """An SSH key by its id."""
+        """Return an SSH key by its id."""
         found = next((key for key in self.store.ssh_keys() if str(key.id) == str(key_id)), None)
         return or_missing(found, key_id)
 
 
 def hidden(guest: Guest) -> bool:
-    """Whether a fault script currently hides this guest."""
+    """Return whether a fault script currently hides this guest."""
     return guest.visible_from is not None and guest.visible_from > now().isoformat()

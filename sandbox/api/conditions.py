@@ -16,7 +16,7 @@ class BadFormError(Exception):
 
 
 def options_of(condition: Mapping[str, Any]) -> dict[str, list[Any]]:
-    """The values of each option by its name."""
+    """Return the values of each option by its name."""
     found: dict[str, list[Any]] = {}
     options = condition.get("options")
     for option in options if isinstance(options, list | tuple) else []:
@@ -27,7 +27,7 @@ def options_of(condition: Mapping[str, Any]) -> dict[str, list[Any]]:
 
 
 def compile_condition(condition: Mapping[str, Any]) -> Test:
-    """The predicate for one `{operation, options}`."""
+    """Return the predicate for one `{operation, options}`."""
     operation = condition["operation"]
     if not isinstance(operation, str):
         return _equals(operation)
@@ -51,7 +51,7 @@ def _compile_text(text: str) -> Test:
 
 
 def as_number(value: Any) -> float | None:
-    """The value as a number; None if it is not numeric."""
+    """Return the value as a number; None if it is not numeric."""
     if isinstance(value, bool | int | float):
         return float(value)
     try:
@@ -61,7 +61,10 @@ def as_number(value: Any) -> float | None:
 
 
 def _equals(wanted: Any) -> Test:
-    """Equality without an operator: exact for text; a flag equals 1 or 0, a number its decimal text."""
+    """Return a test for equality, which is exact for text.
+
+    A flag equals 1 or 0, a number its decimal text.
+    """
 
     def test(value: Any) -> bool:
         if value is None:
@@ -75,7 +78,7 @@ def _equals(wanted: Any) -> Test:
 
 
 def _text_test(matches: Callable[[str, str], bool], *, negated: bool = False) -> Callable[[str], Test]:
-    """A test on lower-case text; a missing value matches only the negated ones."""
+    """Return a test on lower-case text; a missing value matches only the negated ones."""
 
     def make(wanted: str) -> Test:
         lowered = wanted.lower()
@@ -99,7 +102,7 @@ def _case_sensitive(*, negated: bool) -> Callable[[str], Test]:
 
 
 def _ordered(accept: Callable[[int], bool]) -> Callable[[str], Test]:
-    """A comparison of numbers, of dates (also with `sysdate`), or else of text."""
+    """Return a comparison of numbers, of dates (also with `sysdate`), or else of text."""
 
     def make(wanted: str) -> Test:
         def test(value: Any) -> bool:
@@ -126,7 +129,7 @@ _DATE_FORMS = ("%m/%d/%Y %H:%M:%S", "%m/%d/%Y", "%Y-%m-%d", "%Y-%m-%d %H:%M:%S")
 
 
 def _date(value: Any) -> datetime | None:
-    """A date in any form that the API accepts, in UTC if it has no zone; None if it is not a date."""
+    """Return a date in any form that the API accepts, in UTC if it has no zone; None if it is not a date."""
     text = str(value).strip()
     relative = _SYSDATE.match(text)
     if relative:
@@ -186,7 +189,9 @@ def _member(*, negated: bool) -> Callable[[Mapping[str, list[Any]]], Test]:
 
 
 def _combined(how: Callable[[Iterator[bool]], bool]) -> Callable[[Mapping[str, list[Any]]], Test]:
-    """`and` / `or` over operations given as text, or as conditions of their own."""
+    """Return a function that applies `and` or `or` to operations, which are text or conditions of
+    their own.
+    """
 
     def make(options: Mapping[str, list[Any]]) -> Test:
         parts = options.get("data")

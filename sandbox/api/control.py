@@ -33,7 +33,7 @@ class Control:
     calls: CallLog
 
     def answer(self, verb: str, path: str, body: bytes) -> tuple[int, Any]:
-        """HTTP status and JSON value for a request below /control."""
+        """Return the HTTP status and the JSON value for a request below /control."""
         name, _, rest = path.removeprefix("/control").strip("/").partition("/")
         routes: dict[tuple[str, str], Callable[[], Any]] = {
             ("GET", "faults"): self.faults.shown,

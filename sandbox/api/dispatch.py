@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import refuse, refuse_unbuilt
+from sandbox.api.errors import refuse, refuse_unimplemented
 from sandbox.api.filters import apply
 from sandbox.api.masks import Selection, check, parse, project
 from sandbox.api.objects import read
@@ -34,7 +34,7 @@ class Call:
     order_faults: OrderFaults = field(default_factory=OrderFaults)
 
     def arg(self, index: int, default: Any = None) -> Any:
-        """A positional argument; absent and nil are the same."""
+        """Return a positional argument; absent and nil are the same."""
         given = self.args[index] if index < len(self.args) else None
         return default if given is None else given
 
@@ -98,7 +98,7 @@ def dispatch(cloud: Cloud, call: Call) -> Answer:
     value = known.handler(cloud, call)
     if not known.returns.endswith("[]"):
         if call.filter:
-            refuse_unbuilt(f"filters of {_named(call)}, which does not answer with a list")
+            refuse_unimplemented(f"filters of {_named(call)}, which does not answer with a list")
         return Answer(project(value, kind, selection) if kind and value is not None else value)
     items = apply(list(value or []), _rooted(call, known.root, kind), kind)
     total = len(items)
@@ -111,15 +111,15 @@ def _relation(call: Call) -> _Method:
     """`getObject`, or the getter of a relation."""
     find = _FINDERS.get(call.service)
     if find is None and all(service != call.service for service, _ in _METHODS):
-        refuse_unbuilt(f"the service {_PREFIX}{call.service}")
+        refuse_unimplemented(f"the service {_PREFIX}{call.service}")
     if find is None or not call.method.startswith("get"):
-        refuse_unbuilt(_named(call))
+        refuse_unimplemented(_named(call))
     if call.method == "getObject":
         return _Method(find, call.service, "")
     name = call.method[3].lower() + call.method[4:] if len(call.method) > 3 else ""
     relation = SCHEMA[call.service].relations.get(name)
     if relation is None:
-        refuse_unbuilt(_named(call))
+        refuse_unimplemented(_named(call))
 
     def handler(cloud: Cloud, call: Call) -> Any:
         return read(find(cloud, call), name)
@@ -132,7 +132,7 @@ def _named(call: Call) -> str:
 
 
 def _rooted(call: Call, root: str, kind: str) -> Mapping[str, Any]:
-    """The part of a filter that applies to the listed objects.
+    """Return the part of a filter that applies to the listed objects.
 
     The root `virtualGuests` also filters hourly and monthly guests, and the client's paging puts its
     `orderBy` on `id` beside the root. Clients also send one filter with the roots of several lists.
@@ -151,17 +151,17 @@ def _rooted(call: Call, root: str, kind: str) -> Mapping[str, Any]:
         elif name == "id" and kind in SCHEMA and isinstance(below, Mapping):
             merged.setdefault("id", below)
         elif owner is not None and not owner.has(name):
-            refuse_unbuilt(f"the property '{name}' of {_PREFIX}{call.service} to filter by")
+            refuse_unimplemented(f"the property '{name}' of {_PREFIX}{call.service} to filter by")
     return merged
 
 
 def plain_name(service: str) -> str:
-    """A service's name without its prefix."""
+    """Return a service's name without its prefix."""
     return service.removeprefix(_PREFIX)
 
 
 def object_id(call: Call) -> object:
-    """The id that the call names; refuses a call without one."""
+    """Return the id that the call names; refuses a call without one."""
     if call.object_id in (None, ""):
         where = f"SoftLayer_{call.service}::{call.method}"
         refuse(f"Object does not exist to execute method on. ({where})")

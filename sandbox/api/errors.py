@@ -22,36 +22,39 @@ class AccessError(ApiError):
 
 
 def refuse(message: str) -> NoReturn:
-    """The general refusal, which the cloud uses for most of its errors."""
+    """Raise the general fault, which the cloud uses for most of its errors."""
     code = "Public"
     raise ApiError(code, message)
 
 
 def refuse_as(code: str, message: str) -> NoReturn:
-    """A refusal with a code of its own, given without `SoftLayer_Exception_`."""
+    """Raise a fault with its own code, which is given without `SoftLayer_Exception_`."""
     raise ApiError(code, message)
 
 
 def refuse_value(name: str, value: object, rule: str) -> NoReturn:
-    """A value that the cloud does not accept, with the rule it breaks."""
+    """Refuse a value that the cloud does not accept, naming the rule that it breaks."""
     refuse_as("InvalidValue", f"Invalid value provided for '{name}': {value!r}. {rule}")
 
 
 def refuse_missing(identifier: object) -> NoReturn:
-    """No object of the service has this id (any more)."""
+    """Refuse an id that no object of the service has."""
     refuse_as("ObjectNotFound", f"Unable to find object with id of '{identifier}'.")
 
 
 def or_missing(found: T | None, identifier: object) -> T:
-    """What a lookup of this id found; refuses the call if it found nothing."""
+    """Return the result of a lookup by id, or refuse the call if it found nothing."""
     return refuse_missing(identifier) if found is None else found
 
 
-def refuse_unbuilt(what: str) -> NoReturn:
-    """A feature that the sandbox does not implement, whether or not the cloud has it."""
-    refuse(unbuilt(what))
+def refuse_unimplemented(what: str) -> NoReturn:
+    """Refuse a feature that the sandbox does not implement, whether or not the cloud has it."""
+    refuse(unimplemented_message(what))
 
 
-def unbuilt(what: str) -> str:
-    """The message for such a feature. The cloud's own wording would imply that the real API lacks it."""
+def unimplemented_message(what: str) -> str:
+    """Return the message for such a feature.
+
+    The cloud's own wording would imply that the real API lacks it.
+    """
     return f"The sandbox does not implement {what}; see https://sldn.softlayer.com for the real API."

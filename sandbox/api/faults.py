@@ -66,7 +66,7 @@ class FaultScript:
     fired: int = 0
 
     def matches(self, service: str, method: str, hostnames: set[str]) -> bool:
-        """Whether the script applies to a call."""
+        """Return whether the script applies to a call."""
         wanted = self.service.removeprefix("SoftLayer_")
         return (
             wanted in ("", "*", service)
@@ -75,7 +75,7 @@ class FaultScript:
         )
 
     def error(self) -> ApiError | None:
-        """The fault that this script returns, if its kind has one."""
+        """Return the fault that this script returns, if its kind has one."""
         if self.kind == "rate-limit":
             limit = self.per_second or 50
             message = f"Rate limit of {limit} requests for every 1 second(s) exceeded."
@@ -89,7 +89,7 @@ class FaultScript:
         return ApiError(self.code, self.message) if self.kind == "fault" else None
 
     def order_faults(self) -> OrderFaults:
-        """What this script does to ordered guests."""
+        """Return what this script does to ordered guests."""
         return OrderFaults(
             hold=self.kind == "provision-hold",
             extra_seconds=self.seconds if self.kind == "provision-slow" else 0,
@@ -98,7 +98,7 @@ class FaultScript:
 
 
 def read_script(raw: Any) -> FaultScript:
-    """A script from its JSON; raises `ScriptError` for unknown names and wrong types."""
+    """Return a script from its JSON; raises `ScriptError` for unknown names and wrong types."""
     if not isinstance(raw, Mapping):
         message = 'A fault script is an object, for example {"method": "placeOrder", "kind": "drop"}.'
         raise ScriptError(message)
@@ -143,12 +143,12 @@ class Faults:
             return before - len(self._scripts)
 
     def shown(self) -> list[dict[str, Any]]:
-        """All scripts, with how often they matched and fired."""
+        """Return all scripts, with how often they matched and fired."""
         with self._lock:
             return [asdict(each) for each in self._scripts]
 
     def take(self, service: str, method: str, hostnames: set[str]) -> FaultScript | None:
-        """The script that fires in this call, if any. Every script that matches counts the call."""
+        """Return the script that fires in this call, if any. Every script that matches counts the call."""
         fires = None
         with self._lock:
             for script in self._scripts:
@@ -162,7 +162,7 @@ class Faults:
         return fires
 
     def _may_pass(self, script: FaultScript) -> bool:
-        """Whether a call is within the script's allowance per second."""
+        """Return whether a call is within the script's allowance per second."""
         if not script.per_second:
             return False
         passed, now = self._passed[script.id], time.monotonic()

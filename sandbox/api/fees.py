@@ -7,7 +7,7 @@ from sandbox.api.catalogue import Price
 
 
 def show_price(price: Price) -> dict[str, Any]:
-    """A price as orders and receipts show it."""
+    """Return a price as orders and receipts show it."""
     return {
         "id": price.id,
         "itemId": price.item.id,
@@ -29,7 +29,7 @@ def show_price(price: Price) -> dict[str, Any]:
 
 
 def fee(amount: Decimal | int) -> str:
-    """Dollars as the API writes them: no trailing zeros, no leading zero, `0` for nothing."""
+    """Format dollars as the API does: without trailing zeros or a leading zero, and `0` for nothing."""
     text = f"{amount:f}"
     if "." in text:
         text = text.rstrip("0").rstrip(".")

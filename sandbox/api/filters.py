@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from sandbox.api.conditions import BadFormError, Test, as_number, compile_condition, options_of
-from sandbox.api.errors import refuse_unbuilt
+from sandbox.api.errors import refuse_unimplemented
 from sandbox.api.objects import Object, read
 from sandbox.api.schema import SCHEMA
 
@@ -18,7 +18,7 @@ Path = tuple[str, ...]
 
 
 def apply(items: Sequence[Object], wanted: Mapping[str, Any] | None, kind: str) -> list[Object]:
-    """The objects of this type that match, sorted when the filter has an `orderBy`."""
+    """Return the objects of this type that match, sorted when the filter has an `orderBy`."""
     if not wanted:
         return list(items)
     conditions: list[tuple[Path, Test]] = []
@@ -33,7 +33,7 @@ def apply(items: Sequence[Object], wanted: Mapping[str, Any] | None, kind: str) 
             continue
     for path, _ in conditions:
         if items and not any(path[0] in item for item in items):
-            refuse_unbuilt(f"values of the property '{path[0]}' of SoftLayer_{kind} to filter by")
+            refuse_unimplemented(f"values of the property '{path[0]}' of SoftLayer_{kind} to filter by")
     found = [item for item in items if all(_holds(item, path, test) for path, test in conditions)]
     for _, descending, path in sorted(orders, key=lambda order: order[0], reverse=True):
         found.sort(key=lambda item: _sort_key(_first(item, path)), reverse=descending)
@@ -41,7 +41,7 @@ def apply(items: Sequence[Object], wanted: Mapping[str, Any] | None, kind: str) 
 
 
 def _leaves(wanted: Mapping[str, Any], kind: str, path: Path) -> Iterator[tuple[Path, Mapping[str, Any]]]:
-    """Each condition with its property path; refuses a property that the sandbox's type lacks."""
+    """Yield each condition with its property path; refuses a property that the sandbox's type lacks."""
     described = SCHEMA.get(kind)
     for name, below in wanted.items():
         if not isinstance(below, Mapping):
@@ -50,7 +50,7 @@ def _leaves(wanted: Mapping[str, Any], kind: str, path: Path) -> Iterator[tuple[
             # The client's paging sorts whatever it lists by `id`.
             if name == "id" and _is_order(below):
                 continue
-            refuse_unbuilt(f"the property '{name}' of SoftLayer_{kind} to filter by")
+            refuse_unimplemented(f"the property '{name}' of SoftLayer_{kind} to filter by")
         if "operation" in below:
             yield (*path, name), below
             continue
@@ -59,7 +59,7 @@ def _leaves(wanted: Mapping[str, Any], kind: str, path: Path) -> Iterator[tuple[
 
 
 def values(owner: Any, path: Path) -> Iterator[Any]:
-    """All values at the end of the path; an empty relation yields one None."""
+    """Yield all values at the end of the path; an empty relation yields one None."""
     if isinstance(owner, list | tuple):
         if not owner:
             yield None
@@ -94,7 +94,7 @@ def _is_order(condition: Mapping[str, Any]) -> bool:
 
 
 def _order(condition: Mapping[str, Any]) -> tuple[int, bool]:
-    """The rank of this order among several, and whether it descends."""
+    """Return the rank of this order among several, and whether it descends."""
     options = options_of(condition)
     rank = as_number((options.get("sortOrder") or [0])[0])
     direction = str((options.get("sort") or ["ASC"])[0])

@@ -4,7 +4,7 @@ from decimal import Decimal
 from typing import Any
 
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import refuse_unbuilt
+from sandbox.api.errors import refuse_unimplemented
 from sandbox.api.fees import show_price
 from sandbox.api.hosts import KIND, put_host, read_hosts
 from sandbox.api.ordering import containers_of, price_line, totals
@@ -13,19 +13,21 @@ from sandbox.api.requests import HOST_ORDER
 
 
 def is_for_hosts(order: Any) -> bool:
-    """Whether an order asks for dedicated hosts."""
+    """Return whether an order asks for dedicated hosts."""
     return any(container.get("complexType") == HOST_ORDER for container in containers_of(order))
 
 
 def _only(order: Any) -> dict[str, Any]:
     containers = containers_of(order)
     if len(containers) > 1:
-        refuse_unbuilt("orders of dedicated hosts together with anything else: order them by themselves")
+        refuse_unimplemented(
+            "orders of dedicated hosts together with anything else: order them by themselves"
+        )
     return containers[0]
 
 
 def verify_hosts(order: Any) -> dict[str, Any]:
-    """What the hosts would cost."""
+    """Return what the hosts would cost."""
     container = _only(order)
     price, made = read_hosts(container)
     fees = {"hourly": price.hourly * len(made), "monthly": price.monthly * len(made)}

@@ -22,7 +22,7 @@ _INCLUDED = ("guest_core", "ram", "port_speed")
 
 
 def all_hosts(cloud: Cloud) -> list[Host]:
-    """All hosts, including cancelled ones, oldest first."""
+    """Return all hosts, including cancelled ones, oldest first."""
     found = []
     for document in cloud.store.objects(KIND):
         lines = [PriceLine(**line) for line in document["lines"]]
@@ -31,12 +31,12 @@ def all_hosts(cloud: Cloud) -> list[Host]:
 
 
 def hosts(cloud: Cloud) -> list[Host]:
-    """The hosts that are not cancelled."""
+    """Return the hosts that are not cancelled."""
     return [host for host in all_hosts(cloud) if host.cancel_date is None]
 
 
 def host_of(cloud: Cloud, host_id: object) -> Host:
-    """A host by its id."""
+    """Return a host by its id."""
     return or_missing(next((host for host in hosts(cloud) if str(host.id) == str(host_id)), None), host_id)
 
 
@@ -46,12 +46,12 @@ def put_host(cloud: Cloud, host: Host) -> None:
 
 
 def guests_on(cloud: Cloud, host_id: int) -> list[Guest]:
-    """The guests that take up room on a host."""
+    """Return the guests that take up room on a host."""
     return [guest for guest in cloud.store.guests() if guest.dedicated_host_id == host_id]
 
 
-def taken(cloud: Cloud, host: Host) -> tuple[int, int, int]:
-    """Cores, and GB of memory and of local disks, that guests take up."""
+def used_capacity(cloud: Cloud, host: Host) -> tuple[int, int, int]:
+    """Return the cores, the GB of memory and the GB of local disks that a host's guests use."""
     return _sum([_size(guest) for guest in guests_on(cloud, host.id)])
 
 
@@ -64,7 +64,7 @@ def _sum(sizes: Sequence[tuple[int, int, int]]) -> tuple[int, int, int]:
     return sum(each[0] for each in sizes), sum(each[1] for each in sizes), sum(each[2] for each in sizes)
 
 
-def check_host_room(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
+def check_host_capacity(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
     """Refuse guests that their dedicated host cannot take."""
     for number in {each.dedicated_host_id for each in wanted} - {None}:
         host = host_of(cloud, number)
@@ -73,19 +73,19 @@ def check_host_room(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
             refuse(f"Could not place order. Dedicated host {host.id} is in {host.datacenter}.")
         if host.hourly and not all(each.hourly for each in joining):
             refuse(f"Could not place order. Guests of dedicated host {host.id} are billed by the hour.")
-        cpus, memory, disk = _sum([taken(cloud, host), *map(_size, joining)])
+        cpus, memory, disk = _sum([used_capacity(cloud, host), *map(_size, joining)])
         if cpus > host.cpus or memory > host.memory_gb or disk > host.disk_gb:
             refuse(f"Could not place order. Dedicated host {host.id} has no room for {joining[0].hostname}.")
 
 
 def on_host(price: Price) -> Price:
-    """The price for a guest on a dedicated host."""
+    """Return the price for a guest on a dedicated host."""
     is_included = price.category in _INCLUDED or price.item.local
     return replace(price, hourly=Decimal(0)) if is_included else price
 
 
 def read_hosts(container: dict[str, Any]) -> tuple[Price, list[Host]]:
-    """The hosts that an order container asks for, without ids, and the price of each."""
+    """Return the hosts that an order container asks for, without ids, and the price of each."""
     named = [as_dict("prices", price).get("id") for price in as_list("prices", container.get("prices"))]
     found = [price for price in PACKAGES[DEDICATED_HOST].prices if price.id in named]
     if len(found) != 1 or len(named) != 1:

@@ -12,7 +12,7 @@ KIND = "image"
 
 
 def images(cloud: Cloud) -> list[Image]:
-    """The account's images, oldest first."""
+    """Return the account's images, oldest first."""
     return [image for image in _all(cloud) if not image.deleted]
 
 
@@ -21,7 +21,7 @@ def _all(cloud: Cloud) -> list[Image]:
 
 
 def image_of(cloud: Cloud, identifier: object) -> Image:
-    """An image by its id or its global identifier."""
+    """Return an image by its id or its global identifier."""
     for image in images(cloud):
         if str(identifier) in (str(image.id), image.global_identifier):
             return image
@@ -29,7 +29,7 @@ def image_of(cloud: Cloud, identifier: object) -> Image:
 
 
 def former_image(cloud: Cloud, image_id: int | None) -> Image | None:
-    """The image that a guest was created from, even if it has been deleted since."""
+    """Return the image that a guest was created from, even if it has been deleted since."""
     return next((image for image in _all(cloud) if image.id == image_id), None)
 
 
@@ -75,7 +75,7 @@ def check_captured(cloud: Cloud, image: Image) -> None:
 
 
 def named_image(container: dict[str, Any], guest: dict[str, Any]) -> str | None:
-    """The image that an order container names, in any of the places where clients do."""
+    """Return the image that an order container names, in any of the places where clients do."""
     group = guest.get("blockDeviceTemplateGroup") or {}
     found = (
         container.get("imageTemplateGlobalIdentifier")

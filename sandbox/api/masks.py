@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sandbox.api.errors import ApiError, unbuilt
+from sandbox.api.errors import ApiError, unimplemented_message
 from sandbox.api.notation import Relation
 from sandbox.api.objects import Object, read, type_key
 from sandbox.api.schema import SCHEMA
@@ -139,7 +139,7 @@ def check(selection: Selection, kind: str) -> None:
         return
     for (name, cast), below in selection.items.items():
         if not described.has(name):
-            raise ApiError(_FAULT, unbuilt(f"the property '{name}' of SoftLayer_{kind}"))
+            raise ApiError(_FAULT, unimplemented_message(f"the property '{name}' of SoftLayer_{kind}"))
         relation = described.relations.get(name)
         target = cast or (relation.kind if relation else "")
         if below.items and not target:

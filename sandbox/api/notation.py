@@ -1,6 +1,6 @@
 """A compact notation for the API's types: local properties, and relations with their target types.
 
-In `described`, a bare name is a scalar, `name:Type` leads to one object, `name:Type[]` to a list, and
+In `define_type`, a bare name is a scalar, `name:Type` leads to one object, `name:Type[]` to a list, and
 `name:Type!` to an object that is returned even without a mask. The type `*` is undescribed and accepts any
 property.
 """
@@ -27,11 +27,11 @@ class Type:
 
     @property
     def eager(self) -> list[str]:
-        """The relations that come with the local properties."""
+        """Return the relations that come with the local properties."""
         return [name for name, relation in self.relations.items() if relation.eager]
 
     def has(self, name: str) -> bool:
-        """Whether a mask may name this property."""
+        """Return whether a mask may name this property."""
         return name in self.local or name in self.relations or name in self.counts
 
 
@@ -43,8 +43,8 @@ def _singular(name: str) -> str:
     return name.removesuffix("s")
 
 
-def described(local: str, relational: str = "") -> Type:
-    """A type from whitespace-separated lists of its properties."""
+def define_type(local: str, relational: str = "") -> Type:
+    """Return a type from whitespace-separated lists of its properties."""
     relations = {}
     for word in relational.split():
         name, _, kind = word.partition(":")

@@ -10,6 +10,9 @@ Object = Mapping[str, Any]
 
 
 def read(owner: Object, name: str) -> Any:
-    """The value of a property; None when the object does not have it. A lazy relation is evaluated here."""
+    """Return the value of a property; None when the object does not have it.
+
+    A lazy relation is evaluated here.
+    """
     value = owner.get(name)
     return value() if callable(value) else value

@@ -96,7 +96,10 @@ LOCAL_FAMILIES = ("BL1", "BL2")
 
 
 def resolve_system(code: str) -> str | None:
-    """The full reference code; `code` may use the version `LATEST` or omit the bits. None if unknown."""
+    """Return the full reference code; `code` may use the version `LATEST` or omit the bits.
+
+    None if unknown.
+    """
     known = [system[0] for system in (*SYSTEMS, *LATER_SYSTEMS)]
     if code.upper() in {system[0] for system in OLD_SYSTEMS}:
         return code.upper()

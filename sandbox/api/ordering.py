@@ -16,9 +16,9 @@ from sandbox.api.catalogue import Price
 from sandbox.api.cloud import Cloud
 from sandbox.api.errors import refuse, refuse_as
 from sandbox.api.fees import fee, show_price
-from sandbox.api.hosts import check_host_room, on_host
+from sandbox.api.hosts import check_host_capacity, on_host
 from sandbox.api.images import with_system
-from sandbox.api.placement import check_room
+from sandbox.api.placement import check_group_capacity
 from sandbox.api.places import FIRST_HOST, PRIVATE_NETWORK, PUBLIC_NETWORK, ipv6_of
 from sandbox.api.records import Guest, Order, PriceLine, SshKey, Transaction, now, stamp
 from sandbox.api.requests import GUEST_ORDER, UPGRADE_ORDER, container_prices, from_container
@@ -40,7 +40,7 @@ class OrderFaults:
 
 
 def containers_of(order: Any) -> list[dict[str, Any]]:
-    """The containers of an order, which come bare or inside `orderContainers`."""
+    """Return the containers of an order, which come bare or inside `orderContainers`."""
     outer = as_dict("orderData", order)
     if outer.get("orderContainers"):
         return [
@@ -50,7 +50,7 @@ def containers_of(order: Any) -> list[dict[str, Any]]:
 
 
 def verify(cloud: Cloud, order: Any) -> dict[str, Any]:
-    """What the order would cost; raises `ApiError` exactly where placing it would."""
+    """Return what the order would cost; raises `ApiError` exactly where placing it would."""
     shown = []
     total = {"hourly": Decimal(0), "monthly": Decimal(0)}
     guests = 0
@@ -79,7 +79,7 @@ def verify(cloud: Cloud, order: Any) -> dict[str, Any]:
 
 
 def totals(fees: dict[str, Decimal], *, hourly: bool) -> dict[str, Any]:
-    """The sums of a verified order."""
+    """Return the sums of a verified order."""
     recurring = fees["hourly" if hourly else "monthly"]
     return {
         "preTaxRecurringHourly": fee(fees["hourly"]) if hourly else "0",
@@ -99,7 +99,7 @@ def totals(fees: dict[str, Decimal], *, hourly: bool) -> dict[str, Any]:
 
 
 def _read(cloud: Cloud, container: dict[str, Any]) -> tuple[list[Price], list[Wanted], bool]:
-    """Prices, guests and billing of one container, checked."""
+    """Return the validated prices, guests and billing mode of one container."""
     kind = str(container.get("complexType") or "")
     if kind == UPGRADE_ORDER:
         plan = plan_upgrade(cloud, container)
@@ -111,8 +111,8 @@ def _read(cloud: Cloud, container: dict[str, Any]) -> tuple[list[Price], list[Wa
         _keys_of(cloud, each)
         for group in (*each.public_groups, *each.private_groups):
             security_group(cloud, group)
-    check_room(cloud, wanted)
-    check_host_room(cloud, wanted)
+    check_group_capacity(cloud, wanted)
+    check_host_capacity(cloud, wanted)
     prices = list(container_prices(container).values())
     if wanted[0].dedicated_host_id:
         prices = [on_host(price) for price in prices]
@@ -200,7 +200,7 @@ def create(cloud: Cloud, wanted: list[Wanted], faults: OrderFaults) -> list[Gues
 
 
 def price_line(cloud: Cloud, price: Price) -> PriceLine:
-    """A price as it is stored with an order; call it inside the order's commit."""
+    """Return a price as it is stored with an order; call it inside the order's commit."""
     return PriceLine(
         price_id=price.id,
         item_id=price.item.id,
@@ -277,7 +277,7 @@ def _bind_groups(cloud: Cloud, guest_id: int, wanted: Wanted) -> None:
 
 
 def make_password() -> str:
-    """A fresh root password."""
+    """Return a fresh root password."""
     return "".join(secrets.choice(_PASSWORD_LETTERS) for _ in range(12))
 
 

@@ -14,17 +14,17 @@ LARGEST_GROUP = 5
 
 
 def group_of(cloud: Cloud, group_id: object) -> dict[str, Any]:
-    """A placement group by its id."""
+    """Return a placement group by its id."""
     found = next((group for group in cloud.store.objects(KIND) if str(group["id"]) == str(group_id)), None)
     return or_missing(found, group_id)
 
 
 def guests_in(cloud: Cloud, group_id: int) -> list[Guest]:
-    """The guests of a group, including cancelled ones until they are reclaimed."""
+    """Return the guests of a group, including cancelled ones until they are reclaimed."""
     return [guest for guest in cloud.store.guests() if guest.placement_group_id == group_id]
 
 
-def check_room(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
+def check_group_capacity(cloud: Cloud, wanted: Sequence[Wanted]) -> None:
     """Refuse guests whose placement group is full, or is behind another router."""
     joining: dict[int, int] = {}
     for each in wanted:

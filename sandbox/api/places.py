@@ -86,49 +86,49 @@ class Datacenter:
 
     @property
     def id(self) -> int:
-        """The location's id."""
+        """Return the location's id."""
         return 1000001 + self.index
 
     @property
     def long_name(self) -> str:
-        """City and number, as the portal shows it."""
+        """Return the city and its number, as the portal shows them."""
         return f"{_CITIES[self.name[:3]]} {int(self.name[3:])}"
 
     @property
     def region(self) -> str:
-        """The key of the region that orders name, such as TORONTO or DALLAS13."""
+        """Return the key of the region that orders name, such as TORONTO or DALLAS13."""
         city = _CITIES[self.name[:3]].upper().replace(" ", "")
         number = int(self.name[3:])
         return city if number == 1 else f"{city}{number:02d}"
 
     @property
     def pod(self) -> str:
-        """The name of the only pod."""
+        """Return the name of the only pod."""
         return f"{self.name}.pod01"
 
     @property
     def public_router(self) -> int:
-        """The id of the front-end router."""
+        """Return the id of the front-end router."""
         return 1100001 + 2 * self.index
 
     @property
     def private_router(self) -> int:
-        """The id of the back-end router."""
+        """Return the id of the back-end router."""
         return 1100002 + 2 * self.index
 
     @property
     def public_vlan(self) -> int:
-        """The id of the public VLAN."""
+        """Return the id of the public VLAN."""
         return 1200001 + 2 * self.index
 
     @property
     def private_vlan(self) -> int:
-        """The id of the private VLAN."""
+        """Return the id of the private VLAN."""
         return 1200002 + 2 * self.index
 
 
 def ipv6_of(address: str) -> str:
-    """The IPv6 address of the guest that has this public one."""
+    """Return the IPv6 address of the guest that has this public one."""
     return str(PUBLIC_NETWORK_6[int(ipaddress.IPv4Address(address)) - int(PUBLIC_NETWORK.network_address)])
 
 
@@ -148,22 +148,22 @@ class Vlan:
 
     @property
     def number(self) -> int:
-        """The VLAN tag."""
+        """Return the VLAN tag."""
         return (800 if self.public else 900) + self.place.index
 
     @property
     def subnet_id(self) -> int:
-        """The id of its primary subnet."""
+        """Return the id of its primary subnet."""
         return self.id + 100000
 
     @property
     def subnet6_id(self) -> int:
-        """The id of its IPv6 subnet."""
+        """Return the id of its IPv6 subnet."""
         return self.id + 200000
 
     @property
     def network(self) -> ipaddress.IPv4Network:
-        """The addresses of its guests."""
+        """Return the addresses of its guests."""
         return PUBLIC_NETWORK if self.public else PRIVATE_NETWORK
 
 

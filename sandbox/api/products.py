@@ -38,7 +38,7 @@ class Price:
 
     @property
     def monthly(self) -> Decimal:
-        """Dollars a month."""
+        """Return the price in dollars per month."""
         return (self.hourly * HOURS_A_MONTH).quantize(Decimal("0.01"))
 
 
@@ -55,12 +55,12 @@ class Flavor:
 
     @property
     def local(self) -> bool:
-        """Whether its disks are in the host rather than on the storage network."""
+        """Return whether its disks are in the host rather than on the storage network."""
         return self.name.split("_")[0] in LOCAL_FAMILIES
 
     @property
     def max_disks(self) -> int:
-        """How many disks such a guest may have."""
+        """Return how many disks such a guest may have."""
         return 2 if self.name.startswith("U1_") else len(DISK_CATEGORIES)
 
 
@@ -76,7 +76,7 @@ class Package:
     flavors: list[Flavor] = field(default_factory=list)
 
     def find(self, category: str, capacity: int, *, local: bool = False) -> Price | None:
-        """The price of this capacity in a category, if it is offered."""
+        """Return the price of this capacity in a category, if it is offered."""
         for price in self.prices:
             same_kind = not category.startswith("guest_disk") or price.item.local == local
             if price.category == category and price.item.capacity == capacity and same_kind:
@@ -84,15 +84,16 @@ class Package:
         return None
 
     def cores(self, count: int, units: str) -> Price | None:
-        """The price of cores that are shared (`CORE`), single-tenant (`PRIVATE_CORE`), or on a dedicated host
-        (`DEDICATED_CORE`)."""
+        """Return the price of cores that are shared (`CORE`), single-tenant (`PRIVATE_CORE`), or on a
+        dedicated host (`DEDICATED_CORE`).
+        """
         for price in self.prices:
             if (price.category, price.item.capacity, price.item.units) == ("guest_core", count, units):
                 return price
         return None
 
     def uplink(self, speed: int, *, private: bool) -> Price | None:
-        """The price of a port speed in Mbps, on both networks or on the private one only."""
+        """Return the price of a port speed in Mbps, on both networks or on the private one only."""
         for price in self.prices:
             is_private = "Public" not in price.item.description
             if price.category == "port_speed" and price.item.capacity == speed and is_private == private:
@@ -100,10 +101,10 @@ class Package:
         return None
 
     def system(self, code: str) -> Price | None:
-        """The price of an operating system by its full reference code."""
+        """Return the price of an operating system by its full reference code."""
         return next((price for price in self.prices if price.item.reference_code == code), None)
 
     @property
     def items(self) -> list[Item]:
-        """Every item once, in catalogue order."""
+        """Return every item once, in catalogue order."""
         return list({price.item.id: price.item for price in self.prices}.values())

@@ -13,22 +13,22 @@ MAX_DISKS = len(_DEVICES)
 
 
 def now() -> datetime:
-    """The present moment in UTC."""
+    """Return the current time in UTC."""
     return datetime.now(UTC)
 
 
 def stamp(moment: datetime | None = None) -> str:
-    """A date as the API shows it: text with the zone, in whole seconds."""
+    """Return a date as the API shows it: text with the zone, in whole seconds."""
     return (moment or now()).isoformat(timespec="seconds")
 
 
 def disk_device(index: int) -> str:
-    """The API's device number of the n-th disk; device 1 is the swap disk and cannot be ordered."""
+    """Return the API's device number of the n-th disk; device 1 is the swap disk and cannot be ordered."""
     return _DEVICES[index]
 
 
 def node_device(index: int) -> str:
-    """The path that the n-th disk has inside the server."""
+    """Return the path that the n-th disk has inside the server."""
     return _NODE_DEVICES[_DEVICES[index]]
 
 
@@ -112,7 +112,7 @@ class Guest:
 
     @property
     def fqdn(self) -> str:
-        """Host name and domain."""
+        """Return the host name with its domain."""
         return f"{self.hostname}.{self.domain}"
 
 
@@ -136,7 +136,7 @@ class Host:
 
     @property
     def hostname(self) -> str:
-        """An alias of `name`, so that hosts and guests can be billed by the same code."""
+        """Return `name`, so that hosts and guests can be billed by the same code."""
         return self.name
 
 

@@ -125,7 +125,7 @@ def _match_flavor(name: str, given: Any, expected: int, flavor: str) -> None:
 
 
 def order_price(entry: Any) -> tuple[str, Price]:
-    """A price that an order names, with its category, which the order may give itself."""
+    """Return a price that an order names, with its category, which the order may give itself."""
     number = as_int("prices.id", as_dict("prices", entry).get("id"))
     price = PRICES.get(number)
     if price is None:
@@ -134,7 +134,7 @@ def order_price(entry: Any) -> tuple[str, Price]:
 
 
 def container_prices(container: dict[str, Any]) -> dict[str, Price]:
-    """The prices of a guest order by category, those of its preset included."""
+    """Return the prices of a guest order by category, those of its preset included."""
     package = _package(container)
     chosen: dict[str, Price] = {}
     preset = container.get("presetId")

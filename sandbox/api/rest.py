@@ -27,19 +27,19 @@ def decode(
 ) -> tuple[Credentials, Call]:
     """Read a request; raises `ApiError` when it is not well formed."""
     service, identifier, method = _target(verb, path)
-    asked = {name: values[-1] for name, values in parse_qs(query).items()}
-    offset, limit = _limit(asked.get("resultLimit"))
+    options = {name: values[-1] for name, values in parse_qs(query).items()}
+    offset, limit = _limit(options.get("resultLimit"))
     sent = _json("the body", body.decode("utf-8", "replace")) if body.strip() else {}
     parameters = sent.get("parameters", []) if isinstance(sent, dict) else None
     if not isinstance(parameters, list):
         refuse_as("WebService_BadRequest", 'The body must be {"parameters": [...]}.')
-    wanted = _json("objectFilter", asked["objectFilter"]) if asked.get("objectFilter") else {}
+    wanted = _json("objectFilter", options["objectFilter"]) if options.get("objectFilter") else {}
     call = Call(
         service=plain_name(service),
         method=method,
         args=tuple(parameters),
         object_id=identifier,
-        mask=asked.get("objectMask", ""),
+        mask=options.get("objectMask", ""),
         filter=wanted if isinstance(wanted, Mapping) else {},
         limit=limit,
         offset=offset,
@@ -48,7 +48,9 @@ def decode(
 
 
 def _target(verb: str, path: str) -> tuple[str, str | None, str]:
-    """Service, id and method of a path such as `/SoftLayer_Virtual_Guest/123/getPowerState.json`."""
+    """Return the service, id and method of a path such as
+    `/SoftLayer_Virtual_Guest/123/getPowerState.json`.
+    """
     parts = [unquote(part) for part in path.removeprefix(ROOT).strip("/").split("/")]
     name, dot, form = parts[-1].rpartition(".")
     if dot and form != "json":
@@ -65,7 +67,7 @@ def _target(verb: str, path: str) -> tuple[str, str | None, str]:
 
 
 def _limit(text: str | None) -> tuple[int, int]:
-    """Offset and limit of `offset,limit`; one number is a limit."""
+    """Return the offset and the limit of `offset,limit`. A single number is the limit."""
     offset, _, limit = (text or "0").rpartition(",")
     if not re.fullmatch(r"\d*", offset.strip()) or not re.fullmatch(r"\d+", limit.strip()):
         refuse_as("WebService_BadRequest", f"Invalid result limit: {text!r} is not OFFSET,LIMIT.")
@@ -80,7 +82,7 @@ def _json(what: str, text: str) -> Any:
 
 
 def _refuse(fault: ApiError) -> Reply:
-    """A fault. The stock client shows `error` and the status, and drops the code."""
+    """Encode a fault. The stock client shows `error` and the status, and drops the code."""
     code = fault.code if not fault.code.startswith("-") else "SoftLayer_Exception_Public"
     body = json.dumps({"error": fault.message, "code": code}).encode()
     if isinstance(fault, AccessError):

@@ -5,7 +5,7 @@ it is returned even without a mask, and the type `*` accepts any property (notat
 """
 
 from sandbox.api.notation import Type
-from sandbox.api.notation import described as _type
+from sandbox.api.notation import define_type as _type
 from sandbox.api.schema_money import MONEY
 
 SCHEMA: dict[str, Type] = {

@@ -1,7 +1,7 @@
 """Which properties the API's types of products, orders and invoices have; a part of `sandbox.api.schema`."""
 
 from sandbox.api.notation import Type
-from sandbox.api.notation import described as _type
+from sandbox.api.notation import define_type as _type
 
 _PRICE_FEES = "hourlyRecurringFee recurringFee setupFee oneTimeFee laborFee"
 

@@ -25,12 +25,12 @@ _PROTOCOLS = ("icmp", "tcp", "udp", "vrrp")
 
 
 def component_id(guest_id: int, *, public: bool) -> int:
-    """The id of a guest's network component."""
+    """Return the id of a guest's network component."""
     return guest_id * 2 + int(public)
 
 
 def security_group(cloud: Cloud, group_id: object) -> dict[str, Any]:
-    """A group by its id."""
+    """Return a group by its id."""
     found = next((group for group in cloud.store.objects(GROUP) if str(group["id"]) == str(group_id)), None)
     return or_missing(found, group_id)
 
@@ -38,7 +38,7 @@ def security_group(cloud: Cloud, group_id: object) -> dict[str, Any]:
 def bindings(
     cloud: Cloud, *, group_id: int | None = None, component: int | None = None
 ) -> list[dict[str, Any]]:
-    """The bindings of a group or of a component, without those of guests that are gone."""
+    """Return the bindings of a group or of a component, without those of guests that are gone."""
     return [
         binding
         for binding in cloud.store.objects(BINDING)
@@ -75,7 +75,7 @@ def bind(cloud: Cloud, group_id: object, component: int, *, in_force: bool) -> N
     cloud.store.put_object(BINDING, made)
 
 
-def put_in_force(cloud: Cloud, guest_id: int) -> None:
+def activate_groups(cloud: Cloud, guest_id: int) -> None:
     """Activate all of a guest's groups, as a restart does."""
     with cloud.store.write():
         for public in (False, True):
@@ -84,7 +84,7 @@ def put_in_force(cloud: Cloud, guest_id: int) -> None:
 
 
 def check_rule(cloud: Cloud, rule: Mapping[str, Any]) -> dict[str, Any]:
-    """A rule's own properties as the API keeps them."""
+    """Return a rule's own properties as the API keeps them."""
     direction, protocol = rule.get("direction"), rule.get("protocol") or None
     if direction not in ("ingress", "egress"):
         refuse_value("direction", direction, "It must be ingress or egress.")

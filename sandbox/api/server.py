@@ -22,7 +22,7 @@ from sandbox.api.cloud import GUEST_QUOTA, Cloud
 from sandbox.api.control import Control
 from sandbox.api.dispatch import Call
 from sandbox.api.driver import NodeDriver
-from sandbox.api.errors import unbuilt
+from sandbox.api.errors import unimplemented_message
 from sandbox.api.faults import Faults
 from sandbox.api.protocol import Credentials, Protocol
 from sandbox.api.store import Store
@@ -49,17 +49,17 @@ class Server:
 
     @property
     def port(self) -> int:
-        """The port that is listened on, also when it was asked for as 0."""
+        """Return the port that is listened on, also when it was asked for as 0."""
         return int(self._http.server_address[1])
 
     @property
     def base_url(self) -> str:
-        """The server's root; the control plane is `/control` below it."""
+        """Return the server's root; the control plane is `/control` below it."""
         return f"http://{self._http.server_address[0]!s}:{self.port}"
 
     @property
     def url(self) -> str:
-        """The endpoint of the API."""
+        """Return the endpoint of the API."""
         return f"{self.base_url}/xmlrpc/v3.1"
 
     def close(self) -> None:
@@ -180,7 +180,7 @@ class _Handler(BaseHTTPRequestHandler):
         elif path.startswith(f"{rest.ROOT}/"):
             self._answer(rest.REST, lambda: rest.decode(self.command, path, query, body, authorization))
         else:
-            message = unbuilt(f"the path {path}, but /xmlrpc/v3.1 and {rest.ROOT}")
+            message = unimplemented_message(f"the path {path}, but /xmlrpc/v3.1 and {rest.ROOT}")
             self._send(404, json.dumps({"error": message}).encode(), "application/json")
 
     def _control(self, path: str, body: bytes) -> None:

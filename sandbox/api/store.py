@@ -80,7 +80,7 @@ class Store:
 
     @contextmanager
     def write(self) -> Iterator[None]:
-        """All changes inside are committed together at the end, or, on any exception, none of them."""
+        """Commit all changes of the block together at its end, or none of them after an exception."""
         with self._lock:
             if self._depth == 0:
                 self._db.execute("begin immediate")
@@ -99,7 +99,7 @@ class Store:
                 self._db.execute("commit")
 
     def _rows(self, sql: str, *values: object) -> list[tuple[Any, ...]]:
-        """The rows of a query, cached until the next write."""
+        """Return the rows of a query, cached until the next write."""
         with self._lock:
             if self._answers_of != self._version:
                 self._answers, self._answers_of = {}, self._version
@@ -108,7 +108,7 @@ class Store:
             return self._answers[sql, values]
 
     def _listed(self, sql: str, decode: Callable[[str], T]) -> list[T]:
-        """The decoded documents of a query; unchanged documents are not decoded again."""
+        """Return the decoded documents of a query; unchanged documents are not decoded again."""
         with self._lock:
             version, known = self._lists.get(sql, (-1, {}))
             if version != self._version:
@@ -122,7 +122,7 @@ class Store:
             self._db.execute(sql, values)
 
     def next_id(self, kind: str) -> int:
-        """A new id for this kind, never used before. Call it inside `write()`."""
+        """Return a new id for this kind, never used before. Call it inside `write()`."""
         with self.write():
             found = self._rows("select next from sequences where kind = ?", kind)
             given = int(found[0][0]) if found else _FIRST_IDS[kind]
@@ -146,7 +146,7 @@ class Store:
         self._change("delete from ssh_keys where id = ?", key_id)
 
     def ssh_keys(self) -> list[SshKey]:
-        """All keys, oldest first."""
+        """Return all keys, oldest first."""
         rows = self._rows("select document from ssh_keys order by id")
         return [SshKey(**json.loads(row[0])) for row in rows]
 
@@ -158,16 +158,16 @@ class Store:
         self._change("insert or replace into guests values (?, ?, ?)", guest.id, guest.gone, document)
 
     def guest(self, guest_id: int) -> Guest | None:
-        """A guest, also one that is gone."""
+        """Return a guest by its id, even if it is gone."""
         rows = self._rows("select document from guests where id = ?", guest_id)
         return _guest(rows[0][0]) if rows else None
 
     def guests(self) -> list[Guest]:
-        """All guests that are not gone, oldest first."""
+        """Return all guests that are not gone, oldest first."""
         return self._listed("select document from guests where gone = 0 order by id", _guest)
 
     def all_guests(self) -> list[Guest]:
-        """All guests, including those that are gone, oldest first."""
+        """Return all guests, including those that are gone, oldest first."""
         return self._listed("select document from guests order by id", _guest)
 
     # Orders
@@ -177,11 +177,11 @@ class Store:
         self._change("insert or replace into orders values (?, ?)", order.id, json.dumps(asdict(order)))
 
     def orders(self) -> list[Order]:
-        """All orders, oldest first."""
+        """Return all orders, oldest first."""
         return self._listed("select document from orders order by id", _order)
 
     def order(self, order_id: int) -> Order | None:
-        """One order."""
+        """Return an order by its id."""
         rows = self._rows("select document from orders where id = ?", order_id)
         return _order(rows[0][0]) if rows else None
 
@@ -198,12 +198,12 @@ class Store:
         )
 
     def transaction(self, transaction_id: int) -> Transaction | None:
-        """One transaction."""
+        """Return a transaction by its id."""
         rows = self._rows("select document from transactions where id = ?", transaction_id)
         return Transaction(**json.loads(rows[0][0])) if rows else None
 
     def unfinished(self, guest_id: int | None = None) -> list[Transaction]:
-        """The transactions that are not done, of one guest or of all, oldest first."""
+        """Return the transactions that are not done, of one guest or of all, oldest first."""
         sql = "select document from transactions where done = 0"
         if guest_id is None:
             rows = self._rows(f"{sql} order by id")
@@ -212,7 +212,7 @@ class Store:
         return [Transaction(**json.loads(row[0])) for row in rows]
 
     def last_transaction(self, guest_id: int) -> Transaction | None:
-        """The newest transaction of a guest."""
+        """Return the newest transaction of a guest."""
         sql = "select document from transactions where guest_id = ? order by id desc limit 1"
         rows = self._rows(sql, guest_id)
         return Transaction(**json.loads(rows[0][0])) if rows else None
@@ -239,7 +239,7 @@ class Store:
     # Tags and edits of objects that are otherwise fixed
 
     def tag_id(self, name: str) -> int:
-        """The id of a tag, made when it is new."""
+        """Return the id of a tag, made when it is new."""
         known = self._rows("select id from tags where name = ?", name)
         if not known:
             with self.write():
@@ -248,7 +248,7 @@ class Store:
         return int(known[0][0])
 
     def tags(self) -> list[tuple[int, str]]:
-        """All tags that were ever used, with their ids."""
+        """Return all tags that were ever used, with their ids."""
         return [(int(row[0]), str(row[1])) for row in self._rows("select id, name from tags order by name")]
 
     def drop_tag(self, name: str) -> None:
@@ -262,12 +262,12 @@ class Store:
             self._db.execute("insert or replace into edits values (?, ?, ?)", (kind, object_id, document))
 
     def documents(self, kind: str) -> dict[int, dict[str, Any]]:
-        """All that `edit` remembers of one kind, by id."""
+        """Return all that `edit` remembers of one kind, by id."""
         rows = self._rows("select id, document from edits where kind = ? order by id", kind)
         return {int(row[0]): dict(json.loads(row[1])) for row in rows}
 
     def edits(self, kind: str, object_id: int) -> dict[str, Any]:
-        """The changed properties of a catalogue object."""
+        """Return the changed properties of a catalogue object."""
         rows = self._rows("select document from edits where kind = ? and id = ?", kind, object_id)
         return dict(json.loads(rows[0][0])) if rows else {}
 
@@ -284,7 +284,7 @@ class Store:
         self._change("delete from objects where kind = ? and id = ?", kind, object_id)
 
     def objects(self, kind: str) -> list[dict[str, Any]]:
-        """All objects of a kind, oldest first."""
+        """Return all objects of a kind, oldest first."""
         rows = self._rows("select document from objects where kind = ? order by id", kind)
         return [dict(json.loads(row[0])) for row in rows]
 

@@ -8,7 +8,7 @@ from sandbox.api.dispatch import Call
 
 
 def hostnames(cloud: Cloud, call: Call) -> set[str]:
-    """The host names that a call refers to: in its arguments, in its filter, or by a guest's id."""
+    """Return the host names that a call refers to: in its arguments, in its filter, or by a guest's id."""
     names = set(_named(call.args)) | set(_named(call.filter))
     ids = set(_guest_ids(call.args))
     if call.service == "Virtual_Guest" and call.object_id is not None:
@@ -35,7 +35,7 @@ def _named(value: Any) -> Iterator[str]:
 
 
 def _guest_ids(value: Any) -> Iterator[str]:
-    """The ids under `virtualGuests`, as upgrade orders give them."""
+    """Yield the ids under `virtualGuests`, as upgrade orders give them."""
     if isinstance(value, Mapping):
         for name, below in value.items():
             if name == "virtualGuests" and isinstance(below, list):

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from sandbox.api.cloud import ACCOUNT_ID, Cloud
-from sandbox.api.errors import refuse_as, refuse_unbuilt
+from sandbox.api.errors import refuse_as, refuse_unimplemented
 
 GUEST = "GUEST"
 VLAN = "NETWORK_VLAN"
@@ -17,7 +17,7 @@ _TABLES = {VLAN: "vlan", SUBNET: "subnet", IMAGE: "image"}
 
 
 def read_tags(text: Any) -> list[str]:
-    """Tags of a comma separated list, each once."""
+    """Return the distinct tags of a comma-separated list."""
     names = [name.strip() for name in str(text).split(",")]
     for name in names:
         if len(name) > 256:
@@ -37,11 +37,11 @@ def set_tags(cloud: Cloud, kind: str, owner: int, names: list[str]) -> None:
         elif kind in _TABLES:
             cloud.store.edit(_TABLES[kind], owner, {"tags": names})
         else:
-            refuse_unbuilt(f"tags of the kind {kind}; it has them of {', '.join(KINDS)}")
+            refuse_unimplemented(f"tags of the kind {kind}; it has them of {', '.join(KINDS)}")
 
 
 def tagged(cloud: Cloud) -> Iterator[tuple[str, int, list[str]]]:
-    """Everything that has tags: its kind, its id, their names."""
+    """Yield the kind, the id and the tag names of every object that has tags."""
     for guest in cloud.visible_guests():
         if guest.tags:
             yield GUEST, guest.id, guest.tags
@@ -52,12 +52,12 @@ def tagged(cloud: Cloud) -> Iterator[tuple[str, int, list[str]]]:
 
 
 def references(cloud: Cloud, kind: str, owner: int, names: list[str]) -> list[dict[str, Any]]:
-    """The tags of one object, as SoftLayer_Tag_Reference."""
+    """Return the tags of one object, as SoftLayer_Tag_Reference."""
     return [_reference(kind, owner, cloud.store.tag_id(name), name) for name in names]
 
 
 def tag_view(cloud: Cloud, number: int, name: str) -> dict[str, Any]:
-    """SoftLayer_Tag with all its references."""
+    """Return the SoftLayer_Tag with all its references."""
     return tag(number, name) | {
         "references": lambda: [
             _reference(kind, owner, number, name) for kind, owner, names in tagged(cloud) if name in names
@@ -76,5 +76,5 @@ def _reference(kind: str, owner: int, number: int, name: str) -> dict[str, Any]:
 
 
 def tag(number: int, name: str) -> dict[str, Any]:
-    """SoftLayer_Tag by itself."""
+    """Return the SoftLayer_Tag without its references."""
     return {"id": number, "name": name, "accountId": ACCOUNT_ID, "internal": 0}

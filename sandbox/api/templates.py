@@ -14,7 +14,7 @@ _MB_PER_GB = 1024
 
 
 def needed_prices(wanted: Wanted) -> list[Price]:
-    """Every price that this guest costs, those of its flavor included."""
+    """Return every price that this guest costs, those of its flavor included."""
     package = PACKAGES[PUBLIC_SERVER if wanted.flavor else CLOUD_SERVER]
     found: list[Price | None] = list(wanted.flavor.prices) if wanted.flavor else []
     disks = list(zip(DISK_CATEGORIES, wanted.disks_gb, strict=False))
@@ -36,14 +36,17 @@ def needed_prices(wanted: Wanted) -> list[Price]:
 
 
 def _cores_of(wanted: Wanted) -> str:
-    """The units of the cores: shared, single-tenant, or on a dedicated host."""
+    """Return the units of the cores: shared, single-tenant, or on a dedicated host."""
     if wanted.dedicated_host_id:
         return "DEDICATED_CORE"
     return "PRIVATE_CORE" if wanted.dedicated else "CORE"
 
 
 def to_container(wanted: Wanted) -> dict[str, Any]:
-    """The order container of one guest. The flavor's own prices are not named: the preset stands for them."""
+    """Return the order container of one guest.
+
+    The flavor's own prices are not named: the preset stands for them.
+    """
     preset = {price.id for price in wanted.flavor.prices} if wanted.flavor else set()
     container: dict[str, Any] = {
         "complexType": GUEST_ORDER,

@@ -43,7 +43,7 @@ GROUPS: dict[TransactionKind, str] = {
 
 
 def current_status(transaction: Transaction) -> tuple[str, str]:
-    """Name and friendly name of the step that the transaction is in now."""
+    """Return the name and friendly name of the step that the transaction is in now."""
     steps = STATUSES[transaction.kind]
     if transaction.done or transaction.seconds <= 0:
         return steps[-1]
@@ -52,7 +52,7 @@ def current_status(transaction: Transaction) -> tuple[str, str]:
 
 
 def node_spec(guest: Guest) -> NodeSpec:
-    """The driver's description of a guest."""
+    """Return the driver's description of a guest."""
     return NodeSpec(
         guest_id=guest.id,
         hostname=guest.hostname,
@@ -144,19 +144,19 @@ class Transactions:
         return len(held)
 
     def guest_lock(self, guest_id: int) -> AbstractContextManager[object]:
-        """Held around every driver call that changes this guest."""
+        """Return the lock that is held around every driver call that changes this guest."""
         with self._guard:
             return self._guest_locks.setdefault(guest_id, threading.Lock())
 
     def _run(self, transaction_id: int) -> None:
         try:
-            if self._carry_out(transaction_id) and self._wait_to_end(transaction_id):
+            if self._run_driver(transaction_id) and self._wait_until_due(transaction_id):
                 self._finish(transaction_id)
         finally:
             with self._guard:
                 self._threads.pop(transaction_id, None)
 
-    def _carry_out(self, transaction_id: int) -> bool:
+    def _run_driver(self, transaction_id: int) -> bool:
         """Have the driver do the work; False when the server stops first."""
         delay = _FIRST_RETRY_SECONDS
         while not self._stopping.is_set():
@@ -168,13 +168,13 @@ class Transactions:
                 with self.guest_lock(guest.id):
                     self._act(transaction, guest)
             except NodeError as exc:
-                self._note(transaction_id, str(exc))
+                self._record_error(transaction_id, str(exc))
                 log.warning("transaction %s of guest %s: %s", transaction_id, guest.id, exc)
             except Exception as exc:
-                self._note(transaction_id, f"{type(exc).__name__}: {exc}")
+                self._record_error(transaction_id, f"{type(exc).__name__}: {exc}")
                 log.exception("transaction %s of guest %s failed", transaction_id, guest.id)
             else:
-                self._note(transaction_id, None)
+                self._record_error(transaction_id, None)
                 return True
             self._stopping.wait(delay)
             delay = min(delay * 2, _LONGEST_RETRY_SECONDS)
@@ -200,14 +200,14 @@ class Transactions:
                 self._driver.add_disk(guest.id, node_device(index), guest.disks_gb[index])
             self._driver.power(guest.id, "reboot")
 
-    def _note(self, transaction_id: int, error: str | None) -> None:
+    def _record_error(self, transaction_id: int, error: str | None) -> None:
         with self._store.write():
             transaction = self._store.transaction(transaction_id)
             if transaction is not None and transaction.error != error:
                 transaction.error = error
                 self._store.put_transaction(transaction)
 
-    def _wait_to_end(self, transaction_id: int) -> bool:
+    def _wait_until_due(self, transaction_id: int) -> bool:
         """Wait until it has lasted long enough and is not held; False when the server stops first."""
         while not self._stopping.is_set():
             transaction = self._store.transaction(transaction_id)

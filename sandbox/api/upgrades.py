@@ -5,7 +5,7 @@ from typing import Any
 
 from sandbox.api.catalogue import FLAVORS, PACKAGES, Flavor, Price
 from sandbox.api.cloud import Cloud
-from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_unbuilt
+from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_unimplemented
 from sandbox.api.hosts import on_host
 from sandbox.api.offers import CATEGORY_IDS, DISK_CATEGORIES
 from sandbox.api.records import MAX_DISKS, Guest
@@ -79,8 +79,8 @@ def _prices(guest: Guest, entries: list[Any]) -> list[tuple[str, Price]]:
     for entry in entries:
         category, price = order_price(entry)
         for named in as_list("categories", as_dict("prices", entry).get("categories")):
-            asked = named.get("categoryCode") or by_id.get(as_int("categories.id", named.get("id") or 0))
-            category = asked or category
+            requested = named.get("categoryCode") or by_id.get(as_int("categories.id", named.get("id") or 0))
+            category = requested or category
         if guest.flavor and category in ("guest_core", "ram"):
             refuse("Could not place order. A guest with a flavor is upgraded by its preset only.")
         moved = PACKAGES[guest.package_id].find(category, price.item.capacity, local=price.item.local)
@@ -94,12 +94,14 @@ def _prices(guest: Guest, entries: list[Any]) -> list[tuple[str, Price]]:
 
 
 def _is_for(guest: Guest, price: Price) -> bool:
-    """Whether the kind of cores matches the guest: dedicated-host cores exactly for guests on such a host."""
+    """Return whether the kind of cores matches the guest: dedicated-host cores exactly for guests on such a
+    host.
+    """
     return (price.item.units == "DEDICATED_CORE") == (guest.dedicated_host_id is not None)
 
 
 def _disks(guest: Guest, chosen: list[tuple[str, Price]]) -> tuple[tuple[int, ...], tuple[int, ...]]:
-    """The sizes of all disks after the upgrade, and which are new.
+    """Return the sizes of all disks after the upgrade, and which are new.
 
     Ordering an existing disk replaces it with an empty one. A disk of the other kind (local on a guest with
     SAN disks) is added beside it, unused (softlayer.github.io#127, bosh-softlayer-cpi-release#294).
@@ -118,7 +120,7 @@ def _disks(guest: Guest, chosen: list[tuple[str, Price]]) -> tuple[tuple[int, ..
         if index > len(disks):
             refuse(f"Could not place order. Disk {index} cannot be added before disk {len(disks)}.")
         if index == 0:
-            refuse_unbuilt("another first disk for a server that is there: order a server")
+            refuse_unimplemented("another first disk for a server that is there: order a server")
         if index < len(disks) and disks[index] == size:
             refuse(f"Could not place order. Guest {guest.id} has this disk of {size} GB already.")
         disks[index:] = [size, *disks[index + 1 :]]
@@ -127,7 +129,7 @@ def _disks(guest: Guest, chosen: list[tuple[str, Price]]) -> tuple[tuple[int, ..
 
 
 def upgrade_prices(guest: Guest) -> list[Price]:
-    """The prices an upgrade of this guest can choose from, what it has now included."""
+    """Return the prices an upgrade of this guest can choose from, what it has now included."""
     kinds = (
         ("port_speed", *DISK_CATEGORIES)
         if guest.flavor

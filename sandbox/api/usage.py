@@ -28,17 +28,17 @@ class Month:
 
     @property
     def start(self) -> datetime:
-        """Its first moment."""
+        """Return the month's first moment."""
         return datetime(self.year, self.month, 1, tzinfo=UTC)
 
     @property
     def following(self) -> "Month":
-        """The month after it."""
+        """Return the next month."""
         return Month(year=self.year + self.month // 12, month=self.month % 12 + 1)
 
 
 def month_of(moment: datetime) -> Month:
-    """The month that a moment lies in."""
+    """Return the month that contains a moment."""
     moment = moment.astimezone(UTC)
     return Month(year=moment.year, month=moment.month)
 
@@ -53,7 +53,7 @@ class Charge:
 
 
 def charges(cloud: Cloud, month: Month) -> Iterator[tuple[Guest | Host, list[Charge]]]:
-    """What each guest and host cost in a month so far, its own billing item first."""
+    """Yield what each guest and host cost in a month so far, its own billing item first."""
     history = _history(cloud)
     owners: list[Guest | Host] = [*cloud.store.all_guests(), *all_hosts(cloud)]
     for guest in owners:
@@ -67,7 +67,7 @@ def charges(cloud: Cloud, month: Month) -> Iterator[tuple[Guest | Host, list[Cha
 
 
 def months(cloud: Cloud) -> list[Month]:
-    """Each month from the first order to the present one."""
+    """Return each month from the first order to the present one."""
     orders = cloud.store.orders()
     last = month_of(now())
     found = [month_of(datetime.fromisoformat(orders[0].create_date))] if orders else [last]
@@ -77,7 +77,7 @@ def months(cloud: Cloud) -> list[Month]:
 
 
 def _history(cloud: Cloud) -> dict[int, list[tuple[datetime, PriceLine]]]:
-    """The versions of each billing item, each with the time from which it applied."""
+    """Return the versions of each billing item, each with the time from which it applied."""
     found = defaultdict(list)
     for order in cloud.store.orders():
         for line in order.lines:
@@ -86,7 +86,7 @@ def _history(cloud: Cloud) -> dict[int, list[tuple[datetime, PriceLine]]]:
 
 
 def _charge(guest: Guest | Host, history: list[tuple[datetime, PriceLine]], month: Month) -> Charge | None:
-    """What one billing item cost in a month, described by its last version in that month."""
+    """Return what one billing item cost in a month, described by its last version in that month."""
     if not history:
         return None
     end = datetime.fromisoformat(guest.cancel_date) if guest.cancel_date else now()

@@ -57,7 +57,7 @@ class Wanted:
 
 
 def as_int(name: str, value: Any) -> int:
-    """A whole number, also when it comes as text, as the stock client sends some."""
+    """Return an integer, even if it is given as text, as the stock client sends some."""
     try:
         return int(value)
     except (TypeError, ValueError):
@@ -65,12 +65,12 @@ def as_int(name: str, value: Any) -> int:
 
 
 def as_flag(value: Any) -> bool:
-    """A flag, also when it comes as 1, 0 or their text."""
+    """Return a flag, also when it comes as 1, 0 or their text."""
     return value not in (None, False, 0, "0", "false", "")
 
 
 def as_dict(name: str, value: Any) -> dict[str, Any]:
-    """A structure; a missing value counts as empty."""
+    """Return a structure; a missing value counts as empty."""
     if value in (None, ""):
         return {}
     if not isinstance(value, dict):
@@ -79,7 +79,7 @@ def as_dict(name: str, value: Any) -> dict[str, Any]:
 
 
 def as_list(name: str, value: Any) -> list[Any]:
-    """A list; a missing value counts as empty."""
+    """Return a list; a missing value counts as empty."""
     if value in (None, ""):
         return []
     if not isinstance(value, list):
@@ -88,7 +88,7 @@ def as_list(name: str, value: Any) -> list[Any]:
 
 
 def check_hostname(value: Any) -> str:
-    """A host name: labels of letters, digits and inner dashes, not digits only."""
+    """Return a valid host name: labels of letters, digits and inner dashes, but not digits only."""
     text = str(value or "")
     if not text:
         refuse_value("hostname", value, "A host name is required.")
@@ -100,7 +100,7 @@ def check_hostname(value: Any) -> str:
 
 
 def check_domain(value: Any) -> str:
-    """A domain: two labels or more, the last of letters only."""
+    """Return a valid domain: two labels or more, the last of letters only."""
     text = str(value or "")
     labels = text.split(".")
     well_formed = all(_LABEL.fullmatch(label) and "--" not in label for label in labels)
@@ -110,13 +110,13 @@ def check_domain(value: Any) -> str:
 
 
 def check_fqdn(hostname: str, domain: str) -> None:
-    """Both together are at most 253 characters."""
+    """Refuse a host name and domain that together exceed 253 characters."""
     if len(hostname) + 1 + len(domain) > 253:
         refuse_value("hostname", hostname, "Host name and domain together are at most 253 characters.")
 
 
 def check_datacenter(name: Any) -> Datacenter:
-    """A datacenter by its short name."""
+    """Return a datacenter by its short name."""
     place = BY_NAME.get(str(name or ""))
     if place is None:
         refuse_value("datacenter.name", name, "There is no such datacenter.")
@@ -124,7 +124,7 @@ def check_datacenter(name: Any) -> Datacenter:
 
 
 def check_flavor(name: Any) -> Flavor | None:
-    """A flavor by its key name; None when none is given."""
+    """Return a flavor by its key name; None when none is given."""
     if name in (None, ""):
         return None
     flavor = FLAVORS_BY_NAME.get(str(name))
@@ -134,7 +134,7 @@ def check_flavor(name: Any) -> Flavor | None:
 
 
 def check_system(code: Any) -> str:
-    """The full reference code of an operating system."""
+    """Return the full reference code of an operating system."""
     found = resolve_system(str(code or ""))
     if found is None:
         refuse_value("operatingSystemReferenceCode", code, "There is no such operating system.")
@@ -142,7 +142,7 @@ def check_system(code: Any) -> str:
 
 
 def check_cpus(value: Any) -> int:
-    """A number of cores that is offered."""
+    """Return a number of cores that is offered."""
     cpus = as_int("startCpus", value)
     if cpus not in CORES:
         refuse_as("NotFound", f"Unable to find price for core capacity of {cpus}.")
@@ -150,7 +150,7 @@ def check_cpus(value: Any) -> int:
 
 
 def check_memory(value: Any) -> int:
-    """Megabytes that are a multiple of 1024 and are offered."""
+    """Return the memory in MB, which must be a multiple of 1024 that is on offer."""
     megabytes = as_int("maxMemory", value)
     if megabytes <= 0 or megabytes % _MB_PER_GB:
         refuse_value("maxMemory", value, "Memory is in MB and must be a multiple of 1024.")
@@ -160,7 +160,7 @@ def check_memory(value: Any) -> int:
 
 
 def check_speed(value: Any) -> int:
-    """A port speed in Mbps that is offered; the default is 10."""
+    """Return a port speed in Mbps that is offered; the default is 10."""
     speed = as_int("networkComponents.maxSpeed", 10 if value in (None, "") else value)
     if speed not in PORT_SPEEDS:
         refuse_as("NotFound", f"Unable to find price for port_speed capacity of {speed}.")
@@ -168,7 +168,10 @@ def check_speed(value: Any) -> int:
 
 
 def check_disks(sizes: tuple[int, ...], flavor: Flavor | None) -> tuple[int, ...]:
-    """Sizes in GB: a first disk of 25 or 100, then up to four further ones, all of sizes on offer."""
+    """Return the sizes in GB: a first disk of 25 or 100, then up to four further ones.
+
+    All must be on offer.
+    """
     limit = min(flavor.max_disks if flavor else MAX_DISKS, len(DISK_CATEGORIES))
     if len(sizes) > limit:
         refuse_value("blockDevices", f"{len(sizes)} disks", f"A guest has at most {limit} disks.")
@@ -187,7 +190,7 @@ def check_disks(sizes: tuple[int, ...], flavor: Flavor | None) -> tuple[int, ...
 
 
 def read_disks(devices: list[Any]) -> tuple[int, ...]:
-    """The disk sizes of a create request in the order of their device numbers."""
+    """Return the disk sizes of a create request in the order of their device numbers."""
     sizes: dict[int, int] = {}
     for entry in devices:
         device = as_int("blockDevices.device", as_dict("blockDevices", entry).get("device"))
@@ -201,31 +204,33 @@ def read_disks(devices: list[Any]) -> tuple[int, ...]:
 
 
 def check_vlan(component: dict[str, Any], place: Datacenter, *, public: bool) -> int | None:
-    """The VLAN that a network component names, by itself, by a subnet of it, or by its router."""
+    """Return the VLAN that a network component names, by itself, by a subnet of it, or by its router."""
     kind = "public" if public else "private"
-    asked = as_dict("networkVlan", component.get("networkVlan"))
+    requested = as_dict("networkVlan", component.get("networkVlan"))
     router = as_dict("router", component.get("router"))
-    if asked.get("id") and router.get("id"):
+    if requested.get("id") and router.get("id"):
         refuse(f"Could not place order. Give either the {kind} VLAN or its router, not both.")
     if router.get("id"):
         number = as_int("router.id", router["id"])
         if BY_ROUTER.get(number) != place:
             refuse_missing(number)
         return place.public_vlan if public else place.private_vlan
-    if not asked.get("id"):
+    if not requested.get("id"):
         return None
-    number = as_int("networkVlan.id", asked["id"])
+    number = as_int("networkVlan.id", requested["id"])
     vlan = or_missing(VLANS.get(number), number)
     if vlan.place != place or vlan.public != public:
         refuse(f"Could not place order. VLAN {number} is not a {kind} VLAN of {place.name}.")
-    subnet = as_dict("primarySubnet", asked.get("primarySubnet")).get("id") or asked.get("primarySubnetId")
+    subnet = as_dict("primarySubnet", requested.get("primarySubnet")).get("id") or requested.get(
+        "primarySubnetId"
+    )
     if subnet and as_int("primarySubnet.id", subnet) != vlan.subnet_id:
         refuse_missing(subnet)
     return number
 
 
 def read_security_groups(component: dict[str, Any]) -> tuple[int, ...]:
-    """The ids of the security groups that a network component is ordered with."""
+    """Return the ids of the security groups that a network component is ordered with."""
     found = []
     for raw in as_list("securityGroupBindings", component.get("securityGroupBindings")):
         binding = as_dict("securityGroupBindings", raw)
@@ -235,7 +240,7 @@ def read_security_groups(component: dict[str, Any]) -> tuple[int, ...]:
 
 
 def check_post_install(value: Any) -> str | None:
-    """An http or https address, or none."""
+    """Return an http or https address, or none."""
     if value in (None, ""):
         return None
     if not re.fullmatch(r"https?://[^\s/]+(/\S*)?", str(value)):
@@ -244,5 +249,5 @@ def check_post_install(value: Any) -> str | None:
 
 
 def read_user_data(entries: list[Any]) -> tuple[str, ...]:
-    """The values of user data entries."""
+    """Return the values of user data entries."""
     return tuple(str(as_dict("userData", entry).get("value") or "") for entry in entries if entry)

@@ -79,7 +79,7 @@ def _credentials(headers: Mapping[str, Any], authorization: str | None) -> Crede
 
 
 def basic_credentials(authorization: str | None) -> Credentials:
-    """The credentials in an Authorization header with HTTP basic authentication."""
+    """Return the credentials in an Authorization header with HTTP basic authentication."""
     scheme, _, encoded = (authorization or "").partition(" ")
     if scheme.lower() == "basic":
         try:

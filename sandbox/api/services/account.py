@@ -28,7 +28,7 @@ from sandbox.api.views.network import routers, subnets_of, vlan
 
 @finder("Account")
 def account(cloud: Cloud, _call: Call | None = None) -> dict[str, Any]:
-    """The only account; its relations are the lists that clients read."""
+    """Return the only account; its relations are the lists that clients read."""
 
     def guests(hourly: bool | None = None) -> list[dict[str, Any]]:
         chosen = [each for each in cloud.visible_guests() if hourly in (None, each.hourly)]

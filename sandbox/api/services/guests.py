@@ -7,7 +7,7 @@ from sandbox.api.catalogue import CLOUD_SERVER, FLAVORS, PACKAGES, Flavor
 from sandbox.api.cloud import Cloud
 from sandbox.api.dispatch import Call, finder, method, object_id
 from sandbox.api.driver import NodeError, PowerAction
-from sandbox.api.errors import refuse, refuse_unbuilt
+from sandbox.api.errors import refuse, refuse_unimplemented
 from sandbox.api.fees import fee, show_price
 from sandbox.api.images import check_captured, image_of, with_disks
 from sandbox.api.offers import CORES, FIRST_DISKS_GB, FURTHER_DISKS_GB, MEMORY_GB, PORT_SPEEDS
@@ -15,7 +15,7 @@ from sandbox.api.ordering import create, make_password
 from sandbox.api.places import DATACENTERS
 from sandbox.api.records import Guest, disk_device, stamp
 from sandbox.api.requests import from_create
-from sandbox.api.security import put_in_force
+from sandbox.api.security import activate_groups
 from sandbox.api.tagging import GUEST, read_tags, set_tags
 from sandbox.api.templates import to_container
 from sandbox.api.upgrades import upgrade_prices
@@ -92,7 +92,7 @@ def _edit(cloud: Cloud, call: Call) -> bool:
     changes = as_dict("templateObject", call.arg(0))
     for name, value in changes.items():
         if value is not None and name not in _EDITABLE:
-            refuse_unbuilt(f"a way to edit the property '{name}' of SoftLayer_{SERVICE}")
+            refuse_unimplemented(f"a way to edit the property '{name}' of SoftLayer_{SERVICE}")
     with cloud.store.write():
         guest = cloud.guest(object_id(call))
         if changes.get("hostname") is not None:
@@ -167,7 +167,7 @@ def _power(cloud: Cloud, call: Call) -> bool:
     guest = cloud.idle_guest(object_id(call), f"{call.method} on")
     with_driver(cloud, guest, lambda: cloud.driver.power(guest.id, _POWER[call.method]))
     if _POWER[call.method].startswith(("on", "reboot")):
-        put_in_force(cloud, guest.id)
+        activate_groups(cloud, guest.id)
     return True
 
 

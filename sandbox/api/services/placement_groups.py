@@ -20,7 +20,7 @@ _RULE = {"id": 1, "keyName": "SPREAD", "name": "SPREAD"}
 
 
 def placement_groups(cloud: Cloud) -> list[dict[str, Any]]:
-    """All placement groups of the account."""
+    """Return all placement groups of the account."""
     return [_view(cloud, group) for group in cloud.store.objects(KIND)]
 
 
@@ -63,7 +63,7 @@ def _create(cloud: Cloud, call: Call) -> dict[str, Any]:
 
 
 def _free_name(cloud: Cloud, given: Any, but: object = None) -> str:
-    """A name that no other group has."""
+    """Return a name that no other group has."""
     name = str(given or "").strip()
     if not name:
         refuse_value("name", given, "A placement group has a name.")
@@ -99,8 +99,10 @@ def _delete(cloud: Cloud, call: Call) -> bool:
 
 @method(SERVICE, "getAvailableRouters", returns="Hardware[]")
 def _routers(_cloud: Cloud, call: Call) -> list[dict[str, Any]]:
-    asked = call.arg(0)
-    places = [place for place in DATACENTERS if asked is None or place.id == as_int("datacenterId", asked)]
+    requested = call.arg(0)
+    places = [
+        place for place in DATACENTERS if requested is None or place.id == as_int("datacenterId", requested)
+    ]
     return [router(place, public=False) | {"accountId": ACCOUNT_ID} for place in places]
 
 

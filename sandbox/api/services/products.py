@@ -6,7 +6,7 @@ from typing import Any
 from sandbox.api.catalogue import FLAVORS, PACKAGES
 from sandbox.api.cloud import Cloud
 from sandbox.api.dispatch import Call, finder, method, object_id
-from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_unbuilt, unbuilt
+from sandbox.api.errors import or_missing, refuse, refuse_as, refuse_unimplemented, unimplemented_message
 from sandbox.api.host_orders import is_for_hosts, place_hosts, verify_hosts
 from sandbox.api.ordering import place, verify
 from sandbox.api.views.catalogue import (
@@ -36,20 +36,23 @@ def _place(cloud: Cloud, call: Call) -> dict[str, Any]:
 def _package(_cloud: Cloud, call: Call) -> dict[str, Any]:
     known = PACKAGES.get(as_int("id", object_id(call)))
     if known is None:
-        refuse_as("ObjectNotFound", unbuilt(f"the package with id {call.object_id}"))
+        refuse_as("ObjectNotFound", unimplemented_message(f"the package with id {call.object_id}"))
     return package_view(known)
 
 
 @method("Product_Package", "getAllObjects", returns="Product_Package[]")
 def _packages(_cloud: Cloud, call: Call) -> list[dict[str, Any]]:
-    """All packages. Refuses a filter for an unimplemented one, which the client would call nonexistent."""
+    """Return all packages.
+
+    Refuses a filter for an unimplemented one, which the client would call nonexistent.
+    """
     names = {known.key_name for known in PACKAGES.values()}
     offered = {price.category for known in PACKAGES.values() for price in known.prices}
-    asked = as_dict("categories", call.filter.get("categories")).get("categoryCode")
-    for condition, known_words in ((call.filter.get("keyName"), names), (asked, offered)):
+    category_filter = as_dict("categories", call.filter.get("categories")).get("categoryCode")
+    for condition, known_words in ((call.filter.get("keyName"), names), (category_filter, offered)):
         word = str(as_dict("filter", condition).get("operation") or "").removeprefix("_= ")
         if re.fullmatch(r"\w+", word) and word.lower() not in {each.lower() for each in known_words}:
-            refuse_unbuilt(f"the package {word}" if known_words is names else f"a package for {word}")
+            refuse_unimplemented(f"the package {word}" if known_words is names else f"a package for {word}")
     return [package_view(known) for known in PACKAGES.values()]
 
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from sandbox.api.cloud import Cloud
 from sandbox.api.dispatch import Call, method, plain_name
-from sandbox.api.errors import refuse_unbuilt
+from sandbox.api.errors import refuse_unimplemented
 from sandbox.api.filters import values
 from sandbox.api.objects import Object, type_key
 from sandbox.api.places import VLANS
@@ -44,13 +44,13 @@ _KINDS: dict[str, Callable[[Cloud], list[Object]]] = {
 @method("Search", "advancedSearch", "search", returns="Container_Search_Result[]")
 def _search(cloud: Cloud, call: Call) -> list[dict[str, Any]]:
     terms = [(name, text.strip('"')) for name, text in _TERM.findall(str(call.arg(0, "")))]
-    asked = {plain_name(text) for name, text in terms if name == _TYPE}
+    requested_kinds = {plain_name(text) for name, text in terms if name == _TYPE}
     conditions = [(name, text) for name, text in terms if name != _TYPE]
-    kinds = [kind for kind in _KINDS if kind in asked or not asked]
+    kinds = [kind for kind in _KINDS if kind in requested_kinds or not requested_kinds]
     for name in {name for name, _ in conditions if name}:
         knowing = [kind for kind in kinds if _has(kind, name)]
         if kinds and not knowing:
-            refuse_unbuilt(f"the property '{name}' to search by")
+            refuse_unimplemented(f"the property '{name}' to search by")
         kinds = knowing
     return [
         {
@@ -76,7 +76,7 @@ def _names(kind: str) -> Iterator[tuple[str, ...]]:
 
 
 def _has(kind: str, name: str) -> bool:
-    """Whether objects of this type have the property, which may be a dotted path through relations."""
+    """Return whether objects of this type have the property, which may be a dotted path through relations."""
     for part in name.split("."):
         described = SCHEMA.get(kind)
         if described is not None and not described.has(part):

@@ -26,7 +26,7 @@ _COMPONENT = "Virtual_Guest_Network_Component"
 
 
 def security_groups(cloud: Cloud) -> list[dict[str, Any]]:
-    """All security groups of the account."""
+    """Return all security groups of the account."""
     return [_view(cloud, group) for group in cloud.store.objects(GROUP)]
 
 
@@ -41,7 +41,7 @@ def _view(cloud: Cloud, group: dict[str, Any]) -> dict[str, Any]:
 
 
 def _component(cloud: Cloud, number: int) -> dict[str, Any]:
-    """A network component by its id; refuses if its guest is gone."""
+    """Return a network component by its id; refuses if its guest is gone."""
     guest = cloud.guest(number // 2)
     if number % 2 and guest.private_only:
         refuse_missing(number)
@@ -176,6 +176,6 @@ def _guest(cloud: Cloud, call: Call) -> dict[str, Any]:
 
 @method(_COMPONENT, "securityGroupsReady")
 def _ready(cloud: Cloud, call: Call) -> bool:
-    """Whether the component's groups filter already; false until its guest was restarted."""
+    """Return whether the component's groups filter already; false until its guest was restarted."""
     number = _component(cloud, as_int("id", object_id(call)))["id"]
     return all(binding["inForce"] for binding in bindings(cloud, component=number))

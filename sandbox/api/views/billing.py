@@ -17,7 +17,7 @@ from sandbox.api.views.network import location
 
 
 def user(cloud: Cloud) -> dict[str, Any]:
-    """SoftLayer_User_Customer: the account's only user."""
+    """Return the SoftLayer_User_Customer: the account's only user."""
     return {
         "id": USER_ID,
         "accountId": ACCOUNT_ID,
@@ -31,18 +31,21 @@ def user(cloud: Cloud) -> dict[str, Any]:
 
 
 def _amount(guest: Guest, line: PriceLine) -> Decimal:
-    """The line's share of the next invoice: a month's fee, or the charge for the hours so far."""
+    """Return the line's share of the next invoice: a month's fee, or the charge for the hours so far."""
     return Decimal(line.hourly) * _hours(guest) if guest.hourly else Decimal(line.monthly)
 
 
 def _hours(guest: Guest) -> int:
-    """The started hours of this month. They are shown at the current fee, but invoiced at their own."""
+    """Return the started hours of this month.
+
+    They are shown at the current fee, but invoiced at their own.
+    """
     passed = now() - max(datetime.fromisoformat(guest.create_date), month_of(now()).start)
     return max(1, math.ceil(passed / timedelta(hours=1)))
 
 
 def guest_billing_item(cloud: Cloud, guest: Guest) -> dict[str, Any]:
-    """SoftLayer_Billing_Item of a guest: its first line, with all others as children."""
+    """Return the SoftLayer_Billing_Item of a guest: its first line, with all others as children."""
     first = guest.lines[0]
     shown = billing_item(cloud, guest, first)
     children = [line for line in guest.lines if line is not first]
@@ -54,7 +57,7 @@ def guest_billing_item(cloud: Cloud, guest: Guest) -> dict[str, Any]:
 
 
 def billing_item(cloud: Cloud, guest: Guest, line: PriceLine) -> dict[str, Any]:
-    """SoftLayer_Billing_Item of one line."""
+    """Return the SoftLayer_Billing_Item of one line."""
     package = PACKAGES[guest.package_id]
     return {
         "id": line.billing_item_id,
@@ -134,7 +137,7 @@ def _billing_item_of(cloud: Cloud, guest: Guest, line: PriceLine) -> dict[str, A
 
 
 def billing_order(cloud: Cloud, order: Order) -> dict[str, Any]:
-    """SoftLayer_Billing_Order."""
+    """Return the SoftLayer_Billing_Order."""
 
     def items() -> list[dict[str, Any]]:
         found: list[dict[str, Any]] = []
@@ -169,12 +172,12 @@ def billing_order(cloud: Cloud, order: Order) -> dict[str, Any]:
 
 
 def all_billing_items(cloud: Cloud) -> list[dict[str, Any]]:
-    """The billing items of all guests that are not gone, children included."""
+    """Return the billing items of all guests that are not gone, children included."""
     return [_billing_item_of(cloud, guest, line) for guest in cloud.visible_guests() for line in guest.lines]
 
 
 def find_billing_item(cloud: Cloud, number: object) -> tuple[Guest, dict[str, Any]] | None:
-    """A billing item by its id, with its guest."""
+    """Return a billing item by its id, with its guest."""
     for guest in cloud.visible_guests():
         for line in guest.lines:
             if str(line.billing_item_id) == str(number):

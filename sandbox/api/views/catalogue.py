@@ -10,12 +10,12 @@ from sandbox.api.views.network import location, region
 
 
 def category(code: str) -> dict[str, Any]:
-    """SoftLayer_Product_Item_Category."""
+    """Return the SoftLayer_Product_Item_Category."""
     return {"id": CATEGORY_IDS[code], "name": CATEGORIES[code], "categoryCode": code, "quantityLimit": 0}
 
 
 def item(known: Item, package: Package) -> dict[str, Any]:
-    """SoftLayer_Product_Item as one package offers it."""
+    """Return the SoftLayer_Product_Item as one package offers it."""
     prices = [each for each in package.prices if each.item.id == known.id]
     shown: dict[str, Any] = {
         "id": known.id,
@@ -40,7 +40,7 @@ def item(known: Item, package: Package) -> dict[str, Any]:
 
 
 def software_description(known: Item) -> dict[str, Any]:
-    """SoftLayer_Software_Description of an operating system."""
+    """Return the SoftLayer_Software_Description of an operating system."""
     product, _, version = str(known.reference_code).partition("_")
     return {
         "id": known.id,
@@ -55,7 +55,7 @@ def software_description(known: Item) -> dict[str, Any]:
 
 
 def price(known: Price) -> dict[str, Any]:
-    """SoftLayer_Product_Item_Price."""
+    """Return the SoftLayer_Product_Item_Price."""
     package = PACKAGES[known.package_id]
     return {
         "id": known.id,
@@ -74,7 +74,7 @@ def price(known: Price) -> dict[str, Any]:
 
 
 def preset(flavor: Flavor) -> dict[str, Any]:
-    """SoftLayer_Product_Package_Preset."""
+    """Return the SoftLayer_Product_Package_Preset."""
     return {
         "id": flavor.id,
         "name": flavor.name,
@@ -91,7 +91,7 @@ def preset(flavor: Flavor) -> dict[str, Any]:
 
 
 def package_view(package: Package) -> dict[str, Any]:
-    """SoftLayer_Product_Package."""
+    """Return the SoftLayer_Product_Package."""
     codes = list(dict.fromkeys(each.category for each in package.prices))
     return {
         "id": package.id,

@@ -21,7 +21,7 @@ from sandbox.api.views.network import location, router, subnet, vlan
 
 
 def ssh_key(key: SshKey) -> dict[str, Any]:
-    """SoftLayer_Security_Ssh_Key."""
+    """Return the SoftLayer_Security_Ssh_Key."""
     return {
         "id": key.id,
         "label": key.label,
@@ -34,7 +34,7 @@ def ssh_key(key: SshKey) -> dict[str, Any]:
 
 
 def transaction_view(cloud: Cloud, transaction: Transaction) -> dict[str, Any]:
-    """SoftLayer_Provisioning_Version1_Transaction."""
+    """Return the SoftLayer_Provisioning_Version1_Transaction."""
     name, friendly = current_status(transaction)
     return {
         "id": transaction.id,
@@ -50,7 +50,7 @@ def transaction_view(cloud: Cloud, transaction: Transaction) -> dict[str, Any]:
 
 
 def guest_view(cloud: Cloud, guest: Guest) -> dict[str, Any]:
-    """SoftLayer_Virtual_Guest: local properties now, relations when they are asked for."""
+    """Return the SoftLayer_Virtual_Guest: local properties now, relations when they are asked for."""
     place = BY_NAME[guest.datacenter]
     return {
         "id": guest.id,
@@ -141,7 +141,7 @@ def _transactions(cloud: Cloud, guest: Guest) -> dict[str, Any]:
 
 
 def _network(cloud: Cloud, guest: Guest) -> dict[str, Any]:
-    """Components, VLANs and addresses; the addresses appear when the guest is provisioned."""
+    """Return the components, VLANs and addresses; the addresses appear when the guest is provisioned."""
     ready = guest.provision_date is not None
 
     def private() -> dict[str, Any]:
@@ -170,7 +170,7 @@ def _network(cloud: Cloud, guest: Guest) -> dict[str, Any]:
 
 
 def network_component(cloud: Cloud, guest: Guest, *, public: bool) -> dict[str, Any]:
-    """SoftLayer_Virtual_Guest_Network_Component."""
+    """Return the SoftLayer_Virtual_Guest_Network_Component."""
     known = VLANS[(guest.public_vlan if public else guest.private_vlan) or guest.private_vlan]
     address = guest.public_ip if public else guest.private_ip
     number = component_id(guest.id, public=public)
@@ -202,7 +202,7 @@ def network_component(cloud: Cloud, guest: Guest, *, public: bool) -> dict[str, 
 
 
 def _image(cloud: Cloud, guest: Guest) -> dict[str, Any] | None:
-    """The image that the guest was created from."""
+    """Return the image that the guest was created from."""
     image = former_image(cloud, guest.image_id)
     if image is None:
         return None
@@ -210,7 +210,7 @@ def _image(cloud: Cloud, guest: Guest) -> dict[str, Any] | None:
 
 
 def _host(cloud: Cloud, guest: Guest) -> dict[str, Any] | None:
-    """The guest's dedicated host, without the list of its guests."""
+    """Return the guest's dedicated host, without the list of its guests."""
     if guest.dedicated_host_id is None:
         return None
     host = host_of(cloud, guest.dedicated_host_id)
@@ -232,7 +232,7 @@ def _ipv6(cloud: Cloud, guest: Guest, known: Vlan) -> dict[str, Any] | None:
 
 
 def _block_devices(guest: Guest) -> list[dict[str, Any]]:
-    """The disks by device, with the swap disk that every guest has as device 1."""
+    """Return the disks by device, with the swap disk that every guest has as device 1."""
     sizes = [(disk_device(index), size, "SYSTEM") for index, size in enumerate(guest.disks_gb)]
     sizes.insert(1, ("1", 2, "SWAP"))
     return [

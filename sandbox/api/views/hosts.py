@@ -4,7 +4,7 @@ from decimal import Decimal
 from typing import Any
 
 from sandbox.api.cloud import ACCOUNT_ID, Cloud
-from sandbox.api.hosts import guests_on, taken
+from sandbox.api.hosts import guests_on, used_capacity
 from sandbox.api.places import BY_NAME
 from sandbox.api.records import Host
 from sandbox.api.views.billing import billing_order
@@ -14,7 +14,7 @@ from sandbox.api.views.network import location, router
 
 
 def host_view(cloud: Cloud, host: Host) -> dict[str, Any]:
-    """SoftLayer_Virtual_DedicatedHost."""
+    """Return the SoftLayer_Virtual_DedicatedHost."""
     return {
         "id": host.id,
         "accountId": ACCOUNT_ID,
@@ -35,7 +35,7 @@ def host_view(cloud: Cloud, host: Host) -> dict[str, Any]:
 
 
 def _allocation(cloud: Cloud, host: Host) -> dict[str, Any]:
-    cpus, memory, disk = taken(cloud, host)
+    cpus, memory, disk = used_capacity(cloud, host)
     return {
         "cpuAllocated": cpus,
         "cpuAvailable": host.cpus - cpus,
@@ -51,7 +51,10 @@ def _allocation(cloud: Cloud, host: Host) -> dict[str, Any]:
 
 
 def host_billing_item(cloud: Cloud, host: Host) -> dict[str, Any]:
-    """SoftLayer_Billing_Item of a host. The client adds its amount to others, so it is a number."""
+    """Return the SoftLayer_Billing_Item of a host.
+
+    The client adds its amount to others, so it is a number.
+    """
     line = host.lines[0]
     amount = float(Decimal(line.hourly if host.hourly else line.monthly))
     order = cloud.store.order(host.order_id)

@@ -17,7 +17,7 @@ _GB = float(1024**3)
 
 
 def image_view(cloud: Cloud, image: Image) -> dict[str, Any]:
-    """SoftLayer_Virtual_Guest_Block_Device_Template_Group."""
+    """Return the SoftLayer_Virtual_Guest_Block_Device_Template_Group."""
     child = _child(cloud, image)
     tags = cloud.store.edits("image", image.id).get("tags", [])
     return {

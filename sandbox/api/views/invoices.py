@@ -18,13 +18,13 @@ _EACH = 10_000_000
 
 
 def invoices(cloud: Cloud) -> list[dict[str, Any]]:
-    """All invoices: those of orders, then the monthly ones, of which the last is still open."""
+    """Return all invoices: those of orders, then the monthly ones, of which the last is still open."""
     initial = [initial_invoice(order, cloud) for order in cloud.store.orders() if order.kind != "upgrade"]
     return initial + [_recurring(cloud, month) for month in months(cloud)]
 
 
 def pending_invoice(cloud: Cloud) -> dict[str, Any]:
-    """The open invoice of the current month."""
+    """Return the open invoice of the current month."""
     return _recurring(cloud, month_of(now()))
 
 
@@ -39,7 +39,7 @@ def _recurring(cloud: Cloud, month: Month) -> dict[str, Any]:
 
 
 def initial_invoice(order: Order, cloud: Cloud) -> dict[str, Any]:
-    """The invoice of an order: the first month of its monthly items."""
+    """Return the invoice of an order: the first month of its monthly items."""
     found = []
     total = Decimal(0)
     owners: list[Guest | Host] = [host for host in all_hosts(cloud) if host.order_id == order.id]
@@ -81,7 +81,7 @@ def _invoice(
 
 
 def _item(invoice: int, month: Month, guest: Guest | Host, found: list[Charge]) -> dict[str, Any]:
-    """SoftLayer_Billing_Invoice_Item of a guest or host, with what belongs to it as children."""
+    """Return the SoftLayer_Billing_Invoice_Item of a guest or host, with what belongs to it as children."""
 
     def shown(charge: Charge) -> dict[str, Any]:
         line = charge.line

@@ -10,7 +10,7 @@ from sandbox.api.tagging import SUBNET, VLAN, references
 
 
 def location(place: Datacenter) -> dict[str, Any]:
-    """SoftLayer_Location."""
+    """Return the SoftLayer_Location."""
     return {
         "id": place.id,
         "name": place.name,
@@ -23,7 +23,7 @@ def location(place: Datacenter) -> dict[str, Any]:
 
 
 def region(place: Datacenter) -> dict[str, Any]:
-    """SoftLayer_Location_Region."""
+    """Return the SoftLayer_Location_Region."""
     return {
         "keyname": place.region,
         "description": f"{place.name.upper()} - {place.long_name}",
@@ -38,7 +38,7 @@ def region(place: Datacenter) -> dict[str, Any]:
 
 
 def pod(place: Datacenter) -> dict[str, Any]:
-    """SoftLayer_Network_Pod."""
+    """Return the SoftLayer_Network_Pod."""
     return {
         "name": place.pod,
         "capabilities": ["SUPPORTS_MULTIPLE_SUBNETS"],
@@ -53,7 +53,7 @@ def pod(place: Datacenter) -> dict[str, Any]:
 
 
 def router(place: Datacenter, *, public: bool) -> dict[str, Any]:
-    """SoftLayer_Hardware_Router."""
+    """Return the SoftLayer_Hardware_Router."""
     hostname = f"{'fcr' if public else 'bcr'}01a.{place.name}"
     return {
         "id": place.public_router if public else place.private_router,
@@ -66,12 +66,12 @@ def router(place: Datacenter, *, public: bool) -> dict[str, Any]:
 
 
 def routers() -> list[dict[str, Any]]:
-    """Every router of every datacenter."""
+    """Return every router of every datacenter."""
     return [router(place, public=public) for place in DATACENTERS for public in (True, False)]
 
 
 def vlan(cloud: Cloud, known: Vlan) -> dict[str, Any]:
-    """SoftLayer_Network_Vlan. Its guests are shown by `sandbox.api.views.guests`."""
+    """Return the SoftLayer_Network_Vlan. Its guests are shown by `sandbox.api.views.guests`."""
     edits = cloud.store.edits("vlan", known.id)
     kind = "fcr01a" if known.public else "bcr01a"
     return {
@@ -96,12 +96,12 @@ def vlan(cloud: Cloud, known: Vlan) -> dict[str, Any]:
 
 
 def guests_of(cloud: Cloud, known: Vlan) -> list[Guest]:
-    """The visible guests on a VLAN."""
+    """Return the visible guests on a VLAN."""
     return [guest for guest in cloud.visible_guests() if known.id in (guest.public_vlan, guest.private_vlan)]
 
 
 def guest_stub(guest: Guest) -> dict[str, Any]:
-    """A guest as networks show it: names and addresses."""
+    """Return a guest as networks show it: names and addresses."""
     ready = guest.provision_date is not None
     return {
         "id": guest.id,
@@ -115,7 +115,7 @@ def guest_stub(guest: Guest) -> dict[str, Any]:
 
 
 def subnet(cloud: Cloud, known: Vlan, *, version: int = 4) -> dict[str, Any]:
-    """SoftLayer_Network_Subnet: the primary subnet of a VLAN, or its IPv6 one."""
+    """Return the SoftLayer_Network_Subnet: the primary subnet of a VLAN, or its IPv6 one."""
     network = known.network if version == 4 else PUBLIC_NETWORK_6
     number = known.subnet_id if version == 4 else known.subnet6_id
     edits = cloud.store.edits("subnet", number)
@@ -147,7 +147,7 @@ def subnet(cloud: Cloud, known: Vlan, *, version: int = 4) -> dict[str, Any]:
 
 
 def subnets_of(cloud: Cloud, known: Vlan) -> list[dict[str, Any]]:
-    """The subnets of a VLAN that guests have addresses of."""
+    """Return the subnets of a VLAN that guests have addresses of."""
     guests = guests_of(cloud, known)
     found = [subnet(cloud, known)] if guests else []
     if known.public and any(guest.public_ipv6 for guest in guests):
@@ -156,7 +156,7 @@ def subnets_of(cloud: Cloud, known: Vlan) -> list[dict[str, Any]]:
 
 
 def _addresses(cloud: Cloud, known: Vlan, shown: dict[str, Any]) -> list[dict[str, Any]]:
-    """All addresses of an IPv4 subnet, and of an IPv6 one those in use."""
+    """Return all addresses of an IPv4 subnet, and of an IPv6 one those in use."""
     users = {}
     for guest in guests_of(cloud, known):
         public = guest.public_ip if shown["version"] == 4 else guest.public_ipv6
@@ -188,7 +188,9 @@ def _addresses(cloud: Cloud, known: Vlan, shown: dict[str, Any]) -> list[dict[st
 
 
 def address(cloud: Cloud, wanted: str) -> dict[str, Any] | None:
-    """SoftLayer_Network_Subnet_IpAddress by its text or its id; None where no guest's subnet has it."""
+    """Return the SoftLayer_Network_Subnet_IpAddress for an address or id, or None if no guest's subnet has
+    it.
+    """
     for known in VLANS.values():
         for each in subnets_of(cloud, known):
             for found in each["ipAddresses"]():

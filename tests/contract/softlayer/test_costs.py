@@ -36,7 +36,7 @@ def declared(cloud: RunningCloud, *numbers: int, **more: Any) -> list[GuestInput
     return [GuestInputs.from_props(guest_props(cloud, hostname=f"db-{number}", **more)) for number in numbers]
 
 
-def asked(cloud: RunningCloud, wanted: list[GuestInputs], moves: Moves | None = None) -> list[Cost]:
+def costs_for(cloud: RunningCloud, wanted: list[GuestInputs], moves: Moves | None = None) -> list[Cost]:
     return costs(api(cloud), wanted, moves or Moves())
 
 
@@ -52,12 +52,12 @@ def there(*numbers: int, **more: Collection[str]) -> Moves:
 @pytest.mark.parametrize("hourly", [True, False])
 def test_an_order_costs_what_was_estimated(cloud: RunningCloud, hourly: bool) -> None:
     wanted = declared(cloud, 1, 2, hourly=hourly)
-    before = asked(cloud, wanted)
+    before = costs_for(cloud, wanted)
     assert [cost.deed for cost in before] == ["ordered", "ordered"]
     assert month(before, "now") == 0 < month(before, "after") == month(before, "change")
     for guest in wanted:
         guests().create(guest.to_props())
-    after = asked(cloud, wanted)
+    after = costs_for(cloud, wanted)
     assert [cost.deed for cost in after] == ["", ""]
     assert month(after, "now") == month(before, "after")
 
@@ -69,10 +69,10 @@ def test_a_resize_costs_what_was_estimated(
     provider, props = guests(), guest_props(cloud, **first)
     created = provider.create(props)
     wanted = [GuestInputs.from_props({**props, **change})]
-    (before,) = asked(cloud, wanted, there(1, resized=["db-1"]))
+    (before,) = costs_for(cloud, wanted, there(1, resized=["db-1"]))
     assert before.deed == ("" if change == {"flavor": "B1_2X4X25"} else "resized")
     provider.update(created.id, created.outs or {}, wanted[0].to_props())
-    (after,) = asked(cloud, wanted, there(1))
+    (after,) = costs_for(cloud, wanted, there(1))
     assert after.deed == ""
     assert (
         month([after], "now")
@@ -83,7 +83,7 @@ def test_a_resize_costs_what_was_estimated(
 
 def test_a_drifted_size_is_no_change(cloud: RunningCloud) -> None:
     guests().create(guest_props(cloud))
-    (cost,) = asked(cloud, declared(cloud, 1, flavor="B1_4X8X25"), there(1))
+    (cost,) = costs_for(cloud, declared(cloud, 1, flavor="B1_4X8X25"), there(1))
     assert cost.deed == ""
 
 
@@ -93,7 +93,7 @@ def test_fewer_and_other_servers(cloud: RunningCloud) -> None:
     # Not this stack's: another mark, and another name under the same mark.
     guests().create(guest_props(cloud, hostname="db-4", mark="galera-swarm:another"))
     guests().create(guest_props(cloud, hostname="web-1"))
-    found = asked(cloud, declared(cloud, 1, 2, hourly=False), there(1, 2, 3, 4, replaced=["db-2"]))
+    found = costs_for(cloud, declared(cloud, 1, 2, hourly=False), there(1, 2, 3, 4, replaced=["db-2"]))
     assert [(cost.fqdn, cost.deed) for cost in found] == [
         ("db-1.example.com", ""),
         ("db-2.example.com", "ordered again"),
@@ -144,12 +144,12 @@ def monthly(cloud: RunningCloud) -> Decimal:
     """Creates two servers, and returns the monthly cost of each."""
     for guest in declared(cloud, 1, 2):
         guests().create(guest.to_props())
-    return month(asked(cloud, declared(cloud, 1)), "now")
+    return month(costs_for(cloud, declared(cloud, 1)), "now")
 
 
 @pytest.mark.parametrize("preview", [False, True])
 def test_the_first_order_keeps_to_the_maximum(cloud: RunningCloud, preview: bool) -> None:
-    price = int(month(asked(cloud, declared(cloud, 1)), "after"))
+    price = int(month(costs_for(cloud, declared(cloud, 1)), "after"))
     message = refused(cloud, 2 * price - 1, None, topology(1, 2), preview=preview)
     assert f"cloud.maxMonthlyCost allows {2 * price - 1}; nothing was ordered" in message
     assert refused(cloud, 2 * price + 2, None, topology(1, 2), preview=preview) == ""
@@ -208,11 +208,11 @@ def test_a_new_server_past_the_guard_is_not_ordered_under_a_maximum(cloud: Runni
 def test_current_costs_come_from_the_billing_items(cloud: RunningCloud, hourly: bool) -> None:
     made = [guests().create(guest.to_props()) for guest in declared(cloud, 1, 2, hourly=hourly)]
     guests().create(guest_props(cloud, hostname="db-3"))
-    outputs = {"servers": [{"hostname": f"db-{n}", "id": float(one.id)} for n, one in enumerate(made, 1)]}
+    outputs = {"servers": [{"hostname": f"db-{n}", "id": float(guest.id)} for n, guest in enumerate(made, 1)]}
     section = {"endpoint": cloud.url, "username": USERNAME, "apiKey": API_KEY, "maxMonthlyCost": 500}
     now = ask_costs(section, outputs)
     assert now is not None
-    prices = [cost.now for cost in asked(cloud, declared(cloud, 1, 2))]
+    prices = [cost.now for cost in costs_for(cloud, declared(cloud, 1, 2))]
     assert (list(now.prices), list(now.prices.values())) == (["db-1", "db-2"], prices)
     # An hour has begun, or the whole month is paid.
     first = [price.hourly if hourly else price.monthly for price in now.prices.values()]

@@ -10,7 +10,7 @@ from tests.contract.softlayer.harness import guest_props, guests
 SERVERS = 6
 
 
-def asked(cloud: RunningCloud) -> Counter[str]:
+def request_counts(cloud: RunningCloud) -> Counter[str]:
     """The requests since the last time, by method."""
     counts = Counter(
         {name.split("::")[1]: count for name, count in cloud.control("GET", "calls")["counts"].items()}
@@ -28,16 +28,18 @@ def test_few_requests_for_each_server_and_one_for_a_refresh(cloud: RunningCloud)
 
     with ThreadPoolExecutor(4) as pool:
         made = list(pool.map(order, range(SERVERS)))
-        ordering = asked(cloud)
+        ordering = request_counts(cloud)
         assert ordering["placeOrder"] == SERVERS
         assert ordering.total() <= 12 * SERVERS, ordering
 
         same = list(
-            pool.map(lambda one: provider.diff(*one, guest_props(cloud, hostname=one[1]["hostname"])), made)
+            pool.map(
+                lambda pair: provider.diff(*pair, guest_props(cloud, hostname=pair[1]["hostname"])), made
+            )
         )
-        assert [one.changes for one in same] == [False] * SERVERS
-        assert asked(cloud).total() == 0, "an `up` that changes no server asks nothing of the cloud"
+        assert [diff.changes for diff in same] == [False] * SERVERS
+        assert request_counts(cloud).total() == 0, "an `up` that changes no server asks nothing of the cloud"
 
-        read = list(pool.map(lambda one: provider.read(*one), made))
-        assert [one.id for one in read] == [guest_id for guest_id, _ in made]
-        assert asked(cloud) == {"getVirtualGuests": 1}
+        read = list(pool.map(lambda pair: provider.read(*pair), made))
+        assert [result.id for result in read] == [guest_id for guest_id, _ in made]
+        assert request_counts(cloud) == {"getVirtualGuests": 1}

@@ -136,7 +136,10 @@ def test_a_server_is_ordered_with_it_and_another_gets_it_in_place(
     bound = client.call("Network_SecurityGroup", "getObject", id=int(group.id), mask=mask)[
         "networkComponentBindings"
     ]
-    seen = [(one["networkComponent"]["guest"]["hostname"], one["networkComponent"]["port"]) for one in bound]
+    seen = [
+        (binding["networkComponent"]["guest"]["hostname"], binding["networkComponent"]["port"])
+        for binding in bound
+    ]
     assert seen == [("db-1", 1), ("db-2", 1)]
 
 
