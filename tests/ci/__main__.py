@@ -11,7 +11,7 @@ from pathlib import Path
 from tests.ci import history
 from tests.ci.modules import MODULES, SHIFTS, SOAK
 from tests.ci.plan import PYTEST, Job, Plan, choose, minutes
-from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interrupt_all, say, total
+from tests.ci.runner import DEADLINE_MINUTES, Result, Schedule, execute, interrupt_all, print_line, total
 
 ROOT = Path(__file__).resolve().parents[2]
 #: The usual duration of these two targets together. Their duration here tells how slow this machine is.
@@ -20,7 +20,7 @@ _CAUSE_LINES = 8
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Returns the exit status."""
+    """Run CI, and return the exit status."""
     options = _parser().parse_args(arguments)
     os.chdir(ROOT)
     begun = time.monotonic() - options.elapsed
@@ -31,12 +31,12 @@ def main(arguments: list[str] | None = None) -> int:
             return 0
         counts = run(plan, lambda: (time.monotonic() - begun) / 60, selected_only=options.selected)
     except (OSError, subprocess.CalledProcessError) as error:
-        say(f"CI cannot go on: {error}")
+        print_line(f"CI cannot go on: {error}")
         counts = Result(failed=1)
     except KeyboardInterrupt:
         interrupt_all()
         counts = Result(failed=1)
-    say(str(counts))
+    print_line(str(counts))
     return 1 if counts.failed else 0
 
 
@@ -60,40 +60,44 @@ def run(plan: Plan, elapsed: Callable[[], float], *, selected_only: bool) -> Res
             schedule.outcomes = dict.fromkeys(plan.jobs, f"{step} failed")
             break
     else:
-        schedule.slowdown = sum(done.get(one, Result()).minutes for one in TEST_TARGETS) / TEST_MINUTES
-        schedule.work_off(plan.jobs)
+        schedule.slowdown = sum(done.get(target, Result()).minutes for target in TEST_TARGETS) / TEST_MINUTES
+        schedule.run_all(plan.jobs)
     report(plan, done, schedule.outcomes)
-    say(f"{elapsed():.0f} min in all")
-    return total([*done.values(), *(one for one in schedule.outcomes.values() if isinstance(one, Result))])
+    print_line(f"{elapsed():.0f} min in all")
+    return total(
+        [*done.values(), *(outcome for outcome in schedule.outcomes.values() if isinstance(outcome, Result))]
+    )
 
 
 def describe(plan: Plan) -> None:
-    say(f"After make test, about {minutes(plan.jobs)} min (shift {plan.turn % SHIFTS} of the rotation):")
+    print_line(
+        f"After make test, about {minutes(plan.jobs)} min (shift {plan.turn % SHIFTS} of the rotation):"
+    )
     for job in plan.jobs:
-        say(f"  {job.name}: {job.minutes} min{', alone' if job.alone else ''}")
+        print_line(f"  {job.name}: {job.minutes} min{', alone' if job.alone else ''}")
         for module in job.modules:
-            say(f"    {module.path} ({plan.reason(module)})")
+            print_line(f"    {module.path} ({plan.reason(module)})")
 
 
 def report(plan: Plan, steps: Mapping[str, Result], outcomes: Mapping[Job, Result | str]) -> None:
-    say("")
+    print_line("")
     waiting = [module for module in MODULES if module not in plan.modules]
     waiting.sort(key=lambda module: (module.shift - plan.turn) % SHIFTS)
-    say(f"left   to later shifts, the next first: {' '.join(module.path for module in waiting)}")
+    print_line(f"left   to later shifts, the next first: {' '.join(module.path for module in waiting)}")
     for step, result in steps.items():
-        say(f"{'FAILED' if result.failed else 'ran':6} {step}: {result.minutes:.1f} min")
+        print_line(f"{'FAILED' if result.failed else 'ran':6} {step}: {result.minutes:.1f} min")
     for job in plan.jobs:
         outcome, paths = outcomes[job], " ".join(module.path for module in job.modules)
         if isinstance(outcome, str):
-            say(f"left   {paths}: {outcome}")
+            print_line(f"left   {paths}: {outcome}")
         else:
             took = f"{outcome.minutes:.1f} min (usually {job.minutes})"
-            say(f"{'FAILED' if outcome.failed else 'ran':6} {paths}: {outcome}; {took}")
+            print_line(f"{'FAILED' if outcome.failed else 'ran':6} {paths}: {outcome}; {took}")
     # Last, since a CI server may keep only the end of the output.
     for outcome in (*steps.values(), *outcomes.values()):
         if isinstance(outcome, Result) and outcome.failed:
             for line in (*outcome.causes[:-3][:_CAUSE_LINES], *outcome.causes[-3:]):
-                say(f"cause  {line[:200]}")
+                print_line(f"cause  {line[:200]}")
 
 
 def _parser() -> argparse.ArgumentParser:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.ci.modules import MODULES
 from tests.ci.plan import Job, jobs_of
-from tests.ci.runner import Interrupted, Result, Schedule, execute, interrupt_all, say
+from tests.ci.runner import Interrupted, Result, Schedule, execute, interrupt_all, print_line
 
 ROOT = Path(__file__).resolve().parents[2]
 #: Make targets that run first, with nothing beside them. If one fails, the run ends.
@@ -29,7 +29,10 @@ _ERROR_LINES = 8
 
 
 def source_digest() -> str:
-    """Identifies the tracked files and any new code, without the changelog: it is dated after the run."""
+    """Return a digest of the tracked files and any new code.
+
+    It omits the changelog, which is dated after the run.
+    """
     digest = hashlib.sha256()
     names = "".join(
         subprocess.check_output(["git", "ls-files", "-z", *options], text=True)
@@ -51,7 +54,7 @@ class Results:
         return Path(".test-results", self._digest, part.replace("/", "_"))
 
     def history(self, part: str) -> list[str]:
-        """The attempts, each followed by its indented errors, and the causes that were recorded."""
+        """Return the attempts, each followed by its indented errors, and the causes that were recorded."""
         return self._file(part).read_text().splitlines() if self._file(part).exists() else []
 
     def attempts(self, part: str) -> list[str]:
@@ -64,7 +67,7 @@ class Results:
         return self.read(part).startswith("passed")
 
     def is_flaky(self, part: str) -> bool:
-        """Whether it has passed after a failure whose cause nobody has recorded."""
+        """Return whether it has passed after a failure whose cause nobody has recorded."""
         marks = [line for line in self.history(part) if line.startswith(("FAILED", _CAUSE))]
         return self.passed(part) and bool(marks) and marks[-1].startswith("FAILED")
 
@@ -102,7 +105,7 @@ def run_missing(results: Results) -> None:
             return
     missing = [module for module in _MODULES if not results.passed(module.path)]
     # CI's deadlines do not apply.
-    Schedule(run_job, elapsed=lambda: -math.inf).work_off(jobs_of(missing))
+    Schedule(run_job, elapsed=lambda: -math.inf).run_all(jobs_of(missing))
     for target in LAST:
         if not results.passed(target):
             results.run([target], target.split())
@@ -111,16 +114,18 @@ def run_missing(results: Results) -> None:
 def report(results: Results) -> bool:
     """Show every part. Returns whether all have passed and none is flaky."""
     for part in PARTS:
-        say(f"{part}: {'FLAKY' if results.is_flaky(part) else results.read(part)}")
+        print_line(f"{part}: {'FLAKY' if results.is_flaky(part) else results.read(part)}")
         if len(results.history(part)) > 1:
-            say("\n".join(f"  {line}" for line in results.history(part)))
+            print_line("\n".join(f"  {line}" for line in results.history(part)))
     flaky = [part for part in PARTS if results.is_flaky(part)]
     if flaky:
-        say("fix each flaky part, or record why it failed: python3 -m tests.ci.complete --cause PART TEXT")
+        print_line(
+            "fix each flaky part, or record why it failed: python3 -m tests.ci.complete --cause PART TEXT"
+        )
     passed = [part for part in PARTS if results.passed(part) and part not in flaky]
     at_once = sum(len(results.attempts(part)) == 1 for part in passed)
     partly = sum(results.read(part).startswith(_WITH_SKIPS) for part in passed)
-    say(
+    print_line(
         f"{len(passed)} of {len(PARTS)} parts have passed on this source, {at_once} at the first attempt,"
         f" {partly} with skipped tests"
     )

@@ -8,14 +8,14 @@ from pathlib import Path
 
 @dataclass(frozen=True)
 class Commit:
-    """time: the committer's, in seconds. lines: added plus removed, by path."""
+    """One commit of the history. time: the committer's, in seconds. lines: added plus removed, by path."""
 
     time: int
     lines: Mapping[str, int]
 
 
 def read(root: Path, revision: str = "HEAD") -> list[Commit]:
-    """The first-parent history, oldest first. Raises CalledProcessError when git cannot read it."""
+    """Return the first-parent history, oldest first. Raises CalledProcessError when git cannot read it."""
     options = ["--first-parent", "-m", "--reverse", "--numstat", "--no-renames", "--format=%x00%ct"]
     log = subprocess.run(
         ["git", "-c", "core.quotePath=false", "log", "--no-show-signature", *options, revision, "--"],

@@ -28,11 +28,13 @@ class Job:
 
     @property
     def minutes(self) -> int:
-        return STACK_MINUTES.get(self.modules[0].stack or "", 0) + sum(one.minutes for one in self.modules)
+        return STACK_MINUTES.get(self.modules[0].stack or "", 0) + sum(
+            module.minutes for module in self.modules
+        )
 
     @property
     def alone(self) -> bool:
-        return any(one.alone for one in self.modules)
+        return any(module.alone for module in self.modules)
 
     @property
     def command(self) -> tuple[str, ...]:
@@ -45,7 +47,10 @@ class Job:
 
 @dataclass(frozen=True)
 class Plan:
-    """turn: counts days with commits. changed: cover changes. due: today's shift. spare: later shifts."""
+    """The modules that CI runs, by the reason for choosing them.
+
+    turn: counts days with commits. changed: cover changes. due: today's shift. spare: later shifts.
+    """
 
     turn: int
     changed: Sequence[Module]
@@ -71,20 +76,20 @@ def jobs_of(modules: Sequence[Module], due: Sequence[Module] = ()) -> list[Job]:
         groups.setdefault(module.stack or module.path, []).append(module)
     # Modules that share a stack expect the order of their file names.
     return [
-        Job(tuple(sorted(group, key=lambda one: one.path)), due=any(one in due for one in group))
+        Job(tuple(sorted(group, key=lambda module: module.path)), due=any(module in due for module in group))
         for group in groups.values()
     ]
 
 
 def take(pending: list[Job], lane: int) -> Job:
     """Remove and return a lane's next job. The second lane serves the rotation first."""
-    job = next((one for one in pending if one.due), pending[0]) if lane else pending[0]
+    job = next((job for job in pending if job.due), pending[0]) if lane else pending[0]
     pending.remove(job)
     return job
 
 
 def minutes(jobs: Sequence[Job]) -> int:
-    """The usual duration: first the jobs that run alone, then the others in lanes."""
+    """Return the usual duration: first the jobs that run alone, then the others in lanes."""
     pending, lanes = [job for job in jobs if not job.alone], [0] * LANES
     while pending:
         lane = lanes.index(min(lanes))
@@ -93,7 +98,10 @@ def minutes(jobs: Sequence[Job]) -> int:
 
 
 def choose(history: Sequence[Commit], modules: Sequence[Module] = MODULES) -> Plan:
-    """The shift of the rotation always has its place. Changed code gets the rest, then later shifts do."""
+    """Return the plan.
+
+    Today's shift always runs; changed code gets the remaining time, then later shifts do.
+    """
     turn = max(len({commit.time // DAY for commit in history}) - 1, 0)
     lines: Counter[str] = Counter()
     for commit in history:
@@ -108,7 +116,7 @@ def choose(history: Sequence[Commit], modules: Sequence[Module] = MODULES) -> Pl
     rotation = sorted(modules, key=lambda module: (module.shift - turn) % SHIFTS)
     changed: list[Module] = []
     spare: list[Module] = []
-    plan = Plan(turn, changed, [one for one in rotation if one.shift == turn % SHIFTS], spare)
+    plan = Plan(turn, changed, [module for module in rotation if module.shift == turn % SHIFTS], spare)
     budget = max(BUDGET_MINUTES, minutes(plan.jobs))
     for module in sorted(rotation, key=lines_per_minute, reverse=True):
         chosen = changed if lines_per_minute(module) else spare

@@ -53,14 +53,16 @@ class Interrupted(KeyboardInterrupt):
 
 def total(results: Sequence[Result]) -> Result:
     return Result(
-        passed=sum(one.passed for one in results),
-        failed=sum(one.failed for one in results),
-        skipped=sum(one.skipped for one in results),
+        passed=sum(result.passed for result in results),
+        failed=sum(result.failed for result in results),
+        skipped=sum(result.skipped for result in results),
     )
 
 
-def counted(line: str) -> Result:
-    """The counts in pytest's closing line, such as `1 failed, 12 passed in 3.45s`; none in any other line."""
+def parse_counts(line: str) -> Result:
+    """Return the counts in pytest's closing line, such as `1 failed, 12 passed in 3.45s`; none in any other
+    line.
+    """
     found = _SUMMARY.search(line)
     parts = re.findall(r"(\d+) ([a-z]+)", found.group(1) if found else "")
     counts = {word: int(number) for number, word in parts}
@@ -86,10 +88,10 @@ def execute(command: Sequence[str], *, seconds: float, prefix: str = "") -> Resu
 
     def relay() -> None:
         for line in process.stdout or ():
-            summaries.append(counted(line))
+            summaries.append(parse_counts(line))
             if _FAILURE.match(line):
                 causes.append(line.rstrip())
-            say(prefix + line.rstrip())
+            print_line(prefix + line.rstrip())
 
     # In a thread, since a daemon that the command started may keep the pipe open.
     reader = threading.Thread(target=relay, daemon=True)
@@ -97,7 +99,7 @@ def execute(command: Sequence[str], *, seconds: float, prefix: str = "") -> Resu
     try:
         succeeded = process.wait(max(seconds, 0)) == 0
     except subprocess.TimeoutExpired:
-        say(f"{prefix}still running at the deadline: interrupted")
+        print_line(f"{prefix}still running at the deadline: interrupted")
         succeeded = False
         _interrupt(process)
     except KeyboardInterrupt:
@@ -116,7 +118,7 @@ _RUNNING: set["subprocess.Popen[str]"] = set()
 
 
 def _interrupt(process: "subprocess.Popen[str]") -> None:
-    """Ctrl-C lets pytest report and clean up."""
+    """Send Ctrl-C, which lets pytest report and clean up, and kill the process if it does not exit."""
     for how in (signal.SIGINT, signal.SIGKILL):
         with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
             os.killpg(process.pid, how)
@@ -131,7 +133,7 @@ def interrupt_all() -> None:
         _interrupt(process)
 
 
-def say(line: str) -> None:
+def print_line(line: str) -> None:
     sys.stdout.write(line + "\n")
     sys.stdout.flush()
 
@@ -151,8 +153,8 @@ class Schedule:
     outcomes: dict[Job, Result | str] = field(default_factory=dict)
     _turn: threading.Lock = field(default_factory=threading.Lock)
 
-    def work_off(self, jobs: Sequence[Job]) -> None:
-        """First those that run alone, then the others in lanes."""
+    def run_all(self, jobs: Sequence[Job]) -> None:
+        """Run the jobs that need the machine alone, then the others in lanes."""
         alone, pending = [job for job in jobs if job.alone], [job for job in jobs if not job.alone]
         self._lane(alone, 0)
         with ThreadPoolExecutor(LANES) as lanes:
@@ -170,9 +172,9 @@ class Schedule:
                 if not pending:
                     return
                 job = take(pending, number)
-            self.outcomes[job] = self._obstacle(job) or self.run(job)
+            self.outcomes[job] = self._skip_reason(job) or self.run(job)
 
-    def _obstacle(self, job: Job) -> str | None:
+    def _skip_reason(self, job: Job) -> str | None:
         now = self.elapsed()
         if now + max(self.slowdown, 1) * (MARGIN * job.minutes + IMAGE_MINUTES) > DEADLINE_MINUTES:
             return f"at minute {now:.0f} it might not have finished by minute {DEADLINE_MINUTES}"

@@ -41,5 +41,11 @@ def test_every_package_of_the_program_is_covered() -> None:
     prefixes = tuple(prefix for module in MODULES for prefix in module.prefixes)
     apart = {"bench", "tests"}
     packages = {file.parent.name for file in ROOT.glob("*/__init__.py")} - apart
-    services = {f"services/{one.name}" for one in (ROOT / "services").iterdir() if one.name[0].isalpha()}
-    assert [one for one in packages | services if not any(p.startswith(f"{one}/") for p in prefixes)] == []
+    services = {
+        f"services/{directory.name}"
+        for directory in (ROOT / "services").iterdir()
+        if directory.name[0].isalpha()
+    }
+    assert [
+        package for package in packages | services if not any(p.startswith(f"{package}/") for p in prefixes)
+    ] == []

@@ -72,7 +72,12 @@ def test_the_most_changed_code_comes_first_and_the_due_shift_keeps_its_place() -
     ]
     plan = choose([Commit(0, {"backup/a": 400, "etcd/a": 100})], table)
     assert names(plan.modules) == ["backup", "restore", "due", "short"]
-    assert [plan.reason(one) for one in plan.modules] == ["changed", "changed", "rotation", "spare time"]
+    assert [plan.reason(module) for module in plan.modules] == [
+        "changed",
+        "changed",
+        "rotation",
+        "spare time",
+    ]
 
 
 def test_a_small_fix_that_lands_by_itself_gets_its_modules() -> None:
@@ -104,11 +109,11 @@ def test_the_rotation_reaches_every_module_though_each_landing_changes_everythin
 def test_a_plan_fits_and_deploys_a_shared_stack_once(commits: list[Commit]) -> None:
     plan = choose(commits)
     assert minutes(plan.jobs) <= max(BUDGET_MINUTES, *(module.minutes for module in plan.due))
-    assert sorted(one.path for job in plan.jobs for one in job.modules) == sorted(
-        {one.path for one in plan.modules}
+    assert sorted(module.path for job in plan.jobs for module in job.modules) == sorted(
+        {module.path for module in plan.modules}
     )
     assert len({job.name for job in plan.jobs}) == len(plan.jobs)
-    assert all(len({one.stack for one in job.modules}) == 1 for job in plan.jobs)
+    assert all(len({module.stack for module in job.modules}) == 1 for job in plan.jobs)
 
 
 def test_minutes_count_two_lanes_a_shared_stack_once_and_quiet_jobs_whole() -> None:

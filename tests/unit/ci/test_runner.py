@@ -7,7 +7,7 @@ import pytest
 
 from tests.ci.modules import Module
 from tests.ci.plan import Job
-from tests.ci.runner import Result, Schedule, counted, execute
+from tests.ci.runner import Result, Schedule, execute, parse_counts
 
 
 def job(name: str, minutes: int = 10, *, due: bool = False, alone: bool = False) -> Job:
@@ -27,7 +27,7 @@ def job(name: str, minutes: int = 10, *, due: bool = False, alone: bool = False)
     ],
 )
 def test_only_the_closing_line_of_pytest_counts(line: str, counts: Result) -> None:
-    assert counted(line) == counts
+    assert parse_counts(line) == counts
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_a_bad_end_is_a_failure(program: str, seconds: float, counts: str) -> No
 
 
 @pytest.mark.parametrize(
-    ("one", "elapsed", "slowdown", "starts"),
+    ("candidate", "elapsed", "slowdown", "starts"),
     [
         (job("a"), 15, 1, True),
         (job("a"), 49, 1, False),
@@ -57,10 +57,12 @@ def test_a_bad_end_is_a_failure(program: str, seconds: float, counts: str) -> No
         (job("a", due=True), 70, 0.1, False),
     ],
 )
-def test_a_job_starts_only_if_it_can_finish(one: Job, elapsed: float, slowdown: float, starts: bool) -> None:
+def test_a_job_starts_only_if_it_can_finish(
+    candidate: Job, elapsed: float, slowdown: float, starts: bool
+) -> None:
     schedule = Schedule(lambda _: Result(passed=1), lambda: elapsed, slowdown)
-    schedule.work_off([one])
-    assert isinstance(schedule.outcomes[one], Result) == starts
+    schedule.run_all([candidate])
+    assert isinstance(schedule.outcomes[candidate], Result) == starts
 
 
 def test_quiet_jobs_run_alone_and_then_the_rotation_starts_beside_the_changed_code() -> None:
@@ -68,15 +70,15 @@ def test_quiet_jobs_run_alone_and_then_the_rotation_starts_beside_the_changed_co
     events: list[str] = []
     side_by_side = threading.Barrier(2, timeout=60)
 
-    def run(one: Job) -> Result:
-        events.append(one.name)
-        if not one.alone:
+    def run(started: Job) -> Result:
+        events.append(started.name)
+        if not started.alone:
             side_by_side.wait()
-        events.append(f"{one.name} ended")
+        events.append(f"{started.name} ended")
         return Result(passed=1)
 
     schedule = Schedule(run, lambda: 0)
-    schedule.work_off(jobs)
+    schedule.run_all(jobs)
     assert events[:2] == ["quiet", "quiet ended"]
     assert set(events[2:4]) == {"changed", "due"}
     assert schedule.outcomes == dict.fromkeys(jobs, Result(passed=1))
