@@ -23,7 +23,7 @@ def ensure_same_account(
     doing = "identifying the account"
     user = api.call(doing, "Account", "getCurrentUser", mask="mask[id,username,accountId]")
     if not isinstance(user, dict) or not user.get("id"):
-        raise api.senseless(doing)
+        raise api.malformed_error(doing)
     current = user.get("accountId")
     if known and current and int(known) != int(current):
         alternative = ", or, to stop managing the guest, remove it with `pulumi state delete`"

@@ -16,7 +16,8 @@ _MB_PER_GB = 1024
 
 
 def alternatives(call: Callable[..., Any], inputs: GuestInputs) -> str:
-    """A suffix for a refused order's message: what the account offers in place of each unavailable choice.
+    """Return a suffix for a refused order's message: what the account offers in place of each unavailable
+    choice.
 
     Empty if all choices are available, or the options cannot be read.
     """
@@ -25,27 +26,28 @@ def alternatives(call: Callable[..., Any], inputs: GuestInputs) -> str:
     except CloudError:
         return ""
     hints = [*_unavailable(options or {}, inputs), *_flavor_instead(options or {}, inputs)]
-    return "".join(f"; {one}" for one in hints)
+    return "".join(f"; {hint}" for hint in hints)
 
 
 def _unavailable(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator[str]:
     datacenters = {
-        str(one["datacenter"].get("name")) for one in _templates(options, "datacenters", "datacenter")
+        str(template["datacenter"].get("name"))
+        for template in _templates(options, "datacenters", "datacenter")
     }
     if datacenters and inputs.datacenter not in datacenters:
         yield f"the account offers no datacenter {inputs.datacenter}, but {_listed(datacenters)}"
     key = "operatingSystemReferenceCode"
-    systems = {str(one[key]) for one in _templates(options, "operatingSystems", key)}
+    systems = {str(template[key]) for template in _templates(options, "operatingSystems", key)}
     code = inputs.os_code
     if systems and code and code not in systems and "LATEST" not in code:
-        related = {one for one in systems if one.split("_")[0] == code.split("_")[0]}
+        related = {system for system in systems if system.split("_")[0] == code.split("_")[0]}
         yield f"the account offers no operating system {code}, but {_listed(related or systems)}"
 
 
 def _flavor_instead(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator[str]:
-    """Suggests the smallest sufficient flavor, for separate cores and memory or a withdrawn flavor."""
+    """Suggest the smallest sufficient flavor, for separate cores and memory or a withdrawn flavor."""
     key = "supplementalCreateObjectOptions"
-    offered = {str(one[key].get("flavorKeyName")) for one in _templates(options, "flavors", key)}
+    offered = {str(template[key].get("flavorKeyName")) for template in _templates(options, "flavors", key)}
     if inputs.flavor in offered:
         return
     found = nearest(offered, inputs)
@@ -56,7 +58,7 @@ def _flavor_instead(options: Mapping[str, Any], inputs: GuestInputs) -> Iterator
 
 
 def nearest(flavors: Iterable[str], inputs: GuestInputs) -> str | None:
-    """The smallest of the flavors in which the guest would fit, with the same kind of disk."""
+    """Return the smallest of the flavors in which the guest would fit, with the same kind of disk."""
     wanted = FLAVOR.fullmatch(inputs.flavor or "")
     cpus = int(wanted["cpus"]) if wanted else inputs.cpus or 1
     memory = int(wanted["memory"]) if wanted else (inputs.memory_mb or _MB_PER_GB) // _MB_PER_GB
@@ -73,7 +75,7 @@ def nearest(flavors: Iterable[str], inputs: GuestInputs) -> str | None:
 
 
 def _templates(options: Mapping[str, Any], kind: str, key: str) -> Iterator[Mapping[str, Any]]:
-    """The templates of one kind of option that have a value for `key`."""
+    """Yield the templates of one kind of option that have a value for `key`."""
     for option in options.get(kind) or []:
         template = option.get("template") or {}
         if template.get(key):

@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 from xml.parsers.expat import ExpatError
 from xmlrpc.client import Error as XmlRpcError
 
-from providers.softlayer.clock import Clock, SystemClock, growing, jittered
+from providers.softlayer.clock import Clock, SystemClock, backoff_pauses, jittered
 from providers.softlayer.credentials import Credentials
 from providers.softlayer.errors import CloudError, NotFoundError
 from providers.softlayer.faults import Fault, Kind, classify
@@ -63,7 +63,7 @@ class Api:
         CloudError.
         """
         started = self.clock.monotonic()
-        for pause in growing(0.5, 2.0, 30.0):
+        for pause in backoff_pauses(0.5, 2.0, 30.0):
             result, fault = self._attempt(self._call, service, method, args, options)
             if fault is None:
                 return result
@@ -72,7 +72,7 @@ class Api:
             if self.clock.monotonic() - started + wait > patience:
                 raise fault.error(self.subject, doing, self.endpoint) from fault.cause
             self.clock.sleep(wait)
-        raise AssertionError  # growing() never ends
+        raise AssertionError  # backoff_pauses() never ends
 
     def call_once(self, doing: str, service: str, method: str, *args: Any, **options: Any) -> Any:
         """Make a call without retries; a failure raises the mapped CloudError."""
@@ -89,8 +89,10 @@ class Api:
         Raises BrokenCallError for a response that is not a list of objects, so that it cannot pass for empty.
         """
         found = self.call(doing, service, method, mask=mask, filter=filters, iter=True)
-        if not isinstance(found, list) or not all(isinstance(one, dict) and one.get("id") for one in found):
-            raise self.senseless(doing)
+        if not isinstance(found, list) or not all(
+            isinstance(item, dict) and item.get("id") for item in found
+        ):
+            raise self.malformed_error(doing)
         return found
 
     def found(self, doing: str, service: str, id_: int, *, mask: str) -> dict[str, Any] | None:
@@ -103,11 +105,11 @@ class Api:
         except NotFoundError:
             return None
         if not isinstance(result, dict) or str(result.get("id")) != str(id_):
-            raise self.senseless(doing)
+            raise self.malformed_error(doing)
         return result
 
-    def senseless(self, doing: str) -> CloudError:
-        """The error for a response that is not a fault, but has the wrong shape."""
+    def malformed_error(self, doing: str) -> CloudError:
+        """Return the error for a response that is not a fault, but has the wrong shape."""
         fault = Fault(Kind.BROKEN, "", "the API's answer has an unexpected format")
         return fault.error(self.subject, doing, self.endpoint)
 
@@ -169,7 +171,7 @@ class Paced:
 
 @functools.cache
 def _softlayer() -> tuple[Callable[[str, Credentials, float], RawCall], tuple[type[Exception], ...]]:
-    """The SoftLayer package's client builder, and everything its calls are known to raise."""
+    """Return the SoftLayer package's client builder, and everything its calls are known to raise."""
     import SoftLayer
     from SoftLayer.transports import XmlRpcTransport
 

@@ -11,10 +11,10 @@ from typing import Protocol
 
 class Clock(Protocol):
     def monotonic(self) -> float:
-        """For deadlines."""
+        """Return the seconds of a clock that never goes back, for deadlines."""
 
     def utc_now(self) -> datetime:
-        """The wall clock, with its zone; for comparing with the API's createDate."""
+        """Return the wall clock's time in UTC, to compare with the API's createDate."""
 
     def sleep(self, seconds: float) -> None:
         """Wait that many seconds."""
@@ -31,7 +31,7 @@ class SystemClock:
         time.sleep(seconds)
 
 
-def growing(first: float, factor: float, largest: float) -> Iterator[float]:
+def backoff_pauses(first: float, factor: float, largest: float) -> Iterator[float]:
     """Yields pauses in seconds, endlessly, growing from `first` by `factor` up to `largest`."""
     current = first
     while True:
@@ -40,5 +40,7 @@ def growing(first: float, factor: float, largest: float) -> Iterator[float]:
 
 
 def jittered(seconds: float) -> float:
-    """A random pause between half and all of `seconds`, so that parallel retries do not collide again."""
+    """Return a random pause between half and all of `seconds`, so that parallel retries do not
+    collide again.
+    """
     return seconds * random.uniform(0.5, 1.0)  # noqa: S311 (spreads load, keeps no secret)

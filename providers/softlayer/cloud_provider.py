@@ -22,6 +22,9 @@ class CloudProvider(StatelessProvider):
         self._cloud = req.config.get(CONFIG_KEY)
 
     def connect(self, props: Mapping[str, Any], subject: str = "") -> client.Api:
-        """The API client for one operation. Raises CredentialsError when the credentials are incomplete."""
+        """Return the API client for one operation.
+
+        Raises CredentialsError when the credentials are incomplete.
+        """
         subject = subject or self.SUBJECT.format_map(props)
         return client.connect(str(props["endpoint"]), from_config(self._cloud), subject)

@@ -60,7 +60,7 @@ class Cost:
 
 
 def costs(api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: bool = False) -> list[Cost]:
-    """The costs of the declared guests, then of the guests that would be cancelled.
+    """Return the costs of the declared guests, then of the guests that would be cancelled.
 
     patiently: retry after transient errors. Raises CloudError if the account's guests cannot be listed; a
     single unavailable price is replaced by the reason.
@@ -85,7 +85,9 @@ def costs(api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: b
 
 
 def _quoted(api: Api, guest: GuestInputs, *, patiently: bool) -> Price | str:
-    """The price in the first of the guest's datacenters that has capacity, where the order would go."""
+    """Return the price in the first of the guest's datacenters that has capacity, where the order
+    would go.
+    """
     why = ""
     for place in (guest.datacenter, *guest.fallback_datacenters):
         try:
@@ -120,7 +122,7 @@ def _cost(
 
 
 def _shapes(guest: Mapping[str, Any], wanted: GuestInputs) -> tuple[GuestInputs, GuestInputs]:
-    """The guest as it will be and as it is, as if both were ordered today."""
+    """Return the guest as it will be and as it is, as if both were ordered today."""
     real = observe(guest, wanted)
     new = dataclasses.replace(wanted, os_code=_ANY_SYSTEM, image_id=None)
     speed = min(wanted.nic_speed, max_speed(guest) or wanted.nic_speed)
@@ -131,17 +133,19 @@ def _shapes(guest: Mapping[str, Any], wanted: GuestInputs) -> tuple[GuestInputs,
 def _live(
     api: Api, guests: Sequence[GuestInputs], moves: Moves, *, patiently: bool
 ) -> dict[str, Mapping[str, Any]]:
-    """The stack's guests by host name. Stacks of the same name share a mark, so host names are compared
-    too."""
+    """Return the stack's guests by host name.
+
+    Stacks of the same name share a mark, so host names are compared too.
+    """
     names = moves.names.union((guest.hostname, guest.domain) for guest in guests)
-    ask = api.call if patiently else api.call_once
+    call = api.call if patiently else api.call_once
     doing = "looking up its servers"
     domains = sorted({domain for _, domain in names if domain})
     wanted = {"operation": "in", "options": [{"name": "data", "value": domains}]}
     filters = {"virtualGuests": {"domain": wanted}}
-    found = ask(doing, "Account", "getVirtualGuests", mask=GUEST_MASK, filter=filters, iter=True)
-    if not isinstance(found, list) or not all(isinstance(one, dict) and one.get("id") for one in found):
-        raise api.senseless(doing)
+    found = call(doing, "Account", "getVirtualGuests", mask=GUEST_MASK, filter=filters, iter=True)
+    if not isinstance(found, list) or not all(isinstance(guest, dict) and guest.get("id") for guest in found):
+        raise api.malformed_error(doing)
     live: dict[str, Mapping[str, Any]] = {}
     for guest in found:
         name = str(guest.get("hostname") or "").lower(), str(guest.get("domain") or "").lower()
@@ -152,12 +156,12 @@ def _live(
 
 
 def total(prices: Iterable[Price | str]) -> Price:
-    """The sum of what is known."""
+    """Return the sum of what is known."""
     return reduce(add, (price for price in prices if isinstance(price, Price)), NOTHING)
 
 
 def unknown(found: Sequence[Cost]) -> Iterator[str]:
-    """One message for each reason why prices are unknown, naming the servers."""
+    """Yield one message for each reason why prices are unknown, naming the servers."""
     reasons: dict[tuple[str, str], list[str]] = {}
     for cost in found:
         if isinstance(cost.now, str):
@@ -168,9 +172,9 @@ def unknown(found: Sequence[Cost]) -> Iterator[str]:
         yield f"the {what} of {', '.join(names)} is not known: {why}"
 
 
-def _plus(one: Price | str, other: Price | str) -> Price | str:
-    return one if isinstance(one, str) else other if isinstance(other, str) else one + other
+def _plus(price: Price | str, other: Price | str) -> Price | str:
+    return price if isinstance(price, str) else other if isinstance(other, str) else price + other
 
 
-def _minus(one: Price | str, other: Price | str) -> Price | str:
-    return _plus(one, other if isinstance(other, str) else -other)
+def _minus(price: Price | str, other: Price | str) -> Price | str:
+    return _plus(price, other if isinstance(other, str) else -other)

@@ -65,7 +65,7 @@ def from_config(cloud: Any, environment: Mapping[str, str] | None = None) -> Cre
 
 
 def config_object(cloud: Any) -> Mapping[str, Any]:
-    """The config value as a mapping; structured config reaches the provider host as JSON text.
+    """Return the config value as a mapping; structured config reaches the provider host as JSON text.
 
     Raises InputError when it is something else.
     """
@@ -86,7 +86,7 @@ def config_object(cloud: Any) -> Mapping[str, Any]:
 
 
 def _seconds(given: Mapping[str, Any], key: str, default: float) -> float:
-    """A positive number of seconds."""
+    """Return a positive number of seconds."""
     raw = given.get(key)
     if raw is None:
         return default

@@ -15,7 +15,7 @@ from providers.softlayer.guest_diff import DRIFT, SIZES, Effect, compare, fields
 from providers.softlayer.guest_inputs import GuestInputs
 
 
-def apart(real: GuestInputs, declared: GuestInputs) -> tuple[GuestInputs, dict[str, Any]]:
+def split_drift(real: GuestInputs, declared: GuestInputs) -> tuple[GuestInputs, dict[str, Any]]:
     """Splits the real guest into the inputs for the state, and the real values of the drifted fields."""
     effects, _ = compare(real.to_props(), declared.to_props())
     fields = [
@@ -26,13 +26,13 @@ def apart(real: GuestInputs, declared: GuestInputs) -> tuple[GuestInputs, dict[s
     return kept, {field: getattr(real, field) for field in fields}
 
 
-def noted(drift: Mapping[str, Any]) -> dict[str, Any]:
-    """The drift as outputs, for the next diff; empty if there is none."""
+def drift_outputs(drift: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the drift as outputs, for the next diff; empty if there is none."""
     return {DRIFT: dict(drift)} if drift else {}
 
 
 def warnings(declared: GuestInputs, drift: Mapping[str, Any]) -> list[str]:
-    """One sentence for each property: the server, both values, and what can be done."""
+    """Return one sentence for each property: the server, both values, and what can be done."""
     return [
         f"{declared.subject}: {field} is {value} in the cloud, but was declared as"
         f" {getattr(declared, field)}; the server is left as it is: change it back there, or declare {value}"

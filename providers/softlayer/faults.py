@@ -50,7 +50,7 @@ class Fault:
     cause: Exception | None = field(default=None, compare=False, repr=False)
 
     def error(self, subject: str, doing: str, endpoint: str) -> errors.CloudError:
-        """The error a user sees: resource, cause and remedy."""
+        """Return the error a user sees: resource, cause and remedy."""
         error, remedy = _REMEDIES[self.kind]
         cause = f"{self.text} ({self.code})" if self.code and self.code != "0" else self.text
         return error(f"{subject}: {doing} failed: {cause}; {remedy.format(endpoint=endpoint)}")
@@ -111,7 +111,7 @@ def classify(exc: Exception) -> Fault:
 
 
 def _kind_of_status(status: int, text: str, exc: Exception) -> Kind:
-    """The meaning of an HTTP status, or of 0 for a connection that failed."""
+    """Return the meaning of an HTTP status, or of 0 for a connection that failed."""
     if status == 0:
         return Kind.NOT_SENT if _never_connected(exc) else Kind.BROKEN
     if status == 429:
@@ -124,7 +124,7 @@ def _kind_of_status(status: int, text: str, exc: Exception) -> Kind:
 
 
 def _kind_of_code(code: str, text: str) -> Kind:
-    """The meaning of a fault code from the API itself."""
+    """Return the meaning of a fault code from the API itself."""
     lowered = text.lower()
     if "RateLimit" in code or lowered.startswith("rate limit of"):
         return Kind.RATE_LIMIT
@@ -144,12 +144,14 @@ def _kind_of_code(code: str, text: str) -> Kind:
 
 
 def _is_capacity(code: str, text: str) -> bool:
-    """Whether the datacenter is full. The end of the code was renamed once; the text was not."""
+    """Return whether the datacenter is full. The end of the code was renamed once; the text was not."""
     return _CAPACITY_MARK in f"{code} {text}".lower() or _CAPACITY_TEXT in text.lower()
 
 
 def _never_connected(exc: BaseException) -> bool:
-    """Whether the chain of causes shows that no connection came up, so that nothing can have been sent."""
+    """Return whether the chain of causes shows that no connection came up, so that nothing can have been
+    sent.
+    """
     seen: set[int] = set()
     todo: list[object] = [exc]
     while todo:
@@ -169,6 +171,6 @@ def _never_connected(exc: BaseException) -> bool:
 
 
 def _tidy(text: str) -> str:
-    """The text on one line, truncated to TEXT_LIMIT."""
+    """Return the text on one line, truncated to TEXT_LIMIT."""
     line = " ".join(text.split())
     return line if len(line) <= TEXT_LIMIT else line[: TEXT_LIMIT - 1] + "…"

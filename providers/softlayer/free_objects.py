@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from providers.softlayer.client import PATIENCE, Api
-from providers.softlayer.clock import growing, jittered
+from providers.softlayer.clock import backoff_pauses, jittered
 from providers.softlayer.errors import NotFoundError, RefusedError, TransactionTimeoutError
 from providers.softlayer.progress import Progress
 from providers.softlayer.readiness import GONE_SECONDS
@@ -15,8 +15,8 @@ Find = Callable[[], dict[str, Any] | None]
 Template = Callable[[], Mapping[str, Any]]
 
 
-def made_once(api: Api, doing: str, service: str, find: Find, template: Template) -> dict[str, Any]:
-    """The object that `find` returns, or else a new one that createObject makes from the template.
+def find_or_create(api: Api, doing: str, service: str, find: Find, template: Template) -> dict[str, Any]:
+    """Return the object that `find` returns, or else a new one that createObject makes from the template.
 
     After any fault it searches again, and retries only if the fault is transient. Raises CloudError.
     """
@@ -25,7 +25,7 @@ def made_once(api: Api, doing: str, service: str, find: Find, template: Template
         return found
     wanted = template()
     begun = api.clock.monotonic()
-    for pause in growing(0.5, 2.0, 30.0):
+    for pause in backoff_pauses(0.5, 2.0, 30.0):
         created, fault = api.once(service, "createObject", wanted)
         if fault is None and isinstance(created, dict) and created.get("id"):
             return created
@@ -36,10 +36,10 @@ def made_once(api: Api, doing: str, service: str, find: Find, template: Template
         if fault is not None and api.clock.monotonic() - begun + wait > PATIENCE.get(fault.kind, 0.0):
             raise fault.error(api.subject, doing, api.endpoint) from fault.cause
         api.clock.sleep(wait)
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
-def removed_when_free(
+def remove_when_free(
     api: Api, service: str, id_: int, mask: str, is_free: Callable[[Mapping[str, Any]], bool]
 ) -> None:
     """Remove a group as soon as the cloud allows; a cancelled guest blocks that until it is reclaimed.
@@ -47,7 +47,7 @@ def removed_when_free(
     Raises TransactionTimeoutError on timeout, and whatever `is_free` raises.
     """
     progress = Progress(api.clock, api.subject)
-    for pause in growing(0.3, 1.5, 10.0):
+    for pause in backoff_pauses(0.3, 1.5, 10.0):
         found = api.found("reading it", service, id_, mask=mask)
         if found is None or (is_free(found) and _is_removed(api, service, id_)):
             return
@@ -61,9 +61,9 @@ def removed_when_free(
                 f"{GONE_SECONDS / 60:.0f} min, and keeps it until then, at no cost: run again"
             )
             raise TransactionTimeoutError(message)
-        progress.say("waiting until its cancelled guests are reclaimed")
+        progress.report("waiting until its cancelled guests are reclaimed")
         api.clock.sleep(pause)
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
 def _is_removed(api: Api, service: str, id_: int) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from providers.softlayer.client import Api
-from providers.softlayer.clock import growing
+from providers.softlayer.clock import backoff_pauses
 from providers.softlayer.errors import RefusedError
 from providers.softlayer.guest_wire import is_cancelled
 from providers.softlayer.progress import Progress
@@ -23,7 +23,7 @@ def wait_for_room(api: Api, group_id: int, still_wanted: Callable[[], None]) -> 
     being replaced at once. Whether there is room at all is left to the order.
     """
     progress = Progress(api.clock, api.subject)
-    for pause in growing(0.3, 1.5, 10.0):
+    for pause in backoff_pauses(0.3, 1.5, 10.0):
         group = api.found("looking for room", "Virtual_PlacementGroup", group_id, mask=_MASK) or {}
         guests = group.get("guests") or []
         cancelled = sum(is_cancelled(guest) for guest in guests)
@@ -36,5 +36,5 @@ def wait_for_room(api: Api, group_id: int, still_wanted: Callable[[], None]) -> 
                 f"{group_id} after {_RECLAIM_SECONDS / 60:.0f} min, and nothing was ordered: run again later"
             )
             raise RefusedError(message)
-        progress.say("waiting until cancelled guests leave its placement group")
+        progress.report("waiting until cancelled guests leave its placement group")
         api.clock.sleep(pause)

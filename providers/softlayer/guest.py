@@ -109,7 +109,9 @@ class VirtualGuest(pulumi.dynamic.Resource, module="softlayer", name="VirtualGue
 
 
 def _props(args: VirtualGuestArgs) -> dict[str, Any]:
-    """The declaration as properties; sequences as lists, outputs seeded so that they become attributes."""
+    """Return the declaration as properties; sequences as lists, outputs seeded so that they become
+    attributes.
+    """
     declared = {field.name: getattr(args, field.name) for field in dataclasses.fields(args)}
     plain = {field: list(value) if isinstance(value, tuple) else value for field, value in declared.items()}
     return {**plain, **dict.fromkeys(_OUTPUTS)}

@@ -26,7 +26,7 @@ class Effect(Enum):
 
 
 def _flavor_effect(old: str | None, new: str | None) -> Effect:
-    """A flavor can be exchanged within its family, as long as the boot disk stays."""
+    """Return a flavor can be exchanged within its family, as long as the boot disk stays."""
     shapes = [FLAVOR.fullmatch(value or "") for value in (old, new)]
     if not shapes[0] or not shapes[1]:
         return Effect.REPLACE
@@ -35,13 +35,19 @@ def _flavor_effect(old: str | None, new: str | None) -> Effect:
 
 
 def _disks_effect(old: tuple[int, ...], new: tuple[int, ...]) -> Effect:
-    """Disks can only be added. Ordering a larger one replaces the old disk with an empty one
-    (softlayer.github.io#127), and the cloud never shrinks or removes a disk."""
+    """Return the effect of changing the disks.
+
+    Disks can only be added. Ordering a larger one replaces the old disk with an empty one
+    (softlayer.github.io#127), and the cloud never shrinks or removes a disk.
+    """
     return Effect.UPDATE if new[: len(old)] == old else Effect.REPLACE
 
 
 def _size_effect(old: int | None, new: int | None) -> Effect:
-    """Cores and memory change in place. A change to or from a flavor is decided by `_flavor_effect`."""
+    """Return the effect of changing the size.
+
+    Cores and memory change in place. A change to or from a flavor is decided by `_flavor_effect`.
+    """
     return Effect.NOTHING if old is None or new is None else Effect.UPDATE
 
 
@@ -84,7 +90,8 @@ _DEFAULTS: Mapping[str, Any] = {
 
 
 def compare(old: Mapping[str, Any], new: Mapping[str, Any]) -> tuple[dict[str, Effect], bool]:
-    """The effect of each changed field, and whether some field is unknown; `old` and `new` are properties.
+    """Return the effect of each changed field, and whether some field is unknown; `old` and `new` are
+    properties.
 
     A drifted field has no effect while its declaration is unchanged. A new declaration is compared with the
     real value; if they are equal, only the state is updated.
@@ -114,12 +121,14 @@ def compare(old: Mapping[str, Any], new: Mapping[str, Any]) -> tuple[dict[str, E
 
 
 def _canonical(field: str, parse: Callable[[Any], Any], props: Mapping[str, Any]) -> Any:
-    """The comparable form of a field; left out means its default; tags are compared without their case."""
+    """Return the comparable form of a field; left out means its default; tags are compared without their
+    case.
+    """
     raw = props.get(field)
     value = parse(raw) if raw is not None else _DEFAULTS[field]
     return tuple(tag.casefold() for tag in value) if field == "tags" else value
 
 
 def fields_with(effects: Mapping[str, Effect], effect: Effect) -> list[str]:
-    """The fields of one effect, in the order of declaration."""
+    """Return the fields of one effect, in the order of declaration."""
     return [field for field, found in effects.items() if found is effect]

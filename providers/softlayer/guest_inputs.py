@@ -28,7 +28,7 @@ _DOMAIN = re.compile(r"([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?\.)+[A-Za-z]{
 
 
 def has_local_disks(local_disk: bool, flavor: str | None) -> bool:
-    """Whether a guest has local rather than SAN disks. With a flavor, its family decides."""
+    """Return whether a guest has local rather than SAN disks. With a flavor, its family decides."""
     shape = FLAVOR.fullmatch(flavor or "")
     return shape["family"].startswith("BL") if shape else local_disk
 
@@ -75,12 +75,12 @@ class GuestInputs:
 
     @property
     def fqdn(self) -> str:
-        """The full name, which we keep unique in the account."""
+        """Return the full name, which we keep unique in the account."""
         return f"{self.hostname}.{self.domain}"
 
     @property
     def subject(self) -> str:
-        """The guest's name in messages."""
+        """Return the guest's name in messages."""
         return f"guest {self.fqdn}"
 
     @classmethod
@@ -102,7 +102,7 @@ class GuestInputs:
             raise InputError(message) from exc
 
     def to_props(self) -> dict[str, Any]:
-        """The inputs as Pulumi properties. Unset fields are left out, as Pulumi does."""
+        """Return the inputs as Pulumi properties. Unset fields are left out, as Pulumi does."""
         return {
             field: list(value) if isinstance(value, tuple) else value
             for field, value in dataclasses.asdict(self).items()
@@ -148,7 +148,7 @@ PARSERS: Mapping[str, Callable[[Any], Any]] = {
 
 
 def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """All validation errors as (field, message); unknown values are skipped."""
+    """Return all validation errors as (field, message); unknown values are skipped."""
     found: list[tuple[str, str]] = []
     known: dict[str, Any] = {}
     for field, parse in PARSERS.items():
@@ -171,7 +171,7 @@ def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 
 def _conflicts(props: Mapping[str, Any], known: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Errors that involve two fields."""
+    """Return the errors that involve two fields."""
     given = {field for field, value in props.items() if value not in (None, "")}
     found: list[tuple[str, str]] = []
     if {"os_code", "image_id"} <= given or not {"os_code", "image_id"} & given:
@@ -210,7 +210,7 @@ def _conflicts(props: Mapping[str, Any], known: Mapping[str, Any]) -> list[tuple
 
 
 def endpoint_problem(value: str) -> str | None:
-    """Why an endpoint cannot be used, or None; the API key must not travel in clear over a network."""
+    """Return why an endpoint cannot be used, or None; the API key must not travel in clear over a network."""
     url = urlsplit(value)
     if url.scheme not in ("http", "https") or not url.hostname:
         return f"has to be a URL such as https://api.softlayer.com/xmlrpc/v3.1, it is {value!r}"
@@ -222,7 +222,7 @@ def endpoint_problem(value: str) -> str | None:
 
 
 def text_problem(value: str) -> str | None:
-    """Why a text cannot be sent to the API, or None."""
+    """Return why a text cannot be sent to the API, or None."""
     return (
         "holds control characters, which the API cannot carry"
         if values.has_control_characters(value)

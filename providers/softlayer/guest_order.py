@@ -16,7 +16,7 @@ _NO_SYSTEM = "UBUNTU_LATEST"
 
 
 def create_template(inputs: GuestInputs) -> dict[str, Any]:
-    """The object of Virtual_Guest::generateOrderTemplate."""
+    """Return the object of Virtual_Guest::generateOrderTemplate."""
     template: dict[str, Any] = {
         "hostname": inputs.hostname,
         "domain": inputs.domain,
@@ -51,7 +51,8 @@ def create_template(inputs: GuestInputs) -> dict[str, Any]:
 
 
 def _components(inputs: GuestInputs, *, ordered: bool = False) -> dict[str, Any]:
-    """The declared settings of the network interfaces, for the template or, if `ordered`, for the order.
+    """Return the declared settings of the network interfaces, for the template or, if `ordered`, for the
+    order.
 
     A security group that is attached later filters only after a restart. The private interface gets none: the
     cloud provisions through it, and hangs if it is blocked.
@@ -94,6 +95,6 @@ def complete_order(container: Mapping[str, Any], inputs: GuestInputs) -> dict[st
 
 
 def _is_system(price: Mapping[str, Any]) -> bool:
-    """Whether the price is for an operating system; not every response includes the category."""
+    """Return whether the price is for an operating system; not every response includes the category."""
     categories = {category.get("categoryCode") for category in price.get("categories") or []}
     return "os" in categories or "ubuntu" in str((price.get("item") or {}).get("description")).lower()

@@ -26,7 +26,7 @@ from providers.softlayer import changes, client
 from providers.softlayer.account import ensure_same_account
 from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.credentials import config_object
-from providers.softlayer.drift import apart, noted, warnings
+from providers.softlayer.drift import drift_outputs, split_drift, warnings
 from providers.softlayer.errors import NotFoundError, OwnershipError, RefusedError
 from providers.softlayer.guest_diff import Effect, compare, fields_with
 from providers.softlayer.guest_inputs import PARSERS, GuestInputs, problems
@@ -51,7 +51,10 @@ _CANCEL_ATTEMPTS = 5
 
 
 class VirtualGuestProvider(CloudProvider):
-    """Stateless except for what `configure` reads: the config's `cloud` object and Pulumi's process id."""
+    """The provider of guests.
+
+    It is stateless except for what `configure` reads: the config's `cloud` object and Pulumi's process id.
+    """
 
     _pulumi_pid: int | None = None
 
@@ -72,7 +75,7 @@ class VirtualGuestProvider(CloudProvider):
         return CheckResult(inputs, failures)
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Names are unique, so a replacement deletes the old guest first.
+        """Plan the change. Names are unique, so a replacement deletes the old guest first.
 
         Once all inputs are known, a replacement is planned only if the cloud would accept its order.
         """
@@ -110,7 +113,7 @@ class VirtualGuestProvider(CloudProvider):
         )
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The guest as it is; an empty id if it is gone or about to go.
+        """Return the guest as it is; an empty id if it is gone or about to go.
 
         Fields that only a replacement could change stay as declared, with a warning if they have drifted.
         """
@@ -120,7 +123,7 @@ class VirtualGuestProvider(CloudProvider):
         if guest is None or is_going(guest, api.clock.utc_now()):
             ensure_same_account(api, id_, props)
             return gone()
-        kept, drift = apart(observe(guest, declared), declared)
+        kept, drift = split_drift(observe(guest, declared), declared)
         for warning in warnings(declared, drift):
             print(f"warning: {warning}", file=sys.stderr)
         inputs = kept.to_props()
@@ -188,7 +191,7 @@ def _tag_early(api: client.Api, guest_id: int, wanted: GuestInputs) -> None:
 
 
 def _ensure_ours(guest: Mapping[str, Any], declared: GuestInputs) -> None:
-    """Only a guest with this stack's ownership tag may be cancelled."""
+    """Refuse to cancel a guest that lacks this stack's ownership tag."""
     if not carries(guest, declared.mark):
         message = (
             f"{declared.subject}: id {guest.get('id')} has this stack's ownership tag {declared.mark}"
@@ -200,8 +203,8 @@ def _ensure_ours(guest: Mapping[str, Any], declared: GuestInputs) -> None:
 
 
 def _outputs(guest: Mapping[str, Any], declared: GuestInputs, order_id: int | None) -> dict[str, Any]:
-    _, drift = apart(observe(guest, declared), declared)
-    return {**outputs(guest, declared.mark, order_id), **noted(drift)}
+    _, drift = split_drift(observe(guest, declared), declared)
+    return {**outputs(guest, declared.mark, order_id), **drift_outputs(drift)}
 
 
 def _order_id(props: Mapping[str, Any]) -> int | None:

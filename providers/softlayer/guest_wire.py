@@ -34,7 +34,10 @@ _AT_ONCE = timedelta(hours=1)
 
 
 def observe(guest: Mapping[str, Any], declared: GuestInputs) -> GuestInputs:
-    """The inputs that describe the live guest. Fields that the API reports unreliably stay as declared."""
+    """Return the inputs that describe the live guest.
+
+    Fields that the API reports unreliably stay as declared.
+    """
     preset = _preset(guest)
     text, _ = unsign(user_data_of(guest))
     changes: dict[str, Any] = {
@@ -67,16 +70,18 @@ def observe(guest: Mapping[str, Any], declared: GuestInputs) -> GuestInputs:
 
 
 def security_groups(guest: Mapping[str, Any]) -> tuple[int, ...]:
-    """Ids of the security groups of its public interface."""
+    """Return the ids of the security groups of the guest's public interface."""
     bindings = (guest.get("primaryNetworkComponent") or {}).get("securityGroupBindings") or []
-    return tuple(int(group["id"]) for one in bindings if (group := one.get("securityGroup") or {}).get("id"))
+    return tuple(
+        int(group["id"]) for binding in bindings if (group := binding.get("securityGroup") or {}).get("id")
+    )
 
 
 _VLANS = {"public_vlan_id": "primaryNetworkComponent", "private_vlan_id": "primaryBackendNetworkComponent"}
 
 
 def outputs(guest: Mapping[str, Any], mark: str, order_id: int | None) -> dict[str, Any]:
-    """A guest's outputs. Fees are decimal text, hourly or monthly according to its billing.
+    """Return a guest's outputs. Fees are decimal text, hourly or monthly according to its billing.
 
     `tagged` lets the next diff restore the ownership tag if it was removed.
     """
@@ -99,7 +104,7 @@ def outputs(guest: Mapping[str, Any], mark: str, order_id: int | None) -> dict[s
 
 
 def is_cancelled(guest: Mapping[str, Any]) -> bool:
-    """Whether a listed guest is cancelled, even for a later day. Its name is then free again.
+    """Return whether a listed guest is cancelled, even for a later day. Its name is then free again.
 
     A missing billing item means nothing, because some users may not see any. If it counted as cancelled,
     every run would buy their guests again.
@@ -108,7 +113,7 @@ def is_cancelled(guest: Mapping[str, Any]) -> bool:
 
 
 def is_going(guest: Mapping[str, Any], now: datetime) -> bool:
-    """Whether a cancelled guest is about to go. A guest cancelled for a later day runs until then."""
+    """Return whether a cancelled guest is about to go. A guest cancelled for a later day runs until then."""
     date = _date(_cancellation(guest))
     later = date is not None and date > now + _AT_ONCE
     return _is_reclaimed(guest) or (is_cancelled(guest) and not later)
@@ -124,7 +129,7 @@ def _is_reclaimed(guest: Mapping[str, Any]) -> bool:
 
 
 def created_at(record: Mapping[str, Any]) -> datetime | None:
-    """The createDate of a guest or order, or None if the API omits it."""
+    """Return the createDate of a guest or order, or None if the API omits it."""
     return _date(record.get("createDate"))
 
 
@@ -144,7 +149,7 @@ def _preset(guest: Mapping[str, Any]) -> str | None:
 
 
 def _datacenter(guest: Mapping[str, Any], declared: GuestInputs) -> str:
-    """The guest's datacenter; the declared one if the guest is in a fallback datacenter."""
+    """Return the guest's datacenter; the declared one if the guest is in a fallback datacenter."""
     real = str((guest.get("datacenter") or {}).get("name") or declared.datacenter)
     return declared.datacenter if real in declared.fallback_datacenters else real
 
@@ -154,7 +159,7 @@ def _flag(raw: Any, declared: bool) -> bool:
 
 
 def _disks(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[int, ...]:
-    """The sizes of the disks in device order, without swap and metadata, capped at the declaration.
+    """Return the sizes of the disks in device order, without swap and metadata, capped at the declaration.
 
     A disk that was grown or attached by hand satisfies the declaration. Treated as a change, it would replace
     the guest and destroy its data.
@@ -174,7 +179,7 @@ def _disks(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[int, ...]:
 
 
 def _nic_speed(guest: Mapping[str, Any], declared: GuestInputs) -> int:
-    """The current speed. If only one interface differs from the declaration, that one's."""
+    """Return the current speed. If only one interface differs from the declaration, that one's."""
     parts = ["primaryBackendNetworkComponent"] + (
         [] if declared.private_only else ["primaryNetworkComponent"]
     )
@@ -191,7 +196,7 @@ def _speed(component: Mapping[str, Any]) -> int | None:
 
 
 def _tags(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[str, ...]:
-    """The real tags without the mark, in the declared spelling where only the case differs."""
+    """Return the real tags without the mark, in the declared spelling where only the case differs."""
     spelling = {tag.casefold(): tag for tag in declared.tags}
     real = {name.casefold(): name for name in tag_names(guest)}
     real.pop(declared.mark.casefold(), None)
@@ -199,6 +204,6 @@ def _tags(guest: Mapping[str, Any], declared: GuestInputs) -> tuple[str, ...]:
 
 
 def _fee(billing: Mapping[str, Any], key: str) -> str:
-    """The sum of the item's own fee and its children's."""
+    """Return the sum of the item's own fee and its children's."""
     parts = [billing, *(billing.get("activeChildren") or [])]
     return str(sum((Decimal(str(part.get(key) or 0)) for part in parts), Decimal(0)))

@@ -71,14 +71,16 @@ def holders(api: Api, inputs: GuestInputs) -> Holders:
 
 
 def open_orders(api: Api, inputs: GuestInputs, since: datetime | None = None) -> tuple[Order, ...]:
-    """The orders for this name that may still produce a guest; `since` excludes older ones."""
+    """Return the orders for this name that may still produce a guest; `since` excludes older ones."""
     return orders_of(api, lambda *name: name == (inputs.hostname, inputs.domain), since)
 
 
 def orders_of(
     api: Api, wanted: Callable[[str, str], bool], since: datetime | None = None
 ) -> tuple[Order, ...]:
-    """The orders that may still produce a guest with a wanted host name and domain, one for each name."""
+    """Return the orders that may still produce a guest with a wanted host name and domain, one for
+    each name.
+    """
     now = api.clock.utc_now()
     begin = ((since or now - _PENDING_WINDOW) - _ZONE_MARGIN).strftime("%m/%d/%Y %H:%M:%S")
     found = api.listing(
@@ -100,7 +102,10 @@ def orders_of(
 
 
 def _is_fresh(raw: Mapping[str, Any], since: datetime | None, now: datetime) -> bool:
-    """Whether an order is recent enough to be in progress. An order without a date counts as recent."""
+    """Return whether an order is recent enough to be in progress.
+
+    An order without a date counts as recent.
+    """
     made = created_at(raw)
     if made is None:
         return True
@@ -109,7 +114,7 @@ def _is_fresh(raw: Mapping[str, Any], since: datetime | None, now: datetime) -> 
 
 
 def _open_orders(raw: Mapping[str, Any], wanted: Callable[[str, str], bool]) -> Iterator[Order]:
-    """An Order for each wanted name that the raw order may still produce."""
+    """Yield an Order for each wanted name that the raw order may still produce."""
     status = str(raw.get("status") or "")
     if any(word in status.upper() for word in _DEAD_ORDER):
         return
@@ -124,7 +129,7 @@ def _open_orders(raw: Mapping[str, Any], wanted: Callable[[str, str], bool]) -> 
 
 
 def holds_name(guest: Mapping[str, Any], inputs: GuestInputs) -> bool:
-    """Whether a guest has exactly the declared name, whatever the filter let through."""
+    """Return whether a guest has exactly the declared name, whatever the filter let through."""
     return (
         str(guest.get("hostname") or "").lower() == inputs.hostname
         and str(guest.get("domain") or "").lower() == inputs.domain

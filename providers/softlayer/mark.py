@@ -15,7 +15,7 @@ _LINE = re.compile(rf"# galera-swarm mark: ({MARK.pattern})")
 
 
 def mark_of(stack: str) -> str:
-    """The ownership tag that distinguishes a stack's servers from all others in the account.
+    """Return the ownership tag that distinguishes a stack's servers from all others in the account.
 
     stack: its name. An organization prefix is dropped, because the Pulumi program does not see it.
     """
@@ -23,7 +23,7 @@ def mark_of(stack: str) -> str:
 
 
 def sign(user_data: str, mark: str) -> str:
-    """The user data to order with: the user's text, then the mark's line."""
+    """Return the user data to order with: the user's text, then the mark's line."""
     line = f"# galera-swarm mark: {mark}"
     return f"{user_data}\n{line}" if user_data else line
 
@@ -36,32 +36,32 @@ def unsign(signed: str) -> tuple[str, str | None]:
 
 
 def is_signed(text: str) -> bool:
-    """Whether a text already ends in a mark's line."""
+    """Return whether a text already ends in a mark's line."""
     return unsign(text)[1] is not None
 
 
 def tag_names(guest: Mapping[str, Any]) -> tuple[str, ...]:
-    """The tags of a guest as the API shows it."""
+    """Return the tags of a guest as the API shows it."""
     references = guest.get("tagReferences") or []
     return tuple(str(ref["tag"]["name"]) for ref in references if ref.get("tag", {}).get("name"))
 
 
 def user_data_of(guest: Mapping[str, Any]) -> str:
-    """The user data of a guest, including the mark."""
+    """Return the user data of a guest, including the mark."""
     entries = guest.get("userData") or []
     return str(entries[0].get("value") or "") if entries else ""
 
 
 def is_tagged(guest: Mapping[str, Any], mark: str) -> bool:
-    """Whether the guest has the mark as a tag. Tags are case-insensitive."""
+    """Return whether the guest has the mark as a tag. Tags are case-insensitive."""
     return mark.casefold() in (name.casefold() for name in tag_names(guest))
 
 
 def carries(guest: Mapping[str, Any], mark: str) -> bool:
-    """Whether the guest belongs to the stack of this mark, by tag or by user data."""
+    """Return whether the guest belongs to the stack of this mark, by tag or by user data."""
     return is_tagged(guest, mark) or unsign(user_data_of(guest))[1] == mark
 
 
 def is_unsigned(guest: Mapping[str, Any]) -> bool:
-    """Whether the guest shows no user data yet, so that it cannot show a mark either."""
+    """Return whether the guest shows no user data yet, so that it cannot show a mark either."""
     return not user_data_of(guest)

@@ -50,7 +50,7 @@ def refusal(found: Sequence[Cost], maximum: int) -> Refusal | None:
 
 
 def _at_most(cost: Cost) -> Decimal:
-    """An upper bound on what a server adds to the monthly cost."""
+    """Return an upper bound on what a server adds to the monthly cost."""
     for known in (cost.change, cost.after):
         if isinstance(known, Price):
             return known.monthly

@@ -23,7 +23,7 @@ PATIENCE_SECONDS = 10.0
 def offer(
     guests: Sequence[GuestInputs], moves: Moves, *, maximum: int | None, username: str, api_key: str
 ) -> list[str]:
-    """A line for each server whose price the run changes, then the stack's total.
+    """Return a line for each server whose price the run changes, then the stack's total.
 
     moves: what the run does to the existing servers. maximum: the limit on the monthly cost, if any. Never
     raises a CloudError.
@@ -36,7 +36,7 @@ def offer(
 
 
 def lines(api: Api, guests: Sequence[GuestInputs], moves: Moves, maximum: int | None = None) -> list[str]:
-    """Like `offer`, but raises CloudError if the account's guests cannot be listed."""
+    """Return the same lines as `offer`, but raise CloudError if the account's guests cannot be listed."""
     found = costs(api, guests, moves)
     summary = [*(_line(cost) for cost in found if cost.deed), *_sum(found, maximum)]
     refused = None if maximum is None else refusal(found, maximum)
@@ -46,7 +46,7 @@ def lines(api: Api, guests: Sequence[GuestInputs], moves: Moves, maximum: int | 
 
 
 def _line(cost: Cost) -> str:
-    """The line for one server; `operations/deploy/changes.py` parses it."""
+    """Return the line for one server; `operations/deploy/changes.py` parses it."""
     is_difference = cost.deed in (RESIZED, CANCELLED)
     shown = cost.change if is_difference else cost.after
     price = "at an unknown price" if isinstance(shown, str) else _each(shown, "+" if is_difference else "")
@@ -54,7 +54,7 @@ def _line(cost: Cost) -> str:
 
 
 def _sum(found: Sequence[Cost], maximum: int | None) -> Iterator[str]:
-    """The total before and after the change; nothing if no price is known at all."""
+    """Yield the total before and after the change; nothing if no price is known at all."""
     now, after, change = (total(getattr(cost, part) for cost in found) for part in ("now", "after", "change"))
     if all(isinstance(cost.now, str) and not cost.deed for cost in found):
         return
@@ -75,5 +75,5 @@ def _each(price: Price, sign: str) -> str:
 
 
 def _plain(fee: Decimal, sign: str) -> str:
-    """Cents, or as many digits as the fee has beyond them."""
+    """Format a fee with cents, or with as many digits as it has beyond them."""
     return f"{fee:{sign}.2f}" if fee == fee.quantize(Decimal("0.01")) else f"{fee.normalize():{sign}f}"

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from providers.softlayer.clock import Clock, growing
+from providers.softlayer.clock import Clock, backoff_pauses
 from providers.softlayer.errors import AbandonedError, OrderDoubtError
 
 # Longer than an order of unknown outcome keeps its process busy (order timeout plus search).
@@ -29,7 +29,7 @@ def order_lock(
     digest = hashlib.sha256(f"{endpoint}\0{fqdn}".encode()).hexdigest()[:32]
     path = Path(tempfile.gettempdir()) / f"galera-swarm-order-{os.getuid()}-{digest}.lock"
     deadline = clock.monotonic() + patience_seconds
-    for pause in growing(0.1, 1.5, 2.0):
+    for pause in backoff_pauses(0.1, 1.5, 2.0):
         handle = _open(path)
         try:
             if _locked(handle, path):

@@ -14,7 +14,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from providers.softlayer.client import PATIENCE, Api
-from providers.softlayer.clock import growing, jittered
+from providers.softlayer.clock import backoff_pauses, jittered
 from providers.softlayer.errors import CapacityError, OrderDoubtError, OwnershipError
 from providers.softlayer.faults import Kind
 from providers.softlayer.group_room import wait_for_room
@@ -61,7 +61,7 @@ def acquire(api: Api, inputs: GuestInputs, still_wanted: Callable[[], None]) -> 
 
 
 def _existing(api: Api, inputs: GuestInputs) -> Acquired | None:
-    """The guest of an earlier run, awaited if only its order is listed; None if the name is free."""
+    """Return the guest of an earlier run, awaited if only its order is listed; None if the name is free."""
     held = holders(api, inputs)
     too_new = [guest for guest in held.unsigned if not guest.get("provisionDate")]
     _refuse_others(inputs, (*held.foreign, *(guest for guest in held.unsigned if guest not in too_new)))
@@ -88,7 +88,7 @@ def _place(
     """Send the order. Retries only if it was certainly not carried out, and after another lookup."""
     begun = api.clock.monotonic()
     sent_at = api.clock.utc_now()
-    for pause in growing(1.0, 2.0, 30.0):
+    for pause in backoff_pauses(1.0, 2.0, 30.0):
         still_wanted()
         receipt, fault = api.once("Product_Order", "placeOrder", order)
         if fault is None:
@@ -102,11 +102,11 @@ def _place(
         found = _new_holder(inputs, holders(api, inputs), sent_at)
         if found is not None:
             return found
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
 def _from_receipt(api: Api, inputs: GuestInputs, receipt: Any, sent_at: datetime) -> Acquired:
-    """The guest in an order's receipt. Falls back to a search if the receipt names none."""
+    """Return the guest in an order's receipt. Falls back to a search if the receipt names none."""
     details = receipt.get("orderDetails") or {} if isinstance(receipt, dict) else {}
     containers = details.get("orderContainers") or [details]
     guests = [guest for box in containers for guest in box.get("virtualGuests") or [] if guest.get("id")]
@@ -121,7 +121,7 @@ def _search(api: Api, inputs: GuestInputs, *, since: datetime | None, why: str) 
     progress = Progress(api.clock, inputs.subject)
     deadline = api.clock.monotonic() + api.doubt_seconds
     begin = None if since is None else since - CLOCK_SKEW
-    for pause in growing(0.3, 1.5, 10.0):
+    for pause in backoff_pauses(0.3, 1.5, 10.0):
         found = _new_holder(inputs, holders(api, inputs), since)
         if found is not None:
             return found
@@ -131,13 +131,13 @@ def _search(api: Api, inputs: GuestInputs, *, since: datetime | None, why: str) 
                 return Acquired(order.guest_id or 0, order.order_id, adopted=True)
         if api.clock.monotonic() + pause > deadline:
             raise OrderDoubtError(_unknown_outcome_message(api, inputs, why, orders))
-        progress.say(f"looking for the guest, {why}")
+        progress.report(f"looking for the guest, {why}")
         api.clock.sleep(pause)
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
 def _produced_our_guest(api: Api, inputs: GuestInputs, order: Order, since: datetime | None) -> bool:
-    """Whether an order's guest, not in the account's list yet, can already be read and is ours."""
+    """Return whether an order's guest, not in the account's list yet, can already be read and is ours."""
     guest = None if order.guest_id is None else read_guest(api, order.guest_id)
     if guest is None or is_cancelled(guest) or not holds_name(guest, inputs):
         return False
@@ -145,7 +145,7 @@ def _produced_our_guest(api: Api, inputs: GuestInputs, order: Order, since: date
 
 
 def _unknown_outcome_message(api: Api, inputs: GuestInputs, why: str, orders: tuple[Order, ...]) -> str:
-    """The message for an order whose guest did not appear."""
+    """Return the message for an order whose guest did not appear."""
     known = ", ".join(f"{order.order_id} ({order.status})" for order in orders)
     seen = (
         f"order {known} exists without a guest"
@@ -160,7 +160,7 @@ def _unknown_outcome_message(api: Api, inputs: GuestInputs, why: str, orders: tu
 
 
 def _new_holder(inputs: GuestInputs, held: Holders, since: datetime | None) -> Acquired | None:
-    """The guest that took the name: it has our mark, or has none yet but is newer than our order."""
+    """Return the guest that took the name: it has our mark, or has none yet but is newer than our order."""
     young = [
         guest
         for guest in held.unsigned
@@ -184,7 +184,7 @@ def _refuse_others(inputs: GuestInputs, others: tuple[Mapping[str, Any], ...]) -
 
 
 def _only(inputs: GuestInputs, guests: tuple[Mapping[str, Any], ...]) -> int:
-    """The id of the only guest. The user has to resolve duplicates."""
+    """Return the id of the only guest. The user has to resolve duplicates."""
     if len(guests) > 1:
         ids = ", ".join(str(guest.get("id")) for guest in guests)
         message = (
@@ -196,7 +196,7 @@ def _only(inputs: GuestInputs, guests: tuple[Mapping[str, Any], ...]) -> int:
 
 
 def _is_obsolete(api: Api, inputs: GuestInputs, order: Order) -> bool:
-    """Whether the order's guest has since been cancelled or renamed.
+    """Return whether the order's guest has since been cancelled or renamed.
 
     False for a guest that cannot be read, since it may not be visible yet.
     """

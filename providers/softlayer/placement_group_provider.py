@@ -20,7 +20,7 @@ from providers.softlayer import values
 from providers.softlayer.client import Api
 from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import RefusedError
-from providers.softlayer.free_objects import made_once, removed_when_free
+from providers.softlayer.free_objects import find_or_create, remove_when_free
 from providers.softlayer.guest_inputs import endpoint_problem
 from providers.softlayer.guest_wire import is_going
 from providers.stateless import gone, holds_unknown, without_provider
@@ -83,14 +83,14 @@ class PlacementGroupProvider(CloudProvider):
             return {"name": props["group_name"], "backendRouterId": _router(api, props), "ruleId": _rule(api)}
 
         try:
-            found = made_once(api, "creating it", SERVICE, find, template)
+            found = find_or_create(api, "creating it", SERVICE, find, template)
         except RefusedError as exc:
             message = f"{exc}; without servers.spread none is needed"
             raise RefusedError(message) from exc
         return CreateResult(str(int(found["id"])), self._outs(props, found))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The group as it is; an empty id when it is gone."""
+        """Return the group as it is; an empty id when it is gone."""
         group = self.connect(props).found("reading it", SERVICE, int(id_), mask=_MASK)
         if group is None:
             return gone()
@@ -118,7 +118,7 @@ class PlacementGroupProvider(CloudProvider):
             return not group.get("guests")
 
         try:
-            removed_when_free(api, SERVICE, int(_id), _GUESTS_MASK, is_free)
+            remove_when_free(api, SERVICE, int(_id), _GUESTS_MASK, is_free)
         except _InUseError as exc:
             message = f"warning: {api.subject} stays in the account, at no cost: {exc} runs in it"
             print(message, file=sys.stderr, flush=True)
@@ -136,17 +136,17 @@ class PlacementGroup(ResourceOf[PlacementGroupArgs], module="softlayer", name="P
 
 
 def _rule(api: Api) -> int:
-    """The id of the rule SPREAD."""
+    """Return the id of the rule SPREAD."""
     doing = "looking up its rule"
     rules = api.call(doing, f"{SERVICE}_Rule", "getAllObjects")
     for rule in rules if isinstance(rules, list) else []:
         if rule.get("keyName") == _RULE:
             return int(rule["id"])
-    raise api.senseless(doing)
+    raise api.malformed_error(doing)
 
 
 def _router(api: Api, props: Mapping[str, Any]) -> int:
-    """The back-end router of the VLAN's pod, or of the datacenter's first pod that stays open.
+    """Return the back-end router of the VLAN's pod, or of the datacenter's first pod that stays open.
 
     Raises RefusedError where the cloud has no placement groups there.
     """
@@ -155,7 +155,7 @@ def _router(api: Api, props: Mapping[str, Any]) -> int:
     offered = api.call(doing, SERVICE, "getAvailableRouters", mask="mask[id]")
     pods = api.call(doing, "Network_Pod", "getAllObjects", mask=f"mask[{_POD_MASK}]")
     if not isinstance(offered, list) or not isinstance(pods, list):
-        raise api.senseless(doing)
+        raise api.malformed_error(doing)
     open_ = {router.get("id") for router in offered}
     near = [pod for pod in pods if pod.get("datacenterName") == place and pod.get("backendRouterId") in open_]
     if props.get("vlan_id"):
@@ -176,7 +176,7 @@ def _router(api: Api, props: Mapping[str, Any]) -> int:
 
 
 def _running(group: Mapping[str, Any], now: datetime) -> list[str]:
-    """The names of guests that are certainly not being reclaimed, so that waiting would not help."""
+    """Return the names of guests that are certainly not being reclaimed, so that waiting would not help."""
     return [
         str(guest.get("fullyQualifiedDomainName") or guest.get("id"))
         for guest in group.get("guests") or []

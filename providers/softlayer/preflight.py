@@ -22,14 +22,14 @@ _ATTEMPTS = 2
 
 
 def preflight(endpoint: str, username: str, api_key: str) -> tuple[str, str] | None:
-    """The config key at fault and what is wrong with it, or None.
+    """Return the config key at fault and what is wrong with it, or None.
 
     Reports only errors that would certainly stop every call. The real calls retry after transient ones.
     """
     last_error = ""
     for _ in range(_ATTEMPTS):
         try:
-            _ask(endpoint, username, api_key)
+            _probe(endpoint, username, api_key)
         except xmlrpc.client.Fault as fault:
             if classify(fault).kind is Kind.CREDENTIALS:
                 return "cloud.apiKey", f"the cloud refuses user {username} with this key: {fault.faultString}"
@@ -49,7 +49,7 @@ def preflight(endpoint: str, username: str, api_key: str) -> tuple[str, str] | N
     return "cloud.endpoint", f"does not answer ({last_error}); check the address, the network and any proxy"
 
 
-def _ask(endpoint: str, username: str, api_key: str) -> None:
+def _probe(endpoint: str, username: str, api_key: str) -> None:
     headers: dict[str, object] = {"SoftLayer_ObjectMask": {"mask": "mask[id]"}}
     request = urllib.request.Request(  # noqa: S310 -- settings accept http and https only
         f"{endpoint.rstrip('/')}/SoftLayer_Account", method="POST"

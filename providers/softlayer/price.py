@@ -43,7 +43,7 @@ class Price:
 
 
 def billed(guest: Mapping[str, Any]) -> Price | None:
-    """What a running guest is billed; None if the API shows this user no fee.
+    """Return what a running guest is billed; None if the API shows this user no fee.
 
     A guest's billing item has only the fee for its cores; its children have the rest (softlayer-python#749).
     `recurringFee` is a price only with monthly billing; with hourly billing it is what has accrued so far.
@@ -58,7 +58,9 @@ def billed(guest: Mapping[str, Any]) -> Price | None:
 
 
 def price_of(verified: Mapping[str, Any]) -> Price | None:
-    """The price in a verifyOrder answer, bare or wrapped in orderContainers; None where it shows none."""
+    """Return the price in a verifyOrder answer, bare or wrapped in orderContainers; None where it
+    shows none.
+    """
     containers = verified.get("orderContainers") or [verified]
     prices = [price for container in containers for price in container.get("prices") or []]
     currency = str(verified.get("currencyShortName") or "USD")
@@ -84,7 +86,7 @@ def quote(api: Api, inputs: GuestInputs, *, patiently: bool = False) -> Price:
 
 
 def verified_order(api: Api, inputs: GuestInputs) -> tuple[dict[str, Any], Mapping[str, Any]]:
-    """The complete order for a guest, and the API's verification of it; buys nothing."""
+    """Return the complete order for a guest, and the API's verification of it; buys nothing."""
     return _verified(api.call, inputs)
 
 
@@ -104,7 +106,7 @@ def _verified(call: Callable[..., Any], inputs: GuestInputs) -> tuple[dict[str, 
 def _ordered(
     verified: Mapping[str, Any], sum_: str, prices: Iterable[Mapping[str, Any]], key: str
 ) -> Decimal | None:
-    """The order's own total or, as the official client computes it, the sum of its prices.
+    """Return the order's own total or, as the official client computes it, the sum of its prices.
 
     A total of zero is ignored, because an order with hidden prices has it too.
     """
@@ -112,6 +114,6 @@ def _ordered(
 
 
 def _total(parts: Iterable[Mapping[str, Any]], key: str) -> Decimal | None:
-    """The sum of a fee over all parts that have it; None where none has."""
+    """Return the sum of a fee over all parts that have it; None where none has."""
     fees = [Decimal(str(part[key])) for part in parts if part.get(key) not in (None, "")]
     return sum(fees, Decimal(0)) if fees else None

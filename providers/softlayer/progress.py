@@ -20,10 +20,10 @@ class Progress:
 
     @property
     def elapsed_seconds(self) -> float:
-        """Seconds since the wait began."""
+        """Return the seconds since the wait began."""
         return self._clock.monotonic() - self._begun
 
-    def say(self, what: str) -> None:
+    def report(self, what: str) -> None:
         """Print `what` with the elapsed time, unless the last line is too recent."""
         now = self._clock.monotonic()
         if now < self._next:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from providers.softlayer.client import Api
-from providers.softlayer.clock import growing
+from providers.softlayer.clock import backoff_pauses
 from providers.softlayer.errors import NotFoundError, OrderDoubtError, TransactionTimeoutError
 from providers.softlayer.guest_wire import is_cancelled, is_going
 from providers.softlayer.ordering import read_guest
@@ -31,7 +31,7 @@ def wait_until_seen(api: Api, guest_id: int) -> dict[str, Any]:
     Raises OrderDoubtError if it does not appear within `api.doubt_seconds`: the order's outcome is unknown.
     """
     progress = Progress(api.clock, api.subject)
-    for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
+    for pause in backoff_pauses(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
         guest = read_guest(api, guest_id)
         if guest is not None:
             return guest
@@ -41,9 +41,9 @@ def wait_until_seen(api: Api, guest_id: int) -> dict[str, Any]:
                 " s: check `slcli account orders`, then run again, which looks for it before it orders"
             )
             raise OrderDoubtError(message)
-        progress.say("ordered, waiting for it to be listed")
+        progress.report("ordered, waiting for it to be listed")
         api.clock.sleep(pause)
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
 def wait_until_ready(api: Api, guest_id: int, *, private_only: bool, timeout_minutes: int) -> dict[str, Any]:
@@ -53,7 +53,7 @@ def wait_until_ready(api: Api, guest_id: int, *, private_only: bool, timeout_min
     cancelled meanwhile.
     """
     progress = Progress(api.clock, api.subject)
-    for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
+    for pause in backoff_pauses(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
         guest = _present(api, guest_id)
         missing = _missing(guest, private_only)
         if missing is None:
@@ -66,9 +66,9 @@ def wait_until_ready(api: Api, guest_id: int, *, private_only: bool, timeout_min
                 f" the cloud or cancel it with `slcli vs cancel {guest_id}`"
             )
             raise TransactionTimeoutError(message)
-        progress.say(f"being provisioned, waiting for {missing}")
+        progress.report(f"being provisioned, waiting for {missing}")
         api.clock.sleep(pause)
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
 def wait_until_idle(api: Api, guest_id: int, *, timeout_minutes: int) -> dict[str, Any] | None:
@@ -77,7 +77,7 @@ def wait_until_idle(api: Api, guest_id: int, *, timeout_minutes: int) -> dict[st
     Raises TransactionTimeoutError with the transaction's name.
     """
     progress = Progress(api.clock, api.subject)
-    for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
+    for pause in backoff_pauses(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
         guest = read_guest(api, guest_id)
         if guest is None or is_going(guest, api.clock.utc_now()):
             return None
@@ -90,15 +90,15 @@ def wait_until_idle(api: Api, guest_id: int, *, timeout_minutes: int) -> dict[st
                 "open a ticket with the cloud if it is stuck"
             )
             raise TransactionTimeoutError(message)
-        progress.say(f"waiting for {transaction_of(guest)} to end")
+        progress.report(f"waiting for {transaction_of(guest)} to end")
         api.clock.sleep(pause)
-    raise AssertionError  # growing() never ends
+    raise AssertionError  # backoff_pauses() never ends
 
 
 def wait_until_gone(api: Api, guest_id: int) -> None:
     """Wait until the guest is removed or shows as cancelled. Raises TransactionTimeoutError."""
     progress = Progress(api.clock, api.subject)
-    for pause in growing(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
+    for pause in backoff_pauses(_FIRST_POLL_SECONDS, _POLL_GROWTH, _LARGEST_POLL_SECONDS):
         guest = read_guest(api, guest_id)
         if guest is None or (is_cancelled(guest) and progress.elapsed_seconds >= VANISH_SECONDS):
             return
@@ -108,7 +108,7 @@ def wait_until_gone(api: Api, guest_id: int) -> None:
                 f" {GONE_SECONDS / 60:.0f} min: check `slcli vs detail {guest_id}` and run again"
             )
             raise TransactionTimeoutError(message)
-        progress.say("cancelled, waiting for it to be removed")
+        progress.report("cancelled, waiting for it to be removed")
         api.clock.sleep(pause)
 
 
@@ -133,7 +133,7 @@ def _present(api: Api, guest_id: int) -> dict[str, Any]:
 
 
 def _missing(guest: Mapping[str, Any], private_only: bool) -> str | None:
-    """What the guest still lacks to be ready; None when it is."""
+    """Return what the guest still lacks to be ready; None when it is."""
     if guest.get("activeTransaction"):
         return transaction_of(guest)
     if not guest.get("provisionDate"):

@@ -100,7 +100,7 @@ class RequestBudget:
                     os.close(handle)
 
     def _without_stale(self, pace: _Pace, now: float) -> _Pace:
-        """The pace without values that are outdated, or from before the last reboot."""
+        """Return the pace without values that are outdated, or from before the last reboot."""
         possible = pace.refused <= now and pace.due <= now + _LONGEST_QUEUE_SECONDS and pace.per_second > 0
         if not possible:
             return _Pace(self._most)
@@ -118,7 +118,7 @@ class RequestBudget:
 
 
 def budget_of(endpoint: str, username: str) -> RequestBudget:
-    """The budget of one API user, shared by all processes of this machine's user."""
+    """Return the budget of one API user, shared by all processes of this machine's user."""
     boot = Path("/proc/sys/kernel/random/boot_id")
     start = boot.read_text() if boot.exists() else ""
     digest = hashlib.sha256(f"{endpoint}\0{username}\0{start}".encode()).hexdigest()[:32]

@@ -22,7 +22,7 @@ _FRESH_SECONDS = 10.0
 _DISTRUST_SECONDS = 600.0
 
 
-class RollCall:
+class GuestCache:
     """A short-lived cache of the guests that have one ownership tag."""
 
     def __init__(self, mark: str) -> None:
@@ -30,20 +30,20 @@ class RollCall:
         self._lock = threading.Lock()
         self._listed = float("-inf")
         self._failed = float("-inf")
-        self._answers: dict[int, dict[str, Any]] = {}
-        self._asked: set[int] = set()
+        self._cached: dict[int, dict[str, Any]] = {}
+        self._served: set[int] = set()
 
     def read(self, api: Api, guest_id: int) -> dict[str, Any] | None:
-        """Like `read_guest`."""
+        """Return the guest as `read_guest` does, from the shared list if possible."""
         with self._lock:
             now = api.clock.monotonic()
-            if now - self._listed > _FRESH_SECONDS or guest_id in self._asked:
-                self._answers, self._asked = {}, set()
+            if now - self._listed > _FRESH_SECONDS or guest_id in self._served:
+                self._cached, self._served = {}, set()
                 if now - self._failed > _DISTRUST_SECONDS:
-                    self._answers = self._list(api)
+                    self._cached = self._list(api)
                 self._listed = api.clock.monotonic()
-            self._asked.add(guest_id)
-            answer = self._answers.pop(guest_id, None)
+            self._served.add(guest_id)
+            answer = self._cached.pop(guest_id, None)
         return answer or read_guest(api, guest_id)
 
     def _list(self, api: Api) -> dict[int, dict[str, Any]]:
@@ -63,6 +63,6 @@ class RollCall:
 
 
 @functools.cache
-def roll_call(_endpoint: str, mark: str) -> RollCall:
-    """This process's cache for a stack."""
-    return RollCall(mark)
+def roll_call(_endpoint: str, mark: str) -> GuestCache:
+    """Return this process's cache for a stack."""
+    return GuestCache(mark)

@@ -21,7 +21,7 @@ from providers.softlayer import values
 from providers.softlayer.client import Api
 from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import NotFoundError, RefusedError
-from providers.softlayer.free_objects import made_once, removed_when_free
+from providers.softlayer.free_objects import find_or_create, remove_when_free
 from providers.softlayer.guest_inputs import endpoint_problem
 from providers.softlayer.guest_wire import is_cancelled
 from providers.softlayer.mark import carries
@@ -44,19 +44,24 @@ _BOUND_MASK = (
 
 
 def plain(rule: Mapping[str, Any]) -> dict[str, Any]:
-    """A rule in canonical form, without its id and default values, so that equal rules compare equal."""
+    """Return a rule in canonical form, without its id and default values, so that equal rules
+    compare equal.
+    """
     texts = {key: str(rule[key]) for key in _TEXTS if rule.get(key) and rule[key] != _IMPLIED.get(key)}
     return texts | {key: int(rule[key]) for key in _NUMBERS if rule.get(key) not in (None, "")}
 
 
-def in_order(rules: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """The distinct rules, sorted; their order means nothing to the cloud."""
+def sorted_rules(rules: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return the distinct rules, sorted; their order means nothing to the cloud."""
     texts = {json.dumps(plain(rule), sort_keys=True) for rule in rules}
     return [json.loads(text) for text in sorted(texts)]
 
 
-def lets_ssh_in(rules: Iterable[Mapping[str, Any]]) -> bool:
-    """Whether SSH is open to any address. This program needs that, since its own address is unknown."""
+def allows_ssh(rules: Iterable[Mapping[str, Any]]) -> bool:
+    """Return whether SSH is open to any address.
+
+    This program needs that, since its own address is unknown.
+    """
     return any(
         rule["direction"] == "ingress"
         and rule.get("protocol") in (None, "tcp")
@@ -93,10 +98,10 @@ class SecurityGroupProvider(CloudProvider):
         inputs = without_provider(news)
         if holds_unknown(inputs):
             return CheckResult(inputs, [])
-        inputs["rules"] = in_order(inputs["rules"])
+        inputs["rules"] = sorted_rules(inputs["rules"])
         fault = endpoint_problem(values.text(inputs["endpoint"]))
         failures = [CheckFailure("endpoint", fault)] if fault else []
-        if not lets_ssh_in(inputs["rules"]):
+        if not allows_ssh(inputs["rules"]):
             message = (
                 f"must allow port {SSH_PORT} from anywhere, or galera-swarm is locked out of its servers"
             )
@@ -115,22 +120,24 @@ class SecurityGroupProvider(CloudProvider):
                 "looking it up", SERVICE, "getAllObjects", mask="id,name,description", filters=None
             )
             ours = (props["group_name"], props["mark"])
-            return next((one for one in known if (one.get("name"), one.get("description")) == ours), None)
+            return next(
+                (group for group in known if (group.get("name"), group.get("description")) == ours), None
+            )
 
         template = {"name": props["group_name"], "description": props["mark"]}
-        found = made_once(api, "creating it", SERVICE, find, lambda: template)
+        found = find_or_create(api, "creating it", SERVICE, find, lambda: template)
         _align(api, int(found["id"]), props["rules"])
         return CreateResult(str(int(found["id"])), {**without_provider(props), "group_id": int(found["id"])})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The group with its rules as they are; an empty id when it is gone."""
+        """Return the group with its rules as they are; an empty id when it is gone."""
         group = self.connect(props).found("reading it", SERVICE, int(id_), mask=_MASK)
         if group is None:
             return gone()
         real = {
             "group_name": group.get("name") or "",
             "mark": group.get("description") or "",
-            "rules": in_order(group.get("rules") or []),
+            "rules": sorted_rules(group.get("rules") or []),
         }
         return self.found(id_, {**props, **real, "group_id": int(id_)})
 
@@ -152,14 +159,14 @@ class SecurityGroupProvider(CloudProvider):
         def is_free(group: Mapping[str, Any]) -> bool:
             bound = group.get("networkComponentBindings") or []
             _refuse_others(api, bound, str(_props["mark"]))
-            components = [int(one["networkComponentId"]) for one in bound]
+            components = [int(binding["networkComponentId"]) for binding in bound]
             for component in components:
                 # A server that is being changed or reclaimed keeps it until that is over.
                 with contextlib.suppress(RefusedError, NotFoundError):
                     api.call("detaching it", SERVICE, "detachNetworkComponents", [component], id=int(_id))
             return True
 
-        removed_when_free(api, SERVICE, int(_id), _BOUND_MASK, is_free)
+        remove_when_free(api, SERVICE, int(_id), _BOUND_MASK, is_free)
 
 
 class SecurityGroup(ResourceOf[SecurityGroupArgs], module="softlayer", name="SecurityGroup"):
@@ -172,14 +179,14 @@ class SecurityGroup(ResourceOf[SecurityGroupArgs], module="softlayer", name="Sec
 
 def _align(api: Api, group_id: int, wanted: Iterable[Mapping[str, Any]]) -> None:
     """Add the missing rules first, so that SSH stays open, then remove the surplus ones."""
-    rules = in_order(wanted)
-    missing = [rule for rule in rules if rule not in in_order(_rules(api, group_id))]
+    rules = sorted_rules(wanted)
+    missing = [rule for rule in rules if rule not in sorted_rules(_rules(api, group_id))]
     if missing:
         try:
             api.call("adding its rules", SERVICE, "addRules", missing, id=group_id)
         except RefusedError:
             # The first call may have succeeded with its response lost, and the retry been refused.
-            there = in_order(_rules(api, group_id))
+            there = sorted_rules(_rules(api, group_id))
             if any(rule not in there for rule in missing):
                 raise
     surplus = [int(rule["id"]) for rule in _rules(api, group_id) if plain(rule) not in rules]
@@ -200,7 +207,7 @@ def _rules(api: Api, group_id: int) -> list[dict[str, Any]]:
 
 def _refuse_others(api: Api, bound: Iterable[Mapping[str, Any]], mark: str) -> None:
     """Refuse if the group is attached to a visible server that is not this stack's."""
-    guests = [(one.get("networkComponent") or {}).get("guest") or {} for one in bound]
+    guests = [(binding.get("networkComponent") or {}).get("guest") or {} for binding in bound]
     others = sorted(
         str(guest.get("fullyQualifiedDomainName") or guest["id"])
         for guest in guests

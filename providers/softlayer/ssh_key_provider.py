@@ -23,7 +23,7 @@ from providers.softlayer import values
 from providers.softlayer.client import Api
 from providers.softlayer.cloud_provider import CloudProvider
 from providers.softlayer.errors import InputError, NotFoundError, OwnershipError
-from providers.softlayer.free_objects import made_once
+from providers.softlayer.free_objects import find_or_create
 from providers.softlayer.guest_inputs import endpoint_problem, text_problem
 from providers.stateless import gone, holds_unknown, without_provider
 
@@ -54,7 +54,7 @@ class KeyInputs:
 
     @property
     def subject(self) -> str:
-        """The key's name in messages."""
+        """Return the key's name in messages."""
         return f"SSH key {self.label}"
 
     def to_props(self) -> dict[str, Any]:
@@ -62,12 +62,12 @@ class KeyInputs:
 
 
 def key_text(public_key: str) -> str:
-    """What makes two keys the same: type and body, without the comment."""
+    """Return what makes two keys the same: type and body, without the comment."""
     return " ".join(public_key.split()[:2])
 
 
 def problems(props: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """All validation errors as (field, message); unknown values are skipped."""
+    """Return all validation errors as (field, message); unknown values are skipped."""
     rules = {
         "endpoint": endpoint_problem,
         "label": text_problem,
@@ -106,7 +106,10 @@ class SshKeyProvider(CloudProvider):
         )
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """A new key text is a new key; label and notes change in place; unknown values never replace."""
+        """Replace the key if its text has changed, and update its label and notes.
+
+        Unknown values never replace it.
+        """
         unknown = any(holds_unknown(_news.get(field)) for field in _FIELDS)
         changed = [
             field
@@ -126,7 +129,7 @@ class SshKeyProvider(CloudProvider):
         return CreateResult(str(int(found["id"])), {**wanted.to_props(), **_outputs(found)})
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """The key as it is; an empty id when it is gone."""
+        """Return the key as it is; an empty id when it is gone."""
         declared = KeyInputs.from_props(props)
         key = _read(self.connect(props, declared.subject), int(id_))
         if key is None:
@@ -183,22 +186,22 @@ def _outputs(key: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _find(api: Api, wanted: KeyInputs) -> dict[str, Any] | None:
-    """The account's key of that text."""
+    """Return the account's key of that text."""
     keys = api.listing("looking it up", "Account", "getSshKeys", mask=_MASK, filters=None)
     text = key_text(wanted.public_key)
     return next((key for key in keys if key_text(str(key.get("key") or "")) == text), None)
 
 
 def _read(api: Api, key_id: int) -> dict[str, Any] | None:
-    """The account's key of that id; None only when the API says that there is none."""
+    """Return the account's key of that id; None only when the API says that there is none."""
     return api.found("reading it", "Security_Ssh_Key", key_id, mask=_MASK)
 
 
 def _register(api: Api, wanted: KeyInputs) -> dict[str, Any]:
-    """The account's key of that text, registered where there is none."""
+    """Return the account's key of that text, registered where there is none."""
     template = {"key": wanted.public_key, "label": wanted.label, "notes": wanted.notes}
     service = "Security_Ssh_Key"
-    return made_once(api, "registering it", service, lambda: _find(api, wanted), lambda: template)
+    return find_or_create(api, "registering it", service, lambda: _find(api, wanted), lambda: template)
 
 
 def _ensure_ours(key: Mapping[str, Any], wanted: KeyInputs) -> None:

@@ -29,15 +29,18 @@ class Names:
     domain: str
 
     def have(self, hostname: str, domain: str) -> bool:
-        """Whether a name is one of these."""
+        """Return whether a name is one of these."""
         numbered = rf"{re.escape(self.prefix)}-[0-9]+"
         return domain.lower() == self.domain.lower() and bool(re.fullmatch(numbered, hostname, re.IGNORECASE))
 
 
 @dataclass(frozen=True, kw_only=True)
 class Traces:
-    """marked: live guests with the ownership tag. unborn: matching guests that are too new to show it.
-    orders: matching orders without a visible guest."""
+    """What the account holds of a stack.
+
+    marked: live guests with the ownership tag. unborn: matching guests that are too new to show it. orders:
+    matching orders without a visible guest.
+    """
 
     marked: tuple[Mapping[str, Any], ...]
     unborn: tuple[Mapping[str, Any], ...]
@@ -45,7 +48,7 @@ class Traces:
 
 
 def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Traces:
-    """The stack's traces, except the guests with `known` ids. Raises CloudError."""
+    """Return the stack's traces, except the guests with `known` ids. Raises CloudError."""
     guests = api.listing(
         "looking for servers of this stack", "Account", "getVirtualGuests", mask=GUEST_MASK, filters=None
     )
@@ -69,7 +72,10 @@ def traces_of(api: Api, mark: str, names: Names, known: Collection[str]) -> Trac
 
 
 def second_state(cloud: Any, orders: Sequence[Mapping[str, Any]]) -> str:
-    """Why an empty state must not place these orders: it would adopt running servers. Empty if it may."""
+    """Return why an empty state must not place these orders: it would adopt running servers.
+
+    Empty if it may.
+    """
     mark, wanted = orders[0]["mark"], set(map(fqdn_of, orders))
     names = Names(prefix=orders[0]["hostname"].rpartition("-")[0], domain=orders[0]["domain"])
     stack, variable = mark.partition(":")[2], "GALERA_SWARM_NEW_STATE"
@@ -81,7 +87,7 @@ def second_state(cloud: Any, orders: Sequence[Mapping[str, Any]]) -> str:
         )
     except CloudError as exc:
         return str(exc)
-    taken = {*map(fqdn_of, (*seen.marked, *seen.unborn)), *(one.fqdn for one in seen.orders)}
+    taken = {*map(fqdn_of, (*seen.marked, *seen.unborn)), *(order.fqdn for order in seen.orders)}
     found = ", ".join(sorted(wanted & taken))
     return found and (
         f"this state of stack {stack} is empty, but its servers exist ({found}); log in to the backend with"
@@ -91,7 +97,7 @@ def second_state(cloud: Any, orders: Sequence[Mapping[str, Any]]) -> str:
 
 
 def fqdn_of(guest: Mapping[str, Any]) -> str:
-    """A guest's full name in lower case."""
+    """Return a guest's full name in lower case."""
     return f"{guest.get('hostname') or ''}.{guest.get('domain') or ''}".lower()
 
 
@@ -100,7 +106,10 @@ def _is_too_new_for_mark(guest: Mapping[str, Any], mark: str) -> bool:
 
 
 def _may_be_ours(api: Api, order: Order, mark: str) -> bool:
-    """Whether the order's guest may be the stack's. A guest that cannot be read may not be visible yet."""
+    """Return whether the order's guest may be the stack's.
+
+    A guest that cannot be read may not be visible yet.
+    """
     guest = None if order.guest_id is None else read_guest(api, order.guest_id)
     if guest is None:
         return True

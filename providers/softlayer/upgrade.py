@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from providers.softlayer.client import PATIENCE, Api
-from providers.softlayer.clock import growing, jittered
+from providers.softlayer.clock import backoff_pauses, jittered
 from providers.softlayer.errors import OrderDoubtError, RefusedError
 from providers.softlayer.faults import Fault, Kind
 from providers.softlayer.guest_inputs import GuestInputs, has_local_disks
@@ -29,7 +29,7 @@ APPEAR_SECONDS = 600.0
 
 
 def needed(guest: Mapping[str, Any], wanted: GuestInputs, fields: Collection[str]) -> dict[str, Any]:
-    """What to order to get from the real size to the wanted one: option to value, in catalogue units.
+    """Return what to order to get from the real size to the wanted one: option to value, in catalogue units.
 
     Only `fields` are compared, so that money is spent on what the plan announced, never on drift.
     """
@@ -58,7 +58,7 @@ def upgrade(api: Api, guest: Mapping[str, Any], wanted: GuestInputs, fields: Col
     options = needed(guest, wanted, fields)
     order = _order(api, guest, options, wanted)
     begun = api.clock.monotonic()
-    for pause in growing(1.0, 2.0, 30.0):
+    for pause in backoff_pauses(1.0, 2.0, 30.0):
         _, fault = api.once("Product_Order", "placeOrder", order)
         if fault is None or fault.kind is Kind.BROKEN:
             break
@@ -72,15 +72,15 @@ def upgrade(api: Api, guest: Mapping[str, Any], wanted: GuestInputs, fields: Col
 def _await_upgrade(
     api: Api, guest_id: int, wanted: GuestInputs, fields: Collection[str], fault: Fault | None
 ) -> None:
-    """Wait for the upgrade's transaction to come and go, then look at the guest."""
+    """Wait for the upgrade's transaction to start and finish, then check the guest."""
     progress = Progress(api.clock, api.subject)
     patience = APPEAR_SECONDS if fault is None else api.doubt_seconds
-    for pause in growing(0.3, 1.3, 10.0):
+    for pause in backoff_pauses(0.3, 1.3, 10.0):
         guest = read_guest(api, guest_id)
         if guest is None:
             return
         if guest.get("activeTransaction"):
-            progress.say(f"waiting for {transaction_of(guest)} to end")
+            progress.report(f"waiting for {transaction_of(guest)} to end")
             wait_until_idle(api, guest_id, timeout_minutes=wanted.provision_timeout_minutes)
             continue
         options = needed(guest, wanted, fields)
@@ -94,12 +94,12 @@ def _await_upgrade(
                 "orders only what is still missing"
             )
             raise OrderDoubtError(message)
-        progress.say(f"waiting for the upgrade to {_describe(options)}")
+        progress.report(f"waiting for the upgrade to {_describe(options)}")
         api.clock.sleep(pause)
 
 
 def max_speed(guest: Mapping[str, Any]) -> int | None:
-    """The maximum speed of the guest's interfaces in Mbps, if the API reports it."""
+    """Return the maximum speed of the guest's interfaces in Mbps, if the API reports it."""
     component = guest.get("primaryNetworkComponent") or guest.get("primaryBackendNetworkComponent") or {}
     return int(component["maxSpeed"]) if component.get("maxSpeed") else None
 
@@ -107,7 +107,7 @@ def max_speed(guest: Mapping[str, Any]) -> int | None:
 def _order(
     api: Api, guest: Mapping[str, Any], options: Mapping[str, Any], wanted: GuestInputs
 ) -> dict[str, Any]:
-    """The upgrade's order container."""
+    """Return the upgrade's order container."""
     order: dict[str, Any] = {
         "complexType": "SoftLayer_Container_Product_Order_Virtual_Guest_Upgrade",
         "properties": [
@@ -139,7 +139,7 @@ def _order(
 def _price(
     api: Api, offers: list[dict[str, Any]], option: str, value: Any, wanted: GuestInputs
 ) -> dict[str, Any]:
-    """The offer for one option; a disk's price also says which disk it is for."""
+    """Return the offer for one option; a disk's price also says which disk it is for."""
     for offer in offers:
         item = offer.get("item") or {}
         categories = [entry for entry in offer.get("categories") or [] if entry.get("categoryCode") == option]
@@ -158,7 +158,7 @@ def _price(
 
 
 def _is_of_kind(item: Mapping[str, Any], option: str, wanted: GuestInputs) -> bool:
-    """Whether an item suits this guest; several items can have the same size."""
+    """Return whether an item suits this guest; several items can have the same size."""
     description = str(item.get("description"))
     if option == "guest_core":
         is_dedicated = wanted.dedicated or wanted.dedicated_host_id is not None
@@ -171,7 +171,7 @@ def _is_of_kind(item: Mapping[str, Any], option: str, wanted: GuestInputs) -> bo
 
 
 def _preset_id(api: Api, guest: Mapping[str, Any], flavor: str) -> int:
-    """The id of a flavor in the guest's package."""
+    """Return the id of a flavor in the guest's package."""
     package = (((guest.get("billingItem") or {}).get("package")) or {}).get("id")
     for method in ("getActivePresets", "getAccountRestrictedActivePresets"):
         for preset in (

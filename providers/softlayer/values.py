@@ -14,7 +14,7 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f]")
 
 
 def integer(value: Any) -> int | None:
-    """An int; Pulumi delivers floats. Raises ValueError for anything but a whole number."""
+    """Return an int; Pulumi delivers floats. Raises ValueError for anything but a whole number."""
     if value is None or value == "":
         return None
     if isinstance(value, bool) or float(value) != int(float(value)):
@@ -24,7 +24,7 @@ def integer(value: Any) -> int | None:
 
 
 def flag(value: Any) -> bool:
-    """A boolean. The API writes 1 and 0; a missing value is false."""
+    """Return a boolean. The API writes 1 and 0; a missing value is false."""
     if value in (None, ""):
         return False
     if value in (True, False):  # 1, 0, 1.0 and 0.0 among them
@@ -34,7 +34,7 @@ def flag(value: Any) -> bool:
 
 
 def text(value: Any) -> str:
-    """Text with LF line endings, as XML delivers it; None becomes the empty string."""
+    """Return the text with LF line endings, as XML delivers it. None becomes the empty string."""
     if value is None:
         return ""
     if not isinstance(value, str):
@@ -44,27 +44,27 @@ def text(value: Any) -> str:
 
 
 def name(value: Any) -> str | None:
-    """A stripped name; None if it is empty."""
+    """Return a stripped name; None if it is empty."""
     return text(value).strip() or None
 
 
 def names(value: Any) -> tuple[str, ...]:
-    """A list of names in lower case, in order."""
+    """Return a list of names in lower case, in order."""
     return tuple(text(item).strip().lower() for item in _items(value))
 
 
 def integers(value: Any) -> tuple[int, ...]:
-    """A list of whole numbers, in order."""
+    """Return a list of whole numbers, in order."""
     return tuple(number for item in _items(value) if (number := integer(item)) is not None)
 
 
 def integer_set(value: Any) -> tuple[int, ...]:
-    """A set of whole numbers, sorted."""
+    """Return a set of whole numbers, sorted."""
     return tuple(sorted(set(integers(value))))
 
 
 def label_set(value: Any) -> tuple[str, ...]:
-    """A set of tags, sorted. Tags are case-insensitive, and the first spelling is kept."""
+    """Return a set of tags, sorted. Tags are case-insensitive, and the first spelling is kept."""
     by_key: dict[str, str] = {}
     for item in _items(value):
         label = text(item).strip()
@@ -74,7 +74,7 @@ def label_set(value: Any) -> tuple[str, ...]:
 
 
 def has_control_characters(value: str) -> bool:
-    """Whether a text holds characters that XML, and so the API, cannot carry."""
+    """Return whether a text holds characters that XML, and so the API, cannot carry."""
     return bool(_CONTROL.search(value))
 
 

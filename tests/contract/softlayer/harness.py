@@ -74,15 +74,15 @@ def hurried_guests() -> HurriedGuests:
 
 def while_waiting(monkeypatch: pytest.MonkeyPatch, action: Callable[[], object], *, after: float = 0) -> None:
     """Runs `action` at each poll of a provider that has waited for `after` seconds on its own clock."""
-    say = Progress.say
+    report = Progress.report
 
-    def say_and_act(progress: Progress, what: str) -> None:
+    def report_and_act(progress: Progress, what: str) -> None:
         is_due = progress.elapsed_seconds >= after
-        say(progress, what)
+        report(progress, what)
         if is_due:
             action()
 
-    monkeypatch.setattr(Progress, "say", say_and_act)
+    monkeypatch.setattr(Progress, "report", report_and_act)
 
 
 def keys(**cloud: Any) -> SshKeyProvider:

@@ -17,7 +17,9 @@ OPTIONS = {
         {"template": {"operatingSystemReferenceCode": code}}
         for code in ("DEBIAN_13_64", "UBUNTU_24_64", "ROCKYLINUX_9_64")
     ],
-    "flavors": [{"template": {"supplementalCreateObjectOptions": {"flavorKeyName": one}}} for one in FLAVORS],
+    "flavors": [
+        {"template": {"supplementalCreateObjectOptions": {"flavorKeyName": flavor}}} for flavor in FLAVORS
+    ],
 }
 
 
@@ -48,10 +50,10 @@ def test_no_hint_if_all_is_available_or_the_options_are_unknown() -> None:
     assert alternatives(lambda *_: OPTIONS, wanted) == ""
     assert alternatives(lambda *_: None, declared()) == ""
 
-    def silent(*_: Any) -> Any:
+    def unreachable(*_: Any) -> Any:
         raise UnavailableError
 
-    assert alternatives(silent, declared()) == ""
+    assert alternatives(unreachable, declared()) == ""
 
 
 @pytest.mark.parametrize(

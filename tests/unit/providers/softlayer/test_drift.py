@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from providers.softlayer.drift import apart, noted, warnings
+from providers.softlayer.drift import drift_outputs, split_drift, warnings
 from providers.softlayer.guest_wire import observe
 from tests.unit.providers.softlayer.fakes import declared
 from tests.unit.providers.softlayer.test_guest_wire import live
@@ -41,7 +41,7 @@ def preset(name: str) -> dict[str, Any]:
 def test_drift_that_needs_a_replacement_or_restart_is_only_reported(
     inputs: Any, shown: dict[str, Any], drift: dict[str, Any]
 ) -> None:
-    kept, found = apart(observe({**live(inputs), **shown}, inputs), inputs)
+    kept, found = split_drift(observe({**live(inputs), **shown}, inputs), inputs)
     assert kept == inputs
     assert found == drift
     (field, value), (message,) = next(iter(drift.items())), warnings(inputs, found)
@@ -61,13 +61,13 @@ def test_drift_that_needs_a_replacement_or_restart_is_only_reported(
 def test_drift_that_can_be_fixed_in_place_goes_into_the_state(
     inputs: Any, shown: dict[str, Any], change: dict[str, Any]
 ) -> None:
-    kept, found = apart(observe({**live(inputs), **shown}, inputs), inputs)
+    kept, found = split_drift(observe({**live(inputs), **shown}, inputs), inputs)
     assert kept == dataclasses.replace(inputs, **change)
-    assert (found, noted(found), warnings(inputs, found)) == ({}, {}, [])
+    assert (found, drift_outputs(found), warnings(inputs, found)) == ({}, {}, [])
 
 
 def test_each_drifted_property_has_its_own_warning() -> None:
     shown = {"hourlyBillingFlag": False, "datacenter": {"name": "tor04"}, "notes": "by hand"}
-    kept, found = apart(observe({**live(PLAIN), **shown}, PLAIN), PLAIN)
+    kept, found = split_drift(observe({**live(PLAIN), **shown}, PLAIN), PLAIN)
     assert kept == dataclasses.replace(PLAIN, notes="by hand")
     assert len(warnings(PLAIN, found)) == 2

@@ -54,8 +54,8 @@ def test_processes_that_share_a_file_share_the_pace(tmp_path: Path) -> None:
 
 def test_the_limit_that_a_refusal_names_is_kept_by_all(tmp_path: Path) -> None:
     clock = FakeSharedClock()
-    one, other = (RequestBudget(clock=clock, path=tmp_path / "pace") for _ in range(2))
-    assert one.refused(FIVE)
+    budget, other = (RequestBudget(clock=clock, path=tmp_path / "pace") for _ in range(2))
+    assert budget.refused(FIVE)
     assert not other.refused(FIVE), "it was reported already"
     for _ in range(10):
         other.take()
@@ -64,7 +64,7 @@ def test_the_limit_that_a_refusal_names_is_kept_by_all(tmp_path: Path) -> None:
     assert busiest_second(clock.gone) <= 2
 
     clock.now += 700
-    assert one.refused(FIVE), "it is news again"
+    assert budget.refused(FIVE), "it is news again"
     clock.now += 4000
     clock.gone.clear()
     for _ in range(20):

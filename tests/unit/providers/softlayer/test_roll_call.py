@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
-from providers.softlayer.roll_call import RollCall
+from providers.softlayer.roll_call import GuestCache
 from tests.unit.providers.softlayer.fakes import REFUSALS, FakeAccount, FakeClock, api_on
 
 
@@ -15,7 +15,7 @@ def account_with(count: int) -> tuple[FakeAccount, list[int]]:
 
 def test_a_refresh_of_200_servers_is_one_list() -> None:
     account, ids = account_with(200)
-    api, roll = api_on(account), RollCall("galera-swarm:test")
+    api, roll = api_on(account), GuestCache("galera-swarm:test")
     with ThreadPoolExecutor(4) as pool:
         read = list(pool.map(lambda guest_id: roll.read(api, guest_id), ids))
     assert [guest and guest["id"] for guest in read] == ids
@@ -24,7 +24,7 @@ def test_a_refresh_of_200_servers_is_one_list() -> None:
 
 def test_a_second_read_is_fresh() -> None:
     account, (first, second) = account_with(2)
-    api, roll = api_on(account), RollCall("galera-swarm:test")
+    api, roll = api_on(account), GuestCache("galera-swarm:test")
     roll.read(api, first)
     account.guests[first] = {**account.guests[first], "notes": "new"}
     assert (roll.read(api, first) or {})["notes"] == "new"
@@ -36,7 +36,7 @@ def test_a_second_read_is_fresh() -> None:
 
 def test_an_unlisted_guest_is_read_by_id() -> None:
     account, (shown, hidden, gone) = account_with(3)
-    api, roll = api_on(account), RollCall("galera-swarm:test")
+    api, roll = api_on(account), GuestCache("galera-swarm:test")
     listed = {shown: account.guests[shown]}
     account._getVirtualGuests = lambda **_: list(listed.values())  # type: ignore[method-assign]
     del account.guests[gone]
@@ -49,7 +49,7 @@ def test_an_unlisted_guest_is_read_by_id() -> None:
 def test_an_account_that_gives_no_list_is_asked_server_by_server() -> None:
     account, ids = account_with(5)
     account.fail["getVirtualGuests"] = [REFUSALS["no such price"]]
-    api, roll = api_on(account), RollCall("galera-swarm:test")
+    api, roll = api_on(account), GuestCache("galera-swarm:test")
     for guest_id in ids + ids:
         assert roll.read(api, guest_id) == account.guests[guest_id]
     assert account.calls == {"getVirtualGuests": 1, "getObject": 10}

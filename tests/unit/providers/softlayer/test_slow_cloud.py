@@ -7,8 +7,8 @@ from SoftLayer import SoftLayerAPIError
 
 from providers.softlayer.costs import Moves
 from providers.softlayer.errors import CloudError
-from providers.softlayer.free_objects import removed_when_free
-from providers.softlayer.roll_call import RollCall
+from providers.softlayer.free_objects import remove_when_free
+from providers.softlayer.roll_call import GuestCache
 from providers.topology import budget
 from tests.unit.providers.softlayer.fakes import REFUSALS, FakeAccount, FakeClock, api_on, declared
 
@@ -27,7 +27,7 @@ def test_a_refresh_lists_all_servers_once_however_long_that_takes(seconds: int) 
         return listed(**options)
 
     account._getVirtualGuests = slowly
-    roll, api = RollCall("galera-swarm:test"), api_on(account)
+    roll, api = GuestCache("galera-swarm:test"), api_on(account)
     for guest_id in ids:
         roll.read(api, guest_id)
     assert account.calls["getVirtualGuests"] == 1
@@ -44,7 +44,7 @@ def judged(account: FakeAccount, maximum: int, monkeypatch: pytest.MonkeyPatch) 
 def test_one_fault_does_not_let_an_expensive_datacenter_pass(
     fault: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    account, asked = FakeAccount(FakeClock()), [0]
+    account, requests = FakeAccount(FakeClock()), [0]
     account._generateOrderTemplate = lambda wanted: {
         "useHourlyPricing": True,
         "prices": [{"id": 1, "hourlyRecurringFee": FEES[wanted["datacenter"]["name"]]}],
@@ -52,8 +52,8 @@ def test_one_fault_does_not_let_an_expensive_datacenter_pass(
     verified = account._verifyOrder
 
     def verify(order: Any) -> Any:
-        asked[0] += 1
-        if asked[0] == 2:
+        requests[0] += 1
+        if requests[0] == 2:
             raise REFUSALS[fault]
         return verified(order)
 
@@ -85,4 +85,4 @@ def test_a_blocked_removal_is_reported_with_the_clouds_message() -> None:
 
     account.call = call
     with pytest.raises(CloudError, match="named by a rule of security group 9"):
-        removed_when_free(api_on(account), "Network_SecurityGroup", 7, "id", lambda _: True)
+        remove_when_free(api_on(account), "Network_SecurityGroup", 7, "id", lambda _: True)

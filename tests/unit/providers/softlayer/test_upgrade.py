@@ -63,5 +63,5 @@ def test_a_disk_is_ordered_of_the_kind_that_the_guest_has(
     guest = account.add("db-1", "example.com", blockDevices=[{"device": "0", "diskImage": {"capacity": 25}}])
     upgrade(api_on(account), guest, wanted, ["disks"])
     (order,) = account.placed
-    assert [one["id"] for one in order["prices"]] == [price]
+    assert [entry["id"] for entry in order["prices"]] == [price]
     assert order.get("presetId") == preset
