@@ -35,7 +35,9 @@ class AclToken(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class AclSystemArgs:
-    """servers: the Consul servers, tried in this order. http_port: the API's port on their loopback.
+    """The tokens to declare, and how to reach Consul.
+
+    servers: the Consul servers, tried in this order. http_port: the API's port on their loopback.
 
     management_token: the bootstrap token, a secret. The program generates it beforehand and keeps it in its
     state, so that an interrupted run can resume.
@@ -77,7 +79,7 @@ class AclSystemProvider(StatelessProvider):
                 answer = _read_own_token(api)
         except (ConsulError, SshError) as exc:
             return self.unseen(id_, props, exc)
-        is_lost = answer.status == 403 and NOT_KNOWN in answer.words()
+        is_lost = answer.status == 403 and NOT_KNOWN in answer.summary()
         return gone() if is_lost else self.found(id_, props)
 
 
@@ -127,28 +129,29 @@ def _bootstrap(api: Api, management: str) -> str:
     if answer.ok:
         _replace_generated_token(api, management, answer.content)
         return ""
-    if ALREADY_SET_UP not in answer.words():
-        return answer.words()
+    if ALREADY_SET_UP not in answer.summary():
+        return answer.summary()
     again = _read_own_token(api)
     if not again.ok:
         message = (
             "Consul's ACL system was set up with another management token than this stack's: if its data is"
             f" this stack's, reset it (https://developer.hashicorp.com/consul/docs/security/acl, on"
-            f" {api.server}), else remove the volume of each agent ({answer.words()})"
+            f" {api.server}), else remove the volume of each agent ({answer.summary()})"
         )
         raise ConsulError(message)
     return ""
 
 
 def _replace_generated_token(api: Api, management: str, generated: Any) -> None:
-    """Consul before 1.15 ignores the requested bootstrap token. Use the one it generated to create ours.
+    """Create our token with the one that Consul generated. Before 1.15, it ignores the requested bootstrap
+    token.
 
     The generated token is stored nowhere, and losing it would lock the ACL system. So this function waits out
     a leader election itself.
     """
     if generated["SecretID"] == management:
         return
-    theirs = api.by(str(generated["SecretID"]))
+    theirs = api.with_token(str(generated["SecretID"]))
     wanted = {
         "SecretID": management,
         "Description": "made by galera-swarm",
@@ -158,7 +161,7 @@ def _replace_generated_token(api: Api, management: str, generated: Any) -> None:
     def poll() -> NotYet | None:
         answer = theirs.put("/v1/acl/token", wanted)
         # A request whose response was lost may still have created the token.
-        return None if answer.ok or _read_own_token(api).ok else NotYet(answer.words())
+        return None if answer.ok or _read_own_token(api).ok else NotYet(answer.summary())
 
     def fail(reason: str) -> NoReturn:
         message = f"creating the management token was refused by Consul on {api.server}: {reason}"

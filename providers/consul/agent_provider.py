@@ -11,7 +11,7 @@ from pulumi.dynamic import ReadResult
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.api import Api
 from providers.consul.errors import ConsulError, NoAnswerError
-from providers.consul.leaving import come_back, leave
+from providers.consul.leaving import clear_marker, leave
 from providers.consul.voters import voters
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.pki import ExpiryLooks
@@ -139,7 +139,7 @@ class _Wait:
         )
 
     def _poll(self) -> str | NotYet:
-        """The agent's state once it is ready."""
+        """Return the agent's state once it is ready."""
         server, manager = self._sessions()
         if not self._is_current:
             try:
@@ -166,7 +166,7 @@ class _Wait:
             return NotYet(str(exc))
 
     def _server_problem(self, api: Api, server: Session, manager: Session) -> str:
-        """Why a Consul server is not ready. Empty once the next one may restart."""
+        """Return why a Consul server is not ready. Empty once the next one may restart."""
         own = f"{self._props['address']}:{whole(self._props, 'rpc_port')}"
         leader, peers = api.leader(), api.peers()
         if not leader:
@@ -189,7 +189,7 @@ class _Wait:
     def _waits_for_renewal_only(
         self, server: Session, peers: Sequence[str], missing: Collection[str] | None
     ) -> bool:
-        """Whether the only obstacle is that other servers' certificates have expired (`pki.expired`).
+        """Return whether the only obstacle is that other servers' certificates have expired (`pki.expired`).
 
         peers: the voters' RPC addresses, at which they present their certificates to each other.
         """
@@ -201,7 +201,7 @@ class _Wait:
         if self._server is None:
             target = Target.from_inputs(self._props["ssh"])
             self._server = self._stack.enter_context(connect(target, deadline_seconds=RECONNECT_SECONDS))
-            come_back(self._server, str(self._props["volume"]))
+            clear_marker(self._server, str(self._props["volume"]))
         if self._manager is None:
             link = any_manager(self._props["manager_ssh"], patience_seconds=RECONNECT_SECONDS)
             self._manager = self._stack.enter_context(link)[0]
@@ -236,7 +236,7 @@ def _state(api: Api, props: Mapping[str, Any]) -> str:
 
 
 def _servers(manager: Session) -> int:
-    """The number of Consul server services."""
+    """Return the number of Consul server services."""
     output = manager.must(
         f"docker service ls -q --filter label={ROLE_LABEL}=server", doing="counting Consul's services"
     )

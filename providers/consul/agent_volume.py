@@ -15,7 +15,7 @@ from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
 from providers.consul.errors import ConsulError
-from providers.consul.leaving import MARK, come_back, leave
+from providers.consul.leaving import MARK, clear_marker, leave
 from providers.patience import Patience
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, gone, without_provider
@@ -25,7 +25,7 @@ PEERS_FILE = "galera-swarm-peers"
 #: Seconds for a server to answer; it was prepared just before.
 PATIENCE_SECONDS = 60.0
 #: The shorter timeout for removing a volume, whose server may be gone.
-FAREWELL_SECONDS = 15.0
+REMOVAL_SECONDS = 15.0
 #: Seconds that a refresh waits for a server.
 REFRESH_SECONDS = 8.0
 #: How long to wait for the container of a removed service to exit.
@@ -99,7 +99,7 @@ class AgentVolumeProvider(StatelessProvider):
         Raises ConsulError if a container still uses it.
         """
         try:
-            with connect(Target.from_inputs(_props["ssh"]), deadline_seconds=FAREWELL_SECONDS) as server:
+            with connect(Target.from_inputs(_props["ssh"]), deadline_seconds=REMOVAL_SECONDS) as server:
                 _remove(server, str(_props["volume"]))
         except SshError as exc:
             print(f"warning: the volume of {_props['node']} is left to its server: {exc}", file=sys.stderr)
@@ -116,7 +116,7 @@ def _prepare(server: Session, props: Mapping[str, Any]) -> None:
     """Write the peers and clear this role's marker. Another role's stays until the service changes."""
     volume = str(props["volume"])
     _write_peers(server, volume, props["peer_addresses"])
-    come_back(server, volume, role=str(props["role"]))
+    clear_marker(server, volume, role=str(props["role"]))
 
 
 def _write_peers(server: Session, volume: str, addresses: Sequence[str]) -> None:
@@ -131,7 +131,7 @@ def _write_peers(server: Session, volume: str, addresses: Sequence[str]) -> None
 
 
 def _inspect(server: Session, volume: str) -> tuple[bool, str]:
-    """Whether the peers file exists, and the role in which the agent has left ("" if it has not).
+    """Return whether the peers file exists, and the role in which the agent has left ("" if it has not).
 
     Raises CommandFailedError if Docker does not answer.
     """

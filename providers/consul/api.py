@@ -31,11 +31,11 @@ class Answer:
 
     @property
     def ok(self) -> bool:
-        """Whether the request succeeded."""
+        """Return whether the request succeeded."""
         return self.status == 200
 
-    def words(self) -> str:
-        """The status and the content on one line, for messages."""
+    def summary(self) -> str:
+        """Return the status and the content on one line, for messages."""
         text = self.content if isinstance(self.content, str) else json.dumps(self.content)
         return f"{self.status} {' '.join(text.split())[:200]}".strip()
 
@@ -48,42 +48,42 @@ class Api:
 
     @property
     def server(self) -> str:
-        """The name of the agent's server."""
+        """Return the name of the agent's server."""
         return self._server.name
 
-    def by(self, token: str) -> "Api":
-        """A client for the same agent with another token."""
+    def with_token(self, token: str) -> "Api":
+        """Return a client for the same agent with another token."""
         return Api(self._server, self._port, token)
 
     def get(self, path: str) -> Answer:
         """Raises NoAnswerError if no agent answers; SshError if the session is gone."""
-        return self._ask("GET", path, None)
+        return self._request("GET", path, None)
 
     def put(self, path: str, body: object = None) -> Answer:
-        return self._ask("PUT", path, body)
+        return self._request("PUT", path, body)
 
     def delete(self, path: str) -> Answer:
-        return self._ask("DELETE", path, None)
+        return self._request("DELETE", path, None)
 
     def must_put(self, path: str, body: object, *, doing: str) -> Any:
-        """The content of a PUT that must succeed. Raises ConsulError."""
+        """Return the content of a PUT that must succeed. Raises ConsulError."""
         answer = self.put(path, body)
         if not answer.ok:
-            message = f"{doing} was refused by Consul on {self.server}: {answer.words()}"
+            message = f"{doing} was refused by Consul on {self.server}: {answer.summary()}"
             raise ConsulError(message)
         return answer.content
 
     def leader(self) -> str:
-        """Address of the leader, empty without one."""
+        """Return the leader's address, or an empty string without a leader."""
         answer = self.get("/v1/status/leader")
         return str(answer.content) if answer.ok else ""
 
     def peers(self) -> list[str]:
-        """Addresses of the servers that vote or are about to."""
+        """Return the addresses of the servers that vote or are about to."""
         answer = self.get("/v1/status/peers")
         return [str(peer) for peer in answer.content or ()] if answer.ok else []
 
-    def _ask(self, method: str, path: str, body: object) -> Answer:
+    def _request(self, method: str, path: str, body: object) -> Answer:
         connection = http.client.HTTPConnection("127.0.0.1", self._port, timeout=REPLY_SECONDS)
         headers = {"Connection": "close"} | ({"X-Consul-Token": self._token} if self._token else {})
         try:
@@ -104,7 +104,7 @@ class Api:
 
 @contextmanager
 def any_agent(servers: Sequence[Mapping[str, Any]], port: int, token: str) -> Iterator[Api]:
-    """A client for the first server (given by its `ssh` input) whose agent answers and knows a leader.
+    """Yield a client for the first server (given by its `ssh` input) whose agent answers and knows a leader.
 
     Raises ConsulError, with each server's reason, if there is none.
     """

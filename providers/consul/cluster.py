@@ -19,7 +19,9 @@ from providers.stateless import RepeatedProvider, whole
 
 @dataclass(frozen=True, kw_only=True)
 class WorkingConsulArgs:
-    """servers: SSH to the Consul servers. server_names: their names. agents: the names of all agents.
+    """The agents and instances that must be healthy.
+
+    servers: SSH to the Consul servers. server_names: their names. agents: the names of all agents.
 
     service: the database's name in Consul. instances: the IDs of its instances, which must all be passing.
     triggers: a change repeats the check.
@@ -44,7 +46,7 @@ class WorkingConsulProvider(RepeatedProvider):
     COMPARED: ClassVar = all_but(INPUTS, "servers", "timeout_seconds")
 
     def apply(self, props: dict[str, Any]) -> Mapping[str, Any]:
-        """Wait. Raises ConsulError, naming what is missing, if progress stops."""
+        """Wait until Consul is healthy. Raises ConsulError, naming what is missing, if progress stops."""
         return _await_work(props)
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -100,7 +102,7 @@ def _await_work(props: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _inspect(api: Api, props: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
-    """The resource's outputs, and a description of what is still wrong."""
+    """Return the resource's outputs, and a description of what is still wrong."""
     seen = voters(api)
     if seen is None:
         return {}, "the management token is not known to it"
@@ -113,8 +115,8 @@ def _inspect(api: Api, props: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
         if check.get("CheckID") == "serfHealth"
     }
     answering = {
-        str(one["Service"]["ID"])
-        for one in api.get(f"/v1/health/service/{props['service']}?passing=true").content or ()
+        str(instance["Service"]["ID"])
+        for instance in api.get(f"/v1/health/service/{props['service']}?passing=true").content or ()
     }
     problems = (
         ("no leader", () if leader else ("",)),

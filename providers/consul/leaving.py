@@ -48,12 +48,12 @@ def _leave_by_itself(props: Mapping[str, Any]) -> str | None:
                 answer = api.put("/v1/agent/leave")
             except NoAnswerError:
                 return None  # The agent exited before it finished its response.
-            return None if answer.ok else answer.words()
+            return None if answer.ok else answer.summary()
     except (SshError, NoAnswerError) as exc:
         return str(exc)
 
 
-def come_back(server: Session, volume: str, *, role: str | None = None) -> None:
+def clear_marker(server: Session, volume: str, *, role: str | None = None) -> None:
     """Remove the marker (with `role`, only that role's), so that a parked agent starts again."""
     if_so = f'[ "$(cat {_MARK_PATH} 2>/dev/null)" = {shlex.quote(role)} ] || exit 0; ' if role else ""
     server.must(f"{_mountpoint(volume)}; {if_so}rm -f {_MARK_PATH}", doing="letting Consul's agent start")
@@ -63,7 +63,9 @@ _MARK_PATH = f'"$m/{MARK}"'
 
 
 def _mountpoint(volume: str) -> str:
-    """Shell code that sets $m to the volume's directory, or exits with 0 if there is no such volume."""
+    """Return shell code that sets $m to the volume's directory, or exits with 0 if there is no such
+    volume.
+    """
     name = shlex.quote(volume)
     return f"m=$(docker volume inspect -f '{{{{.Mountpoint}}}}' {name} 2>/dev/null) || exit 0"
 
@@ -79,7 +81,7 @@ def _api(server: Session, props: Mapping[str, Any]) -> Api:
 
 
 def _others(props: Mapping[str, Any]) -> Sequence[Mapping[str, Any]]:
-    """The Consul servers other than the one that leaves."""
+    """Return the Consul servers other than the one that leaves."""
     return [ssh for ssh in props["peers"] if not same_server(ssh, props["ssh"])]
 
 
@@ -106,7 +108,7 @@ def _force_leave(props: Mapping[str, Any]) -> None:
             if own in api.peers():
                 answer = api.delete(f"/v1/operator/raft/peer?address={own}")
                 if not answer.ok:
-                    _warn(f"{node} still counts as a Consul server: {answer.words()}")
+                    _warn(f"{node} still counts as a Consul server: {answer.summary()}")
     except (ConsulError, SshError) as exc:
         _warn(f"{node} still counts as a Consul server: {exc}")
 

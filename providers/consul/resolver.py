@@ -22,7 +22,9 @@ SHORT_PATIENCE_SECONDS = 15.0
 
 @dataclass(frozen=True, kw_only=True)
 class ServerResolverArgs:
-    """ssh, server_id, node: the server. address: where its agent serves DNS. domain: Consul's DNS domain.
+    """The server and the DNS domain to resolve.
+
+    ssh, server_id, node: the server. address: where its agent serves DNS. domain: Consul's DNS domain.
 
     script: the text of services/consul/resolver.
     """

@@ -18,7 +18,9 @@ from providers.stateless import whole
 
 @dataclass(frozen=True, kw_only=True)
 class ServerRestartCheckArgs:
-    """ssh: the agent's server. member: its name in Consul. servers: the names of all declared voters.
+    """The Consul server that is about to restart.
+
+    ssh: the agent's server. member: its name in Consul. servers: the names of all declared voters.
 
     certificate: the agent's, in PEM. token: the management token, a secret. triggers: what restarts it.
     """
@@ -43,7 +45,8 @@ class ServerRestartCheckProvider(RestartCheckProvider):
         return mistimed_of(str(props["member"]), str(props["certificate"]), props["ssh"])
 
     def voters(self, props: Mapping[str, Any]) -> Voters | None:
-        """None if the agent does not answer, knows no leader, or has no ACL system to query yet.
+        """Return the voters, or None if the agent does not answer, knows no leader, or has no ACL system to
+        query yet.
 
         Autopilot eventually drops a lost server from its list, so unlisted servers count as missing.
         """
@@ -55,7 +58,7 @@ class ServerRestartCheckProvider(RestartCheckProvider):
             return None
         if not seen:
             return None
-        well = {one.name: one.is_healthy for one in seen if one.votes}
+        well = {voter.name: voter.is_healthy for voter in seen if voter.votes}
         return Voters(well=well, missing=[name for name in props["servers"] if name not in well])
 
 

@@ -20,7 +20,7 @@ class Voter:
 
 
 def voters(api: Api) -> list[Voter] | None:
-    """All servers that the leader knows, or None while Consul does not know the management token.
+    """Return all servers that the leader knows, or None while Consul does not know the management token.
 
     Raises ConsulError for an unexpected response.
     """
@@ -31,17 +31,17 @@ def voters(api: Api) -> list[Voter] | None:
     if answer.status not in (200, 429) or not isinstance(answer.content, dict):
         if answer.status == 500:
             return []
-        message = f"Consul on {api.server} does not list its servers: {answer.words()}"
+        message = f"Consul on {api.server} does not list its servers: {answer.summary()}"
         raise ConsulError(message)
-    return [_voter(one) for one in answer.content.get("Servers") or ()]
+    return [_voter(entry) for entry in answer.content.get("Servers") or ()]
 
 
-def _voter(one: dict[str, Any]) -> Voter:
+def _voter(entry: dict[str, Any]) -> Voter:
     return Voter(
-        name=str(one.get("Name")),
-        address=str(one.get("Address")),
-        votes=bool(one.get("Voter")),
-        leads=bool(one.get("Leader")),
-        is_healthy=bool(one.get("Healthy")) and one.get("SerfStatus") == "alive",
-        version=str(one.get("Version") or ""),
+        name=str(entry.get("Name")),
+        address=str(entry.get("Address")),
+        votes=bool(entry.get("Voter")),
+        leads=bool(entry.get("Leader")),
+        is_healthy=bool(entry.get("Healthy")) and entry.get("SerfStatus") == "alive",
+        version=str(entry.get("Version") or ""),
     )

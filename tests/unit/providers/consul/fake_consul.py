@@ -90,7 +90,9 @@ class FakeConsul:
             if method == "GET":
                 return (200, self.policies[key]) if key in self.policies else (404, "not found")
             if method == "DELETE":
-                self.policies = {name: one for name, one in self.policies.items() if one["ID"] != key}
+                self.policies = {
+                    name: policy for name, policy in self.policies.items() if policy["ID"] != key
+                }
                 return 200, True
             self.policies[body["Name"]] = {"ID": f"id-of-{body['Name']}", **body}
             return 200, {}
@@ -108,7 +110,7 @@ class FakeConsul:
     def _rest(self, own: str, method: str, path: str, query: str) -> tuple[int, Any]:
         if path == "/v1/operator/autopilot/health":
             servers = [self._server(name) for name in self.peers]
-            return (200 if all(one["Healthy"] for one in servers) else 429), {"Servers": servers}
+            return (200 if all(server["Healthy"] for server in servers) else 429), {"Servers": servers}
         if path == "/v1/agent/leave":
             self._gone(own)
             return 200, None
@@ -120,7 +122,7 @@ class FakeConsul:
             return 200, None
         if path == "/v1/health/state/passing":
             return 200, [{"Node": name, "CheckID": "serfHealth"} for name in sorted(self.nodes)]
-        return 200, [{"Service": {"ID": one}} for one in sorted(self.instances)]
+        return 200, [{"Service": {"ID": instance}} for instance in sorted(self.instances)]
 
     def _server(self, name: str) -> dict[str, Any]:
         return {

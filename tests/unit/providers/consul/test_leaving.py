@@ -4,7 +4,7 @@ import pytest
 
 from providers.consul import AgentVolumeProvider, ConsulError
 from providers.consul.agent_volume import PEERS_FILE
-from providers.consul.leaving import MARK, come_back, leave
+from providers.consul.leaving import MARK, clear_marker, leave
 from tests.unit.providers.consul.fake_consul import FakeSites, ssh
 from tests.unit.providers.consul.fake_consul import volume_props as props
 
@@ -26,7 +26,7 @@ def test_a_server_leaves_by_itself_and_stays_parked(made: FakeSites) -> None:
     assert made.consul.peers == ["db-1", "db-2"]
     mark = made.servers["db-3"].volume_file(MARK)
     assert mark.read_text() == "server\n"
-    come_back(made.servers["db-3"], "consul-data")
+    clear_marker(made.servers["db-3"], "consul-data")
     assert not mark.exists()
 
 
