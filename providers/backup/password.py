@@ -21,7 +21,9 @@ _CONNECT_SECONDS = 20.0
 
 @dataclass(frozen=True, kw_only=True)
 class RepositoryPasswordArgs:
-    """ssh: to the agents' servers. place: of the repository; a former one keeps its password.
+    """One step of a password change.
+
+    ssh: to the agents' servers. place: of the repository; a former one keeps its password.
 
     former: the password that the stack had before this resource existed, as while backups were off.
     """
@@ -40,15 +42,15 @@ class RepositoryPasswordProvider(StatelessProvider):
     COMPARED: ClassVar = all_but(INPUTS, "ssh", "former")
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """Raises SshError unless an agent has replaced a former password."""
+        """Replace a former password, if there is one. Raises SshError unless an agent has done it."""
         if (former := props.get("former")) and former.strip() != props["password"].strip():
-            _ask_any(props, former)
+            _run_on_any_agent(props, former)
         return CreateResult(f"password-{props['step']}", outs=without_provider(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """Raises SshError unless an agent has done it."""
+        """Apply the step to the repository. Raises SshError unless an agent has done it."""
         if _olds["place"] == _news["place"] and _olds["password"].strip() != _news["password"].strip():
-            _ask_any(_news, (_news if _news["step"] == "add" else _olds)["password"])
+            _run_on_any_agent(_news, (_news if _news["step"] == "add" else _olds)["password"])
         return UpdateResult(outs=without_provider(_news))
 
 
@@ -61,7 +63,7 @@ class RepositoryPassword(ResourceOf[RepositoryPasswordArgs], module="backup", na
     SECRET_OUTPUTS = ("password", "former")
 
 
-def _ask_any(props: Mapping[str, Any], password: str) -> None:
+def _run_on_any_agent(props: Mapping[str, Any], password: str) -> None:
     reasons = []
     for ssh in props["ssh"]:
         try:

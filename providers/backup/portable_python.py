@@ -19,7 +19,10 @@ exec "$home/lib/{loader}" --library-path "$home/lib" "$home/bin/python3" "$@"
 
 
 def install(tools: Path) -> None:
-    """Afterwards `tools/python` starts it. The copy before stays, since agents are running on it."""
+    """Copy the interpreter, so that `tools/python` starts it.
+
+    The previous copy stays, since agents are running on it.
+    """
     if sys.version_info < (3, 11):  # noqa: UP036 -- it is the image's Python
         sys.exit("backup.agentImage needs Python 3.11 or newer")
     launcher = tools / "python"

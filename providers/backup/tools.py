@@ -21,7 +21,7 @@ from providers.swarm.pinned_image import PULL_SECONDS
 #: Seconds for a server to answer: normally, and in a refresh, when it may be down.
 PATIENCE_SECONDS, REFRESH_SECONDS = 60.0, 8.0
 
-_LOOK = """root=$(docker info -f '{{{{.DockerRootDir}}}}') && [ -n "$root" ] || exit 1
+_INSPECT = """root=$(docker info -f '{{{{.DockerRootDir}}}}') && [ -n "$root" ] || exit 1
 [ -s "$root"/volumes/{volume}/_data/restic ] || echo missing"""
 
 # Replaced by a rename, so that a running restic keeps the file that it was started from.
@@ -33,7 +33,9 @@ _COPY = (
 
 @dataclass(frozen=True, kw_only=True)
 class BackupToolsArgs:
-    """server_id: a new server has no tools yet. image: restic's image. volume: where the tools go.
+    """The server and the tools to install on it.
+
+    server_id: a new server has no tools yet. image: restic's image. volume: where the tools go.
 
     directory: the repository's directory if it is on this server, else empty. source: likewise for
     `backup.restoreFrom`.
@@ -61,7 +63,7 @@ class BackupToolsProvider(RepeatedProvider):
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Report the tools as gone if their volume lacks them, as on a new data disk."""
-        command = _LOOK.format(volume=shlex.quote(props["volume"]))
+        command = _INSPECT.format(volume=shlex.quote(props["volume"]))
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
                 is_missing = server.must(command, doing="looking for the programs for backups")
@@ -77,7 +79,7 @@ class BackupTools(ResourceOf[BackupToolsArgs], module="backup", name="BackupTool
 
 
 def copy_commands(volume: str, image: str, python_image: str) -> list[list[str]]:
-    """The docker commands that fill the volume."""
+    """Return the docker commands that fill the volume."""
     run = ["docker", "run", "--rm", "--network=none", f"--volume={volume}:/tools"]
     script = Path(__file__).with_name("portable_python.py").read_text()
     return [

@@ -9,7 +9,7 @@ from providers.backup import password
 def test_a_former_password_is_replaced_when_backups_begin_again(
     monkeypatch: pytest.MonkeyPatch, former: str | None, retired: list[str]
 ) -> None:
-    asked: list[str] = []
-    monkeypatch.setattr(password, "_ask_any", lambda _, given: asked.append(given))
+    commands: list[str] = []
+    monkeypatch.setattr(password, "_run_on_any_agent", lambda _, given: commands.append(given))
     password.RepositoryPasswordProvider().create({"step": "retire", "password": "new", "former": former})
-    assert asked == retired
+    assert commands == retired
