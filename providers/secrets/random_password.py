@@ -19,7 +19,9 @@ SHORTEST = 12
 
 @dataclass(frozen=True, kw_only=True)
 class RandomPasswordArgs:
-    """length: number of characters, at least 12. Both arguments are read only at creation.
+    """How the password is generated.
+
+    length: number of characters, at least 12. Both arguments are read only at creation.
 
     initial: a secret to use instead of a random password, for existing data that already has one.
     """
@@ -59,7 +61,7 @@ class RandomPassword(ResourceOf[RandomPasswordArgs], module="secrets", name="Ran
 
 
 def random_password(length: int) -> str:
-    """A cryptographically random string from ALPHABET that starts with a letter or a digit.
+    """Return a cryptographically random string from ALPHABET that starts with a letter or a digit.
 
     A leading dash would be parsed as an option where the password is an argument.
     """
