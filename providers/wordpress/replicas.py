@@ -52,7 +52,7 @@ def _container(server: Session, services: Mapping[str, Any]) -> str | None:
 
 
 def page_fault(server: Session, port: int) -> str:
-    """Why the site does not answer on this server; empty if it does."""
+    """Return why the site does not answer on this server; empty if it does."""
     where = f"{server.name}:{port}"
     try:
         # This is the health page (services/wordpress/htaccess). Replicas of earlier releases show the login
@@ -71,7 +71,7 @@ def page_fault(server: Session, port: int) -> str:
 
 
 def _get(server: Session, port: int, host: str, path: str) -> HTTPResponse:
-    """The status and headers of a page."""
+    """Return the status and headers of a page."""
     with closing(server.open_channel("127.0.0.1", port)) as channel:
         channel.settimeout(PAGE_SECONDS)
         channel.sendall(f"GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n".encode())

@@ -77,7 +77,9 @@ class InstalledSite(ResourceOf[InstalledSiteArgs], module="wordpress", name="Ins
 
 
 def _installed(props: Mapping[str, Any]) -> str:
-    """The version of WordPress, once all replicas run, the site is installed and every server answers."""
+    """Return the version of WordPress, once all replicas run, the site is installed and every
+    server answers.
+    """
     patience, version, restarts = Patience.of(props), "", defaultdict[str, Restarts](Restarts)
 
     def poll() -> str | NotYet:

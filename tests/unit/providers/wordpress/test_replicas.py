@@ -56,7 +56,9 @@ class FakePage:
 
 
 def completed(*documents: Any) -> Completed:
-    return Completed(exit_status=0, stdout="".join(f"{json.dumps(one)}\n" for one in documents), stderr="")
+    return Completed(
+        exit_status=0, stdout="".join(f"{json.dumps(document)}\n" for document in documents), stderr=""
+    )
 
 
 def test_the_password_goes_over_stdin_alone() -> None:
