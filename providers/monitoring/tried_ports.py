@@ -24,7 +24,10 @@ done"""
 
 @dataclass(frozen=True, kw_only=True)
 class TriedPortsArgs:
-    """ssh: to the server with Prometheus. server: its name. ports: each by its key in the configuration."""
+    """The ports to check.
+
+    ssh: to the server with Prometheus. server: its name. ports: each by its key in the configuration.
+    """
 
     ssh: SshInputs
     server: str
@@ -67,7 +70,7 @@ def _ensure_free(props: Mapping[str, Any]) -> None:
 
 
 def _owners(lines: Sequence[Sequence[str]]) -> Iterator[str]:
-    """The foreign programs or containers that use a port.
+    """Yield the foreign programs or containers that use a port.
 
     Swarm services do not count, since the stack's own may swap their ports in one run.
     """

@@ -26,7 +26,9 @@ _TLS_PORT = 465
 
 @dataclass(frozen=True, kw_only=True)
 class TriedReceiversArgs:
-    """ssh: to the server with Alertmanager. mail_server: `host:port`; None if no mail is sent.
+    """The receivers to test.
+
+    ssh: to the server with Alertmanager. mail_server: `host:port`; None if no mail is sent.
 
     tls: whether STARTTLS is required. user, password: the mail server's login. sender, to: the mails'
     addresses. webhook: the URL, if there is one. services: the URLs of other receivers, by their keys.
@@ -101,7 +103,7 @@ def _tunnel_socket(server: Session, host: str, port: int) -> AbstractContextMana
 
 
 def _mail_problem(server: Session, props: Mapping[str, Any]) -> str:
-    """Why the server would refuse a mail, or "". A temporary error is fine: Alertmanager retries."""
+    """Return why the server would refuse a mail, or "". A temporary error is fine: Alertmanager retries."""
     host, _, port = str(props["mail_server"]).rpartition(":")
     try:
         with _tunnel_socket(server, host, int(port)) as sock:
@@ -150,7 +152,7 @@ class _Client(smtplib.SMTP):
 
 
 def _webhook_problem(server: Session, address: str) -> str:
-    """Why the webhook does not answer, or "". Any response to a HEAD request counts as an answer."""
+    """Return why the webhook does not answer, or "". Any response to a HEAD request counts as an answer."""
     url = urlsplit(address)
     is_tls, host = url.scheme == "https", str(url.hostname)
     port = url.port or (443 if is_tls else 80)

@@ -22,7 +22,10 @@ _OF_DOCKER = (125, 126, 127)
 
 @dataclass(frozen=True, kw_only=True)
 class TriedRulesArgs:
-    """ssh: to the server with Prometheus. image: the pinned one. rules: a file of rules, as text."""
+    """The rules to validate.
+
+    ssh: to the server with Prometheus. image: the pinned one. rules: a file of rules, as text.
+    """
 
     ssh: SshInputs
     image: pulumi.Input[str]

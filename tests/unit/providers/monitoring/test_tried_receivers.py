@@ -177,11 +177,11 @@ def test_a_mail_server_that_answers_byte_by_byte_times_out(
 
 @pytest.mark.parametrize("key", ["a-key", "a key", "clé"])
 def test_any_response_of_a_webhook_counts_as_an_answer(tried: TriedReceiversProvider, key: str) -> None:
-    asked: list[str] = []
+    requests: list[str] = []
 
     class Refusing(http.server.BaseHTTPRequestHandler):
         def do_HEAD(self) -> None:
-            asked.append(self.path)
+            requests.append(self.path)
             self.send_error(405)
 
         def log_message(self, *_: object) -> None:
@@ -192,7 +192,7 @@ def test_any_response_of_a_webhook_counts_as_an_answer(tried: TriedReceiversProv
         props = {"ssh": {}, "webhook": f"http://127.0.0.1:{server.server_port}/{key}"}
         outs = tried.create(props).outs
         server.shutdown()
-    assert (asked, outs["troubles"]) == ([f"/{quote(key)}"], [])
+    assert (requests, outs["troubles"]) == ([f"/{quote(key)}"], [])
     assert not tried.diff("tried", outs, props).changes
 
 
