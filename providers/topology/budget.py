@@ -14,7 +14,7 @@ from providers.topology.verdict import RESTARTING, Topology, replaced
 
 
 def moves(befores: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
-    """Which servers the new topology replaces or resizes.
+    """Return which servers the new topology replaces or resizes.
 
     befores: the last completed and the last attempted topology, as props. A server that the attempt may
     already have replaced does not count; one that it may have resized is later checked in the cloud.
@@ -37,7 +37,7 @@ def moves(befores: Sequence[Mapping[str, Any] | None], new: Topology) -> Moves:
 def too_dear(
     cloud: Any, budget: Mapping[str, Any], orders: Sequence[Mapping[str, Any]], change: Moves
 ) -> str | None:
-    """Why the run would exceed the maximum; None if it would not.
+    """Return why the run would exceed the maximum; None if it would not.
 
     cloud: the `cloud` section of the config. budget: `maximum`, and whether the run is a `preview`, which
     never fails because a price is unavailable. orders: each server as it would be ordered.
@@ -83,6 +83,6 @@ def _too_expensive_in_fallback(
 
 
 def _orders(guests: Sequence[GuestInputs], change: Moves) -> bool:
-    """Whether the run orders anything, judging by the topologies alone."""
+    """Return whether the run orders anything, judging by the topologies alone."""
     added = {guest.hostname for guest in guests} - {hostname for hostname, _ in change.names}
     return bool(added or change.replaced or change.resized)

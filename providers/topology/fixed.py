@@ -12,7 +12,7 @@ from providers.topology.verdict import REPLACING, Topology
 def fixed(
     reached: Mapping[str, Any], inputs: Mapping[str, Any], began: Mapping[str, Any]
 ) -> list[CheckFailure]:
-    """One failure for each change of a fixed setting. All topologies are props.
+    """Return one failure for each change of a fixed setting. All topologies are props.
 
     reached: that of the last complete run. began: that of the last run, which may have been interrupted.
     """
@@ -48,7 +48,10 @@ def _mode(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
 
 
 def _consul(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Disabling Consul deletes its volumes, so it can be enabled again under any name."""
+    """Return why Consul's settings cannot change.
+
+    Disabling it deletes its volumes, so it can return under any name.
+    """
     was, wanted = reached.get("consul") or {}, inputs.get("consul") or {}
     moved = [key for key in sorted(was) if wanted and changed(was[key], wanted.get(key))]
     if not moved:
@@ -61,8 +64,11 @@ def _consul(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
 
 
 def _tls(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Members restart one at a time, so each must connect to both changed and unchanged peers."""
-    was, wanted = (str(one.get("tls") or "none") for one in (reached, inputs))
+    """Return why the TLS mode cannot change.
+
+    Members restart one at a time, so each must connect to changed and unchanged peers.
+    """
+    was, wanted = (str(topology.get("tls") or "none") for topology in (reached, inputs))
     if not reached.get("members") or {was, wanted} != {"none", "required"}:
         return ""
     return (
@@ -72,7 +78,10 @@ def _tls(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
 
 
 def _uploads(reached: Mapping[str, Any], inputs: Mapping[str, Any]) -> str:
-    """Uploads on a single server are lost with it, and a new location starts empty."""
+    """Return why the uploads cannot move.
+
+    Those on a single server are lost with it, and a new location starts empty.
+    """
     was, wanted = reached.get("uploads") or {}, inputs.get("uploads") or {}
     if not was or inputs.get("start_empty"):
         return ""

@@ -74,7 +74,7 @@ class TopologyArgs:
     tls: str = _WITHOUT_TLS
 
     def props(self) -> dict[str, Any]:
-        """The topology as resource properties, which is also how `TopologySettled` records it."""
+        """Return the topology as resource properties, which is also how `TopologySettled` records it."""
         return {
             "servers": [dict(server) for server in self.servers],
             "managers": self.managers,
@@ -94,7 +94,9 @@ class TopologyArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class TopologyGuardArgs(TopologyArgs):
-    """settled: `TopologySettled.record` of the last complete deployment, a stack output.
+    """The guard's inputs besides the topology.
+
+    settled: `TopologySettled.record` of the last complete deployment, a stack output.
 
     Without it the guard compares with the last deployment that began, and cannot know that the change of a
         killed `up` is unfinished.
@@ -172,7 +174,10 @@ class TopologyGuardProvider(CloudProvider):
         return CheckResult(inputs, failures)
 
     def _refused(self, orders: Sequence[Mapping[str, Any]]) -> list[CheckFailure]:
-        """A failure for each order that the cloud would reject. Orders with unknown values are skipped."""
+        """Return a failure for each order that the cloud would reject.
+
+        Orders with unknown values are skipped.
+        """
         failures = []
         for order in orders:
             if holds_unknown(order):
@@ -184,12 +189,12 @@ class TopologyGuardProvider(CloudProvider):
         return failures
 
     def create(self, props: dict[str, Any]) -> CreateResult:
-        """The first deployment: there is no quorum yet that could be lost."""
+        """Accept the first deployment, which has no quorum yet that could be lost."""
         return CreateResult("topology", outs=without_provider(props))
 
 
 class TopologyGuard(Resource, module="topology", name="TopologyGuard"):
-    """Every server depends on it."""
+    """The check of the topology, on which every server depends."""
 
     servers: pulumi.Output[list[dict[str, Any]]]
     """The servers as checked; those of the last deployment if a targeted run skips the guard."""
@@ -221,13 +226,13 @@ def _renamed(before: str, after: str) -> str:
 
 
 def _protected_failures(before: Mapping[str, Any], inputs: Mapping[str, Any]) -> list[CheckFailure]:
-    """A failure if servers that were last registered as protected would be deleted.
+    """Return a failure if servers that were last registered as protected would be deleted.
 
     Pulumi refuses that too, but only after it has deleted the server's dependents, and a server that was
     removed from the config stays protected.
     """
-    identity = {one["name"]: one["identity"] for one in inputs.get("servers") or ()}
-    was = {one["name"]: one["identity"] for one in before.get("servers") or ()}
+    identity = {server["name"]: server["identity"] for server in inputs.get("servers") or ()}
+    was = {server["name"]: server["identity"] for server in before.get("servers") or ()}
     lost = [name for name in before.get("protected") or () if name in was and identity.get(name) != was[name]]
     if not lost:
         return []
@@ -239,7 +244,7 @@ def _protected_failures(before: Mapping[str, Any], inputs: Mapping[str, Any]) ->
 
 
 def _attempt(before: str | None, inputs: Mapping[str, Any]) -> str:
-    """An id that is equal in preview and in up, and new even when a topology is reverted."""
+    """Return an id that is equal in preview and in up, and new even when a topology is reverted."""
     topology = {key: inputs.get(key) for key in TopologyGuardProvider.COMPARED}
     text = json.dumps([before, topology], sort_keys=True)
     return hashlib.sha256(text.encode()).hexdigest()[:16]

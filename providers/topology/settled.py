@@ -14,7 +14,9 @@ from providers.topology.standing import foresee, refuse_loss, standing
 
 @dataclass(frozen=True, kw_only=True)
 class TopologySettledArgs:
-    """topology: what was reached. attempt: `TopologyGuard.attempt`.
+    """The topology to record.
+
+    topology: what was reached. attempt: `TopologyGuard.attempt`.
 
     network_id: the overlay network's id. services: the ids of the members' services, by name.
     members: the number of Galera members in each of these services.
@@ -49,7 +51,9 @@ class TopologySettledProvider(StatelessProvider):
         return UpdateResult(outs=without_provider(_news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """All properties are inputs, including the per-service keys, and a refresh must keep them all."""
+        """Return all properties are inputs, including the per-service keys, and a refresh must keep
+        them all.
+        """
         return ReadResult(id_, outs=without_provider(props), inputs=without_provider(props))
 
 
@@ -61,7 +65,7 @@ class TopologySettled(Resource, module="topology", name="TopologySettled"):
     """
 
     record: pulumi.Output[dict[str, Any]]
-    """`{topology, attempt}`."""
+    """The record `{topology, attempt}`."""
 
     def __init__(
         self, name: str, args: TopologySettledArgs, opts: pulumi.ResourceOptions | None = None

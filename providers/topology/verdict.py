@@ -39,7 +39,7 @@ class ServerFacts:
     shape: Mapping[str, Any]
 
     def fate(self, new: "ServerFacts | None") -> str | None:
-        """What must happen to turn this server into `new`; None if nothing."""
+        """Return what must happen to turn this server into `new`; None if nothing."""
         if new is None or new.identity != self.identity:
             return REPLACING
         # Local or SAN disks are part of the identity; here they only decide whether a resize replaces.
@@ -68,7 +68,7 @@ class Topology:
 
     @classmethod
     def from_props(cls, props: Mapping[str, Any]) -> "Topology":
-        """The inverse of `TopologyArgs.props`."""
+        """Build the topology from `TopologyArgs.props`."""
         servers = {
             str(server["name"]): ServerFacts(
                 identity=(str(server.get("datacenter")), str(server.get("identity"))),
@@ -90,7 +90,7 @@ class Topology:
         return cls(servers=servers, groups=groups, copies=copies, stepwise=stepwise)
 
     def moved(self, new: "Topology") -> dict[str, str]:
-        """What the new topology does to each server, omitting unchanged servers."""
+        """Return what the new topology does to each server, omitting unchanged servers."""
         fates = {name: facts.fate(new.servers.get(name)) for name, facts in self.servers.items()}
         return {name: fate for name, fate in fates.items() if fate}
 
@@ -115,20 +115,20 @@ class Loss:
 
     @property
     def tolerance(self) -> int:
-        """How many servers may be down without losing the majority, or the last copy of a record."""
+        """Return how many servers may be down without losing the majority, or the last copy of a record."""
         return (self.size - 1) // 2 if self.copies is None else self.copies - 1
 
     @property
     def away(self) -> tuple[str, ...]:
-        """The servers that would be down at the same time."""
+        """Return the servers that would be down at the same time."""
         if self.copies is not None:
             return tuple(self.changed)
         lost = (*self.changed, *self.removed)
         return (*lost, *self.demoted) if self.changed else lost
 
     @property
-    def bearable(self) -> bool:
-        """The decision table of this module."""
+    def is_tolerable(self) -> bool:
+        """Return whether the loss is acceptable, by this module's decision table."""
         if self.stays == 0 and self.group not in (MEMBERS, MANAGERS):
             return True
         if len(self.away) <= self.tolerance:
@@ -138,7 +138,10 @@ class Loss:
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
-    """in_flux: servers that may be away until the deployment is settled. refusal: one sentence, or None."""
+    """The guard's decision.
+
+    in_flux: servers that may be away until the deployment is settled. refusal: one sentence, or None.
+    """
 
     in_flux: frozenset[str]
     refusal: str | None
@@ -152,7 +155,7 @@ def judge(
     new: Topology,
     lost: frozenset[str] = frozenset(),
 ) -> Verdict:
-    """Whether the change from the deployed topology to the new one keeps every quorum.
+    """Return whether the change from the deployed topology to the new one keeps every quorum.
 
     began: the topology of the last deployment that began; None before the first.
     settled: the topology of the last complete deployment, if it differs from `began`.
@@ -165,23 +168,28 @@ def judge(
     unfinished = in_flux if settled else frozenset()
     touched = dict.fromkeys(unfinished, FINISHING) | (began.moved(new) if began else {}) | base.moved(new)
     voting = {
-        one: tuple(name for name in base.groups[one] if name not in lost) for one in (MEMBERS, MANAGERS)
+        group: tuple(name for name in base.groups[group] if name not in lost) for group in (MEMBERS, MANAGERS)
     }
     base = replace(base, groups={**base.groups, **voting})
     losses = [_loss(group, base, new, touched) for group in base.groups]
-    unbearable = [loss for loss in losses if not loss.bearable]
+    unbearable = [loss for loss in losses if not loss.is_tolerable]
     refusal = _refusal(unbearable, unfinished) if unbearable else None
     return Verdict(in_flux=frozenset(touched), refusal=refusal)
 
 
 def replaced(settled: Mapping[str, Any] | None, new: Topology) -> frozenset[str]:
-    """The servers that the new topology replaces. `settled` is the last complete topology, as props."""
+    """Return the servers that the new topology replaces.
+
+    `settled` is the last complete topology, as props.
+    """
     fates = Topology.from_props(settled).moved(new) if settled else {}
     return frozenset(name for name, fate in fates.items() if fate == REPLACING and name in new.servers)
 
 
 def steps(size: int, target: int) -> list[int]:
-    """Sizes to go through when shrinking, from `size` down to `target`: [5, 3, 2, 1] for 5 to 1."""
+    """Return the sizes to go through when shrinking, from `size` down to `target`: [5, 3, 2, 1] for
+    5 to 1.
+    """
     sizes = [size]
     while sizes[-1] > target:
         sizes.append(max(target, sizes[-1] - max(1, (sizes[-1] - 1) // 2)))

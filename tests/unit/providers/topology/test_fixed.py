@@ -228,7 +228,7 @@ class TestTlsBetweenMembers:
     ) -> None:
         messages = self.refusals({"tls": was}, wanted)
         assert bool(messages) is is_refused
-        assert all("set it to optional first" in one for one in messages)
+        assert all("set it to optional first" in message for message in messages)
 
     @pytest.mark.parametrize(
         ("broken_off", "wanted", "is_refused"),
