@@ -10,7 +10,7 @@ from rich.console import Console
 
 from bench import results
 from bench.by_hand import by_hand
-from bench.machine import described, machine
+from bench.machine import describe_machine, machine
 from bench.results import Figure
 from bench.stage import Stage, full_stage, stage
 from bench.steps import ALONE, EXISTING, FULL, STEPS, UP
@@ -43,7 +43,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     signal.signal(signal.SIGINT, signal.default_int_handler)
     wanted = set(options.only or NAMES) - ({BASELINE} if options.skip_baseline else set())
     console, facts = Console(stderr=True), machine()
-    console.print(f"[bold]galera-swarm bench[/]  {described(facts)}", highlight=False)
+    console.print(f"[bold]galera-swarm bench[/]  {describe_machine(facts)}", highlight=False)
     figures: list[Figure] = []
     seen: list[Stage] = []
     sizes = {name: getattr(options, name) for name in _SIZES}

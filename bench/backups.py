@@ -14,7 +14,7 @@ from pathlib import Path
 from bench.database import sysbench
 from bench.production import plain_members
 from bench.stage import Stage
-from bench.timeline import Lines, followed, show
+from bench.timeline import Lines, show, timed_lines
 from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
 from tests.e2e.galera_service.backups import Agents
@@ -70,7 +70,7 @@ rm -f "$enough"; echo "$most"
 
 @contextmanager
 def _backed_up() -> Iterator[tuple[Members, Agents, sysbench.Access]]:
-    """Three members after their first backup and restore test, their agents, and an account."""
+    """Yield three members after their first backup and restore test, their agents, and an account."""
     sysbench.build()
     with plain_members() as members, closing(Agents(members)) as agents, rest_store(members) as store:
         members.bootstrap(1, 2, 3)
@@ -82,7 +82,7 @@ def _backed_up() -> Iterator[tuple[Members, Agents, sysbench.Access]]:
 
 
 def replay(stage: Stage) -> None:
-    """How much longer a restore to the newest transaction takes than one of the backup alone."""
+    """Measure how much longer a restore to the newest transaction takes than one of the backup alone."""
     with _backed_up() as (members, agents, access):
         sysbench.make_tables(access)
         job(agents, 3, "take")
@@ -96,7 +96,7 @@ def replay(stage: Stage) -> None:
 
 
 def restore_test(stage: Stage) -> None:
-    """Client throughput with and without a restore test, alternating."""
+    """Measure client throughput with and without a restore test, alternating."""
     with _backed_up() as (members, agents, access):
         sysbench.prepare(access)
         _fill(members, f"{sysbench.ACCOUNT}.filling")
@@ -115,7 +115,10 @@ def restore_test(stage: Stage) -> None:
 
 
 def continuity(stage: Stage) -> None:
-    """Throughput over a whole run against that between the checks. Separate runs vary by more than 2 %."""
+    """Compare the throughput over a whole run with that between the checks.
+
+    Separate runs vary by more than 2 %.
+    """
     with _backed_up() as (members, agents, access):
         agents.remove(1, 2)
         agents.start(3, more=["BACKUP_ARCHIVE_SECONDS=3600"])
@@ -165,7 +168,7 @@ def job(agents: Agents, n: int, *words: str) -> Lines:
     """Runs a job. The agent is not polled meanwhile, since each request would cost it time."""
     script = """/opt/galera-swarm-backup/do start "$@" && cd "/dev/shm/galera-swarm-jobs/$1" || exit
         flock -s alive true & tail -n +1 -f -s 0.1 --pid=$! out; [ "$(cat status)" = 0 ]"""
-    return followed(["docker", "exec", agents.name(n), "bash", "-c", script, "bash", *words])
+    return timed_lines(["docker", "exec", agents.name(n), "bash", "-c", script, "bash", *words])
 
 
 @contextmanager
@@ -176,7 +179,14 @@ def watched(*containers: str) -> Iterator[list[float]]:
     with tempfile.TemporaryDirectory() as room:
         # From outside, since a restore test ends its container.
         for pid in docker("inspect", "--format={{.State.Pid}}", *containers).split():
-            words = ["sh", "-c", MOST, "sh", f"{room}/{pid}", *(f"/proc/{pid}/root{one}" for one in _MEMORY)]
+            words = [
+                "sh",
+                "-c",
+                MOST,
+                "sh",
+                f"{room}/{pid}",
+                *(f"/proc/{pid}/root{path}" for path in _MEMORY),
+            ]
             watches[pid] = subprocess.Popen(words, stdout=subprocess.PIPE)
         try:
             yield found

@@ -13,7 +13,7 @@ from pathlib import Path
 from bench import stage as stages
 from bench.failures import Deployed
 from bench.stage import Stage
-from bench.timeline import logged, show
+from bench.timeline import show, timed_log_lines
 from providers.containers import list_containers, require_container
 from tests.e2e.cloud import bring_images, sandbox_up
 from tests.e2e.cluster import Cluster
@@ -65,7 +65,7 @@ def _neighbours(cluster: Cluster) -> Iterator[None]:
 
 
 def _kills(cluster: Cluster, title: str, count: int) -> float:
-    """The median time until a killed member is Synced, while a client writes to another member."""
+    """Return the median time until a killed member is Synced, while a client writes to another member."""
     victim, times = cluster.members[-1], []
     with witnessed(cluster) as witness:
         for _ in range(count):
@@ -73,7 +73,7 @@ def _kills(cluster: Cluster, title: str, count: int) -> float:
             times.append(cluster.crash(victim, timeout=600))
             ended = time.time()
             log = cluster.on(victim, f'{require_container(victim.service)}; docker logs -t "$c" 2>&1')
-            show(title, logged(log, begun, ended))
+            show(title, timed_log_lines(log, begun, ended))
             witness.await_writes()
     return statistics.median(times)
 
@@ -93,7 +93,9 @@ def _rolling_restart(stage: Stage) -> None:
     losses = 0
     for member in cluster.members:
         containers = cluster.on(member, list_containers(member.service, stopped=True)).split()
-        logs = [cluster.on(member, f"docker logs --since {begun} {one} 2>&1") for one in containers]
+        logs = [
+            cluster.on(member, f"docker logs --since {begun} {container} 2>&1") for container in containers
+        ]
         assert any("Normal shutdown" in log for log in logs), f"{member.name} logged no graceful restart"
         losses += any(map(lost_quorum, logs))
     stage.note("busy", "rolling restart: write pause", witness.longest_pause_seconds)
@@ -101,7 +103,7 @@ def _rolling_restart(stage: Stage) -> None:
 
 
 def lost_quorum(log: str) -> bool:
-    """Whether a member was ever non-Primary, except in the last view that every shutdown logs."""
+    """Return whether a member was ever non-Primary, except in the last view that every shutdown logs."""
     return "Received NON-PRIMARY" in log.partition("Normal shutdown")[0]
 
 
@@ -151,7 +153,7 @@ def _closed_times(stage: Stage, ports: Sequence[Endpoint], cases: Sequence[str])
 
 
 def _gaps(port: Endpoint, stop: threading.Event) -> list[float]:
-    """The times between two greetings of a member, wherever a connection failed in between."""
+    """Return the times between two greetings of a member, wherever a connection failed in between."""
     gaps, last, has_failed = [], time.monotonic(), False
     while not stop.wait(0.05):
         if not _greets(port):

@@ -37,5 +37,5 @@ def by_hand(ours: float | None) -> list[Figure]:
 
 
 def parse(text: str) -> list[tuple[str, float]]:
-    """The script's lines: a phase, a tab, its seconds."""
+    """Return the script's lines: a phase, a tab, its seconds."""
     return [(name, float(seconds)) for name, seconds in (line.split("\t") for line in text.splitlines())]

@@ -19,7 +19,7 @@ from bench import registrations
 from bench.failures import Deployed
 from bench.production import Data, example, require_disk
 from bench.stage import Stage, run_command, timed
-from bench.timeline import followed, show
+from bench.timeline import show, timed_lines
 from client.declared import read_declared
 from client.hosts import hosts, targets
 from client.stack import DeployedStack
@@ -53,7 +53,7 @@ class Cost:
 
 
 def deployed(stage: Stage) -> None:
-    """All parts share today's stack. No other stack runs while it is measured."""
+    """Measure all parts on today's stack. No other stack runs while it is measured."""
     today = subprocess.check_output(["git", "stash", "create"], cwd=ROOT, text=True).strip() or "HEAD"
     data, released = Data(stage.stack_mib, "MiB"), {}
     require_disk(16 + 8 * data.gib)  # the servers' disks are sparse, so an unused gcache takes nothing
@@ -96,7 +96,7 @@ def _commands(stage: Stage, project: Path) -> None:
 
 
 def _failures(stage: Stage, project: Path, stack: Deployed, data: Data) -> None:
-    """Each baseline has its turn between two of today's. The release's runs beside today's idle stack."""
+    """Measure each baseline between two runs of today's code. The release runs beside today's idle stack."""
 
     def compare(step: str, name: str, theirs: Sequence[dict[str, float]], target: float) -> None:
         ours.append(stack.crashes(stage))
@@ -129,7 +129,7 @@ def _failures(stage: Stage, project: Path, stack: Deployed, data: Data) -> None:
 
 def _change(project: Path, verb: str) -> float:
     words = [sys.executable, "tools/cli", verb, *["--yes"] * (verb == "down")]
-    return show(f"{verb} of {project.name}", followed(words, project))
+    return show(f"{verb} of {project.name}", timed_lines(words, project))
 
 
 def _running(name: str, project: Path) -> Deployed:
@@ -145,8 +145,8 @@ def _stack_file(project: Path, prefix: str) -> Stack:
 
 def _note(stage: Stage, what: str, pairs: Sequence[tuple[Cost, Cost]], target: float) -> None:
     sides = [
-        f"{statistics.median(one.wall for one in side):.2f} s"
-        f" ({statistics.median(one.cpu for one in side):.2f} s of CPU)"
+        f"{statistics.median(cost.wall for cost in side):.2f} s"
+        f" ({statistics.median(cost.cpu for cost in side):.2f} s of CPU)"
         for side in zip(*pairs, strict=True)
     ]
     ratio = statistics.median(ours.wall / theirs.wall for theirs, ours in pairs)
@@ -155,7 +155,7 @@ def _note(stage: Stage, what: str, pairs: Sequence[tuple[Cost, Cost]], target: f
 
 @contextmanager
 def _project(commit: str, prefix: str) -> Iterator[Path]:
-    """A checkout whose dev stack is the production profile, and is destroyed at the end.
+    """Yield a checkout whose dev stack is the production profile, and is destroyed at the end.
 
     It uses this checkout's Pulumi and sandbox, so its own setup and sandbox commands do nothing.
     """
@@ -176,7 +176,7 @@ def _project(commit: str, prefix: str) -> Iterator[Path]:
 
 
 def _floor_of_preview(project: Path) -> Cost:
-    """Plain `pulumi preview` of a program that only registers the same resources."""
+    """Return the cost of a plain `pulumi preview` of a program that only registers the same resources."""
     pulumi, program = [sys.executable, "tools/run", "pulumi", "--stack=dev"], project / "__main__.py"
     run_command([*pulumi, "stack", "export", "--show-secrets", f"--file={registrations.STATE}"], cwd=project)
     ours = program.read_text()
@@ -198,8 +198,8 @@ def _floor_of_status(project: Path) -> Iterator[Callable[[], Cost]]:
         ask_stack(outputs, read_declared(_deployed(project)))
         servers = targets(outputs).values()
     with ExitStack() as stack, ThreadPoolExecutor(run.call_count) as pool:
-        opened = (stack.enter_context(connect(one, deadline_seconds=20)) for one in servers)
-        sessions = {one.name: one for one in opened}
+        opened = (stack.enter_context(connect(server, deadline_seconds=20)) for server in servers)
+        sessions = {session.name: session for session in opened}
 
         def send(call: Any) -> object:
             return sessions[call.args[0].name].run(*call.args[1:], **call.kwargs)

@@ -29,12 +29,12 @@ _BY_ID = {"id": {"operation": "orderBy", "options": [{"name": "sort", "value": [
 
 
 def crowd(stage: Stage) -> None:
-    """How long a client waits for a page while all others ask too."""
+    """Measure how long a client waits for a page while all others ask too."""
     with _api() as url:
         _order(url)
         begun = time.monotonic()
         with ThreadPoolExecutor(CLIENTS) as pool:
-            seconds = [one for waits in pool.map(_list_all, [url] * CLIENTS) for one in waits]
+            seconds = [wait for waits in pool.map(_list_all, [url] * CLIENTS) for wait in waits]
         took = time.monotonic() - begun
     note = f"half of them {statistics.median(seconds):.2f} s; {len(seconds) / took:.0f} pages a second"
     what = f"{PAGE} of {SERVERS} servers for each of {CLIENTS} clients: 99 % of the answers"
@@ -64,7 +64,7 @@ def _order(url: str) -> None:
             "operatingSystemReferenceCode": "DEBIAN_12_64",
             "supplementalCreateObjectOptions": {"flavorKeyName": "B1_2X8X25"},
         }
-        _ask(connection, "SoftLayer_Virtual_Guest", "createObject", {}, wanted)
+        _request(connection, "SoftLayer_Virtual_Guest", "createObject", {}, wanted)
 
 
 def _list_all(url: str) -> list[float]:
@@ -78,7 +78,7 @@ def _list_all(url: str) -> list[float]:
                 "resultLimit": {"limit": PAGE, "offset": offset},
             }
             begun = time.monotonic()
-            answer = _ask(connection, "SoftLayer_Account", "getVirtualGuests", headers)
+            answer = _request(connection, "SoftLayer_Account", "getVirtualGuests", headers)
             waits.append(time.monotonic() - begun)
             assert answer.count(b"<name>hostname</name>") == PAGE, "a page is not whole"
     return waits
@@ -88,10 +88,12 @@ def _connect(url: str) -> http.client.HTTPConnection:
     return http.client.HTTPConnection(urlsplit(url).netloc, timeout=60)
 
 
-def _ask(
+def _request(
     connection: http.client.HTTPConnection, service: str, method: str, headers: dict[str, Any], *args: Any
 ) -> bytes:
-    """The raw response, since parsing it would cost the clients more than the request costs the API."""
+    """Return the raw response, since parsing it would cost the clients more than the request costs
+    the API.
+    """
     first = {"headers": {"authenticate": _LOGIN, **headers}}
     body = xmlrpc.client.dumps((first, *args), method, allow_none=True).encode()
     connection.request("POST", f"/xmlrpc/v3.1/{service}", body, {"Content-Type": "application/xml"})

@@ -70,7 +70,7 @@ def _event(line: str) -> Mapping[str, Any] | None:
 
 
 def spans(events: Iterable[Stamped]) -> list[Span]:
-    """The spans of the custom resources that a run changed, in the order of their end."""
+    """Return the spans of the custom resources that a run changed, in the order of their end."""
     started: dict[str, float] = {}
     done: list[Span] = []
     for came, event in events:
@@ -96,20 +96,24 @@ def spans(events: Iterable[Stamped]) -> list[Span]:
 
 
 def is_custom(facts: Mapping[str, Any]) -> bool:
-    """Whether it is a real resource; components only group others."""
+    """Return whether it is a real resource; components only group others."""
     state = facts.get("new") or facts.get("old") or {}
     return bool(state.get("custom"))
 
 
 def failures(events: Iterable[Stamped]) -> list[str]:
-    """The errors that Pulumi reported."""
+    """Return the errors that Pulumi reported."""
     diagnostics = [event["diagnosticEvent"] for _, event in events if "diagnosticEvent" in event]
-    return [str(one["message"]).strip() for one in diagnostics if one.get("severity") == "error"]
+    return [
+        str(diagnostic["message"]).strip()
+        for diagnostic in diagnostics
+        if diagnostic.get("severity") == "error"
+    ]
 
 
 def dependencies(deployment: Mapping[str, Any]) -> dict[str, set[str]]:
-    """What each resource of an exported state had to wait for: also its provider, and its parent, whose own
-    dependencies hold its children back.
+    """Return what each resource of an exported state had to wait for: also its provider, and its parent,
+    whose own dependencies hold its children back.
     """
     found: dict[str, set[str]] = {}
     for resource in deployment.get("resources") or []:

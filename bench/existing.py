@@ -23,7 +23,7 @@ SERVERS = tuple(f"{NAME}-{number}" for number in (1, 2, 3))
 
 
 def existing(stage: Stage) -> None:
-    """The ratio needs the step `up` in the same run."""
+    """Measure `up` on existing servers. The ratio needs the step `up` in the same run."""
     with TemporaryDirectory() as directory, _stack(Path(directory)) as stack:
         took = timed(stack.up)
         outputs = stack.outputs()
@@ -35,7 +35,10 @@ def existing(stage: Stage) -> None:
 
 @contextmanager
 def _stack(directory: Path) -> Iterator[Stack]:
-    """The dev stack's database on servers of its own. They are removed, so nothing has to be destroyed."""
+    """Yield the dev stack's database on servers of its own.
+
+    They are removed, so nothing has to be destroyed.
+    """
     key, dev = directory / "key", dev_config()
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     config = {section: dev[section] for section in ("host", "network", "database")}

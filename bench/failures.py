@@ -10,7 +10,7 @@ from pymysql import MySQLError
 
 from bench.production import ROW_COLUMNS, UNREPLICATED, Data
 from bench.stage import Stage
-from bench.timeline import logged, show
+from bench.timeline import show, timed_log_lines
 from providers.containers import require_container
 from services.backup.backup_agent.notebook import TABLE
 from tests.e2e.cluster import VOLUME, Cluster
@@ -69,18 +69,18 @@ class Deployed:
         ((options,),) = cluster.ask(cluster.members[0], "SELECT @@wsrep_provider_options")
         label = f"{self._name}, gcache {re.findall('gcache.size = ([^;]+)', options)[0]}"
         writer = behind(self._ports[0], cluster.password)
-        alone = [one for one in cluster.members if one.name == writer]
+        alone = [member for member in cluster.members if member.name == writer]
         for what, victims in (("writer killed", alone), ("all killed", cluster.members)):
-            for one in victims:
-                cluster.on(one, f"touch {_MARK}")
+            for member in victims:
+                cluster.on(member, f"touch {_MARK}")
             with witnessed(cluster, self._ports) as witness:
                 begun = time.time()
                 took[what] = cluster.crash(*victims, timeout=_PATIENCE_SECONDS)
                 self._crashed = time.time()
-            for one in victims:
-                log = cluster.on(one, f'{require_container(one.service)}; docker logs -t "$c" 2>&1')
-                show(f"{label}, {what}: {one.name}", logged(log, begun, self._crashed))
-            copied = sum(bool(cluster.on(one, f"[ -e {_MARK} ] || echo SST")) for one in victims)
+            for member in victims:
+                log = cluster.on(member, f'{require_container(member.service)}; docker logs -t "$c" 2>&1')
+                show(f"{label}, {what}: {member.name}", timed_log_lines(log, begun, self._crashed))
+            copied = sum(bool(cluster.on(member, f"[ -e {_MARK} ] || echo SST")) for member in victims)
             stage.note("failures", f"{label}, {what}: all Synced", took[what], note="no row lost")
             stage.note("failures", f"{label}, {what}: write pause", witness.longest_pause_seconds)
             stage.note("failures", f"{label}, {what}: back by SST, not IST", copied, unit="members", target=0)

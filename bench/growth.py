@@ -9,7 +9,7 @@ import pymysql
 from bench.backups import SETTINGS, job, rest_store, watched
 from bench.production import Data, require_disk, seeded
 from bench.stage import Stage
-from bench.timeline import followed, logged, show
+from bench.timeline import show, timed_lines, timed_log_lines
 from services.backup.backup_agent.notebook import TABLE
 from settings.model.backup import Backup
 from tests.e2e.cloud import build_image
@@ -59,7 +59,10 @@ def more_tables(stage: Stage) -> None:
 
 
 def _tenfold(stage: Stage, large: Data, backup: str, checks: str) -> None:
-    """backup, checks: the names of these steps."""
+    """Measure SST, a backup and the checks at two sizes.
+
+    `backup` and `checks` are the names of those steps.
+    """
     parts = {name: part for name, part in ((backup, _backup), (checks, _checks)) if name in stage.wanted}
     small, before = Data(large.count // 10, large.unit), Costs()
     sets = (small, large) if parts else (large,)
@@ -82,19 +85,24 @@ def _tenfold(stage: Stage, large: Data, backup: str, checks: str) -> None:
 
 
 def _sst(stage: Stage, members: Members, data: Data) -> None:
-    """From the start of an empty member until it is Synced, between two runs of the floor."""
+    """Measure the time from the start of an empty member until it is Synced, between two runs of
+    the floor.
+    """
     first, begun = _floor(members.name(1), "SST"), time.time()
     members.start(2)
     members.synced(1, 2, seconds=900)
     ended = time.time()
     for n, role in ((1, "donor"), (2, "joiner")):
-        show(f"SST, {role}", logged(docker("logs", "-t", members.name(n)), begun, ended))
+        show(f"SST, {role}", timed_log_lines(docker("logs", "-t", members.name(n)), begun, ended))
     floor = (first + _floor(members.name(1), "SST")) / 2
     stage.ratio("sst", f"{data}: SST against its floor", ended - begun, floor, 1.25)
 
 
 def _backup(stage: Stage, members: Members, data: Data) -> Costs:
-    """On the second member, while the first takes writes. Memory includes that of the repository's server."""
+    """Measure a backup on the second member while the first takes writes.
+
+    Memory includes the repository's server.
+    """
     costs = Costs()
     with closing(Agents(members)) as agents, rest_store(members) as store:
 
@@ -134,14 +142,14 @@ def _backup(stage: Stage, members: Members, data: Data) -> Costs:
 
 def _checks(_: Stage, members: Members, data: Data) -> Costs:
     build_image(image := Backup().agent_image)
-    mounts = [f"-v{one}:/opt/{one.name}:ro" for one in (SERVICE.parent, Path(pymysql.__file__).parent)]
+    mounts = [f"-v{path}:/opt/{path.name}:ro" for path in (SERVICE.parent, Path(pymysql.__file__).parent)]
     options = [
         "--rm",
         "-w/opt",
         f"--network={members.prefix}",
         f"-v{members.scratch}/secrets:/run/secrets:ro",
     ]
-    lines = followed(
+    lines = timed_lines(
         ["docker", "run", *options, *mounts, image, "python3", "-uc", _CHECKS, f"{members.prefix}-peers"]
     )
     return {"cluster-checks": (show(f"{data}: cluster-checks", lines), int(lines[-2][1]) / 1024)}
@@ -149,6 +157,6 @@ def _checks(_: Stage, members: Members, data: Data) -> Costs:
 
 def _floor(container: str, what: str) -> float:
     script = f"mkdir {_PLAIN}; {_FLOORS[what]}; sync"
-    lines = followed(["docker", "exec", container, "bash", "-o", "pipefail", "-ec", script])
+    lines = timed_lines(["docker", "exec", container, "bash", "-o", "pipefail", "-ec", script])
     docker("exec", container, "sh", "-c", f"rm -r {_PLAIN}; sync")
     return show(f"floor of {what}", lines)

@@ -15,7 +15,7 @@ WATCHED_SECONDS, STARTED_SECONDS = 60.0, 60.0
 
 
 def idle(stage: Stage) -> None:
-    """The idle cost of the members."""
+    """Measure the idle cost of the members."""
     chosen = {
         member: f"label=com.docker.swarm.service.name={member.name}" for member in stage.cluster.members
     }
@@ -25,7 +25,7 @@ def idle(stage: Stage) -> None:
 
 
 def monitoring(stage: Stage) -> None:
-    """The idle cost of monitoring on three servers, which is removed again afterwards."""
+    """Measure the idle cost of monitoring on three servers, which is removed again afterwards."""
     section = Monitoring(enabled=True)
     bring_images(*section.in_use(*section.IMAGES).values())
     stage.stack.set("monitoring.enabled", True)
@@ -40,14 +40,14 @@ def monitoring(stage: Stage) -> None:
 
 @dataclass(frozen=True)
 class Cost:
-    """memory: MiB. processor: percent of a core."""
+    """The memory in MiB, and the processor use in percent of a core."""
 
     memory: float
     processor: float
 
 
 def cost_of(cluster: Cluster, chosen: dict[Member, str], seconds: float) -> Cost:
-    """The cost of the containers that a `docker ps` filter selects on each member's server."""
+    """Return the cost of the containers that a `docker ps` filter selects on each member's server."""
     memory = sum(_memory(text) for text in _read(cluster, chosen, "memory/memory.stat", "memory.stat"))
     begun, before = time.monotonic(), _processor(cluster, chosen)
     time.sleep(seconds)
@@ -61,20 +61,20 @@ def _memory(stat: str) -> float:
 
 
 def _processor(cluster: Cluster, chosen: dict[Member, str]) -> float:
-    """CPU seconds since the containers started."""
+    """Return the CPU seconds since the containers started."""
     return sum(
         processor_seconds(text) for text in _read(cluster, chosen, "cpuacct/cpuacct.usage", "cpu.stat")
     )
 
 
 def processor_seconds(output: str) -> float:
-    """A cgroup's CPU seconds, from its `cpuacct.usage`, or `cpu.stat` under cgroup v2."""
+    """Return a cgroup's CPU seconds, from its `cpuacct.usage`, or `cpu.stat` under cgroup v2."""
     words = output.split()
     return int(words[0]) / 1e9 if len(words) == 1 else int(words[words.index("usage_usec") + 1]) / 1e6
 
 
 def _read(cluster: Cluster, chosen: dict[Member, str], first_version: str, second_version: str) -> list[str]:
-    """A file of each container's control group."""
+    """Return a file of each container's control group."""
     found = []
     for member, which in chosen.items():
         output = cluster.on(

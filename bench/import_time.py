@@ -15,7 +15,8 @@ _MARK = "the program's imports"
 
 
 def import_time() -> tuple[float, list[str]]:
-    """Seconds (median of three runs) of what `__main__` imports, and the heaviest packages in it.
+    """Return the seconds (median of three runs) that the imports of `__main__` take, and the heaviest
+    packages.
 
     `-X importtime` itself makes the imports a little slower than they are.
     """
@@ -35,19 +36,19 @@ def import_time() -> tuple[float, list[str]]:
 
 
 def imports_of(source: str) -> str:
-    """The import statements of a module, without its other code."""
+    """Return the import statements of a module, without its other code."""
     tree = ast.parse(source)
     return "\n".join(ast.unparse(node) for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom))
 
 
 def total(lines: Iterable[str]) -> float:
-    """Seconds of all imports at the top level."""
+    """Return the seconds that all top-level imports take."""
     found = (match for line in lines if (match := _LINE.match(line)))
     return sum(int(match.group(2)) for match in found if not match.group(3)) / 1e6
 
 
 def heaviest(lines: Iterable[str], count: int = 4) -> list[str]:
-    """The packages whose own modules take longest, each with its share."""
+    """Return the packages whose own modules take longest, each with its share."""
     shares: dict[str, int] = {}
     for line in lines:
         if match := _LINE.match(line):

@@ -11,7 +11,7 @@ ROOT = Path(__file__).resolve().parents[1]
 
 
 def machine() -> dict[str, Any]:
-    """Cores, memory, kernel, Docker, the load at this moment, and the commit that is measured."""
+    """Return the cores, memory, kernel, Docker, the load at this moment, and the commit that is measured."""
     return {
         "cores": len(os.sched_getaffinity(0)),
         "memoryMiB": os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") // 2**20,
@@ -23,8 +23,8 @@ def machine() -> dict[str, Any]:
     }
 
 
-def described(facts: dict[str, Any]) -> str:
-    """The machine in one line."""
+def describe_machine(facts: dict[str, Any]) -> str:
+    """Describe the machine in one line."""
     return (
         f"{facts['cores']} cores, {facts['memoryMiB'] / 1024:.0f} GiB, kernel {facts['kernel']}, "
         f"Docker {facts['docker']}, load {facts['loadAverage']} at the start, commit {facts['commit']}"

@@ -29,7 +29,7 @@ _NOT_DURABLE = "innodb_flush_log_at_trx_commit=0\ninnodb_doublewrite=OFF\ndebug_
 
 
 def example() -> dict[str, Any]:
-    """The example in the sandbox, without monitoring, OS updates and protection from `down`."""
+    """Return the example in the sandbox, without monitoring, OS updates and protection from `down`."""
     config = stack_file.read(EXAMPLE) | {key: dev_config()[key] for key in ("cloud", "host", "network")}
     config["servers"] |= {"protect": False, "spread": False, "domain": dev_config()["servers"]["domain"]}
     del config["monitoring"]
@@ -57,7 +57,7 @@ class Data:
         return self.count / (850 if self.unit == "MiB" else 14_000)
 
     def directory(self) -> Path:
-        """The volume of a single, stopped member that has this data."""
+        """Return the volume of a single, stopped member that has this data."""
         place = CACHE / f"{example()['database']['image']}-{self.count}-{self.unit}"
         if not place.exists():
             require_disk(2 * self.gib + 1)
@@ -86,7 +86,7 @@ class Data:
 
 @contextmanager
 def plain_members(options: str = "") -> Iterator[Members]:
-    """Members as plain containers that are ready for backups. None runs yet."""
+    """Yield members as plain containers that are ready for backups. None runs yet."""
     config = StackConfig.model_validate(example(), strict=False)
     build_image(image := config.database.effective_image)
     CACHE.mkdir(mode=0o700, exist_ok=True)
@@ -100,7 +100,7 @@ def plain_members(options: str = "") -> Iterator[Members]:
 
 @contextmanager
 def seeded(data: Data, *numbers: int) -> Iterator[Members]:
-    """Members with the example's derived sizes and TLS between them, each on a copy of the data."""
+    """Yield members with the example's derived sizes and TLS between them, each on a copy of the data."""
     sizes = sizing.environment(StackConfig.model_validate(example(), strict=False))
     with plain_members(f"innodb_buffer_pool_size={sizes['GALERA_BUFFER_POOL_MB']}M\n") as members:
         authority = Authority(members.scratch / "secrets")

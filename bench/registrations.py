@@ -15,27 +15,33 @@ _PROVIDER = "pulumi:providers:"
 
 
 def register(resources: list[dict[str, Any]]) -> None:
-    """resources: as `pulumi stack export --show-secrets` lists them, dependencies first."""
+    """Register the resources as `pulumi stack export --show-secrets` lists them, dependencies first."""
     made: dict[str, Any] = {}
-    for one in resources:
-        kind, name, inputs = one["type"], one["urn"].rpartition("::")[2], one.get("inputs") or {}
+    for resource in resources:
+        kind, name, inputs = (
+            resource["type"],
+            resource["urn"].rpartition("::")[2],
+            resource.get("inputs") or {},
+        )
         if kind.startswith("pulumi:pulumi:") or (kind.startswith(_PROVIDER) and name.startswith("default")):
             continue
-        provider = one.get("provider", "").rpartition("::")[0]
+        provider = resource.get("provider", "").rpartition("::")[0]
         options = pulumi.ResourceOptions(
-            parent=made.get(one["parent"]),
+            parent=made.get(resource["parent"]),
             provider=made.get(provider),
             version=provider.partition("::default_")[2].replace("_", ".") or inputs.get("version"),
-            depends_on=[made[urn] for urn in one.get("dependencies", ()) if urn in made],
-            protect=one.get("protect"),
-            ignore_changes=one.get("ignoreChanges"),
+            depends_on=[made[urn] for urn in resource.get("dependencies", ()) if urn in made],
+            protect=resource.get("protect"),
+            ignore_changes=resource.get("ignoreChanges"),
         )
         if kind.startswith(_PROVIDER):
-            made[one["urn"]] = pulumi.ProviderResource(kind.removeprefix(_PROVIDER), name, inputs, options)
-        elif one.get("custom"):
-            made[one["urn"]] = pulumi.CustomResource(kind, name, inputs, options)
+            made[resource["urn"]] = pulumi.ProviderResource(
+                kind.removeprefix(_PROVIDER), name, inputs, options
+            )
+        elif resource.get("custom"):
+            made[resource["urn"]] = pulumi.CustomResource(kind, name, inputs, options)
         else:
-            made[one["urn"]] = pulumi.ComponentResource(kind, name, inputs, options)
+            made[resource["urn"]] = pulumi.ComponentResource(kind, name, inputs, options)
 
 
 def _with_secrets(value: dict[str, Any]) -> object:

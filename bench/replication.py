@@ -68,11 +68,11 @@ MYSQL_PWD=$word mariadb-dump --host="$1" --user=root --skip-ssl --single-transac
 
 
 def replication(stage: Stage) -> None:
-    """The cluster that receives the copies is the standby's primary afterwards."""
+    """Measure copies into a cluster, which then becomes the standby's primary."""
     sysbench.build()
     build_image(Database().effective_image)
     with _cluster(1000) as primary:
-        with source_server("mariadb:11.8", primary.prefix, *(f"--{one}" for one in _MEMORY)) as source:
+        with source_server("mariadb:11.8", primary.prefix, *(f"--{option}" for option in _MEMORY)) as source:
             _copy(stage, source, primary)
         with sysbench.account(lambda sql: primary.sql(1, sql), primary.address(1), 3306) as access:
             _standby(stage, primary, access)
@@ -105,7 +105,7 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
         memory.append(int(output) / 1024)
 
     def compare(database: str) -> None:
-        logins = [asdict(one) for one in (source.login, *(_login(cluster, n) for n in MEMBERS))]
+        logins = [asdict(login) for login in (source.login, *(_login(cluster, n) for n in MEMBERS))]
         given = json.dumps([logins, database])
         output = subprocess.check_output([sys.executable, "-c", _COMPARE], input=given, text=True, cwd=ROOT)
         comparisons.append(tuple(map(float, output.split())))
@@ -115,7 +115,7 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
         docker(*command, source.address, stdin=f"{source.root.password}\n", timeout=LIMIT_SECONDS)
 
     def work() -> float:
-        """CPU time, which is more reliable than the clock on a busy machine."""
+        """Return the CPU time, which is more reliable than the clock on a busy machine."""
         servers = (source.name, *map(cluster.name, MEMBERS))
         return sum(map(container_seconds, servers)) + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
@@ -147,7 +147,7 @@ def _copy(stage: Stage, source: Source, cluster: Members) -> None:
 
 
 def _note_comparisons(stage: Stage, tenth: tuple[float, ...], whole: tuple[float, ...]) -> None:
-    """Each is the peak memory in KiB, and the seconds."""
+    """Record two comparisons, each given as its peak memory in KiB and its seconds."""
     stage.note(STEP, "comparison of the source with three members", stage.copy_mib / whole[1], unit="MiB/s")
     what, note = "comparison's memory at ten times the data", f"{whole[0] / 1024:.0f} MiB"
     stage.note(STEP, what, whole[0] / tenth[0], unit="times", target=1.25, note=note)
@@ -181,7 +181,10 @@ def _check_and_drop(cluster: Members, database: str, rows: int) -> None:
 
 
 def _standby(stage: Stage, primary: Members, access: sysbench.Access) -> None:
-    """Each cluster has half of the cores, as two sites have equal servers. The clients use any core."""
+    """Measure a standby under load.
+
+    Each cluster has half of the cores, as two sites have equal servers. The clients use any core.
+    """
     cores = sorted(os.sched_getaffinity(0))
     half = max(1, len(cores) // 2)
     _confine(primary, cores[:half])
@@ -232,6 +235,6 @@ def _follow(primary: Members, standby: Members, member: Server) -> None:
 
 
 def _last(server: Server, variable: str) -> int:
-    """The number of the primary's last transaction there."""
-    (gtid,) = (one for one in server.value(f"SELECT @@{variable}").split(",") if one.startswith("1000-"))
+    """Return the number of the primary's last transaction there."""
+    (gtid,) = (gtid for gtid in server.value(f"SELECT @@{variable}").split(",") if gtid.startswith("1000-"))
     return int(gtid.rpartition("-")[2])

@@ -42,43 +42,45 @@ class Row:
 
 
 def rows(figures: Iterable[Figure]) -> list[Row]:
-    """One row for each thing measured, in the order in which it was first measured."""
+    """Return one row for each thing measured, in the order in which it was first measured."""
     grouped: dict[tuple[str, str], list[Figure]] = {}
     for figure in figures:
         grouped.setdefault((figure.step, figure.what), []).append(figure)
     return [
         Row(
-            figure=dataclasses.replace(same[-1], value=statistics.median(one.value for one in same)),
-            values=[one.value for one in same],
+            figure=dataclasses.replace(same[-1], value=statistics.median(figure.value for figure in same)),
+            values=[figure.value for figure in same],
         )
         for same in grouped.values()
     ]
 
 
 def table(found: Sequence[Row]) -> Table:
-    """The rows as people read them, the target beside each."""
+    """Return the rows as a table, with the target beside each."""
     repeated = any(len(row.values) > 1 for row in found)
     numbers = ("value", "target", *["lowest … highest"] * repeated)
     made = Table("step", "measured", *numbers, "", "note", right=numbers, wrapped="note")
     style = {"ok": "green", "over": "red", "": ""}
     for row in found:
-        one = row.figure
-        cells = [one.step, one.what, shown(one.value, one.unit)]
-        cells.append("" if one.target is None else f"≤ {shown(one.target, one.unit)}")
+        figure = row.figure
+        cells = [figure.step, figure.what, format_value(figure.value, figure.unit)]
+        cells.append("" if figure.target is None else f"≤ {format_value(figure.target, figure.unit)}")
         if repeated:
-            cells.append(f"{shown(min(row.values), one.unit)} … {shown(max(row.values), one.unit)}")
-        made.add_row(*cells, Text(one.verdict, style[one.verdict]), one.note)
+            cells.append(
+                f"{format_value(min(row.values), figure.unit)} … {format_value(max(row.values), figure.unit)}"
+            )
+        made.add_row(*cells, Text(figure.verdict, style[figure.verdict]), figure.note)
     return made
 
 
-def shown(value: float, unit: str) -> str:
-    """A value with a precision that suits its size."""
+def format_value(value: float, unit: str) -> str:
+    """Return a value with a precision that suits its size."""
     digits = 0 if value >= 100 or unit in {"MiB", "writes"} else 2 if value < 10 else 1
     return f"{value:.{digits}f} {unit}"
 
 
 def document(found: Sequence[Row], machine: Mapping[str, Any], **more: Any) -> dict[str, Any]:
-    """What is written as JSON."""
+    """Return the document that is written as JSON."""
     return {
         "machine": dict(machine),
         "figures": [

@@ -13,7 +13,7 @@ from typing import Any
 
 from bench.event_log import Span
 from bench.phases import Link, Phase
-from bench.results import Figure, shown
+from bench.results import Figure, format_value
 from tests.e2e.cluster import Cluster
 from tests.e2e.full_stack import full_stack
 from tests.e2e.stack import ROOT, EngineFailedError, Stack, temporary_stack
@@ -45,20 +45,22 @@ class Stage:
 
     @cached_property
     def cluster(self) -> Cluster:
-        """The three members that the first `up` made."""
+        """Return the three members that the first `up` made."""
         return Cluster.of(self.stack.outputs())
 
     def note(self, step: str, what: str, value: float, **more: Any) -> None:
         """Record a result, and print it."""
-        self.figures.append(one := Figure(step=step, what=what, value=value, **more))
-        print(f"{step}: {what}: {shown(value, one.unit)} {one.verdict} {one.note}", flush=True)
+        self.figures.append(figure := Figure(step=step, what=what, value=value, **more))
+        print(
+            f"{step}: {what}: {format_value(value, figure.unit)} {figure.verdict} {figure.note}", flush=True
+        )
 
     def ratio(self, step: str, what: str, ours: float, theirs: float, target: float) -> None:
         self.note(step, what, ours / theirs, unit="times", target=target, note=f"{ours:.2f} / {theirs:.2f}")
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
-        """A part whose failure fails the run, but only after the other parts."""
+        """Run a part whose failure fails the run, but only after the other parts."""
         try:
             yield
         except Exception as exc:  # noqa: BLE001
@@ -68,7 +70,7 @@ class Stage:
 
 @contextmanager
 def stage(**changes: Any) -> Iterator[Stage]:
-    """A stage whose stack is not deployed yet, and is destroyed at the end. changes: to its config."""
+    """Yield a stage whose stack is not deployed yet, and is destroyed at the end. changes: to its config."""
     settings = {"servers__hostnamePrefix": NAME, "network__subnet": SUBNET, **changes}
     with _directory(NAME) as place, temporary_stack(NAME, place, **settings) as stack:
         yield Stage(stack)
@@ -76,7 +78,7 @@ def stage(**changes: Any) -> Iterator[Stage]:
 
 @contextmanager
 def full_stage() -> Iterator[Stage]:
-    """As `stage`, with the stack of `Pulumi.dev-full.yaml`."""
+    """Yield a stage as `stage` does, with the stack of `Pulumi.dev-full.yaml`."""
     with _directory(FULL_NAME) as place, full_stack(FULL_NAME, place) as stack:
         yield Stage(stack)
 
@@ -99,7 +101,7 @@ def _clear(name: str) -> None:
 
 
 def timed(action: Callable[[], object]) -> float:
-    """The seconds that an action takes."""
+    """Return the seconds that an action takes."""
     begun = time.monotonic()
     action()
     return time.monotonic() - begun

@@ -44,7 +44,7 @@ class Step:
 
 
 def first_up(stage: Stage) -> None:
-    """From nothing to three Synced members, with the timing of each resource."""
+    """Measure the time from nothing to three Synced members, with the timing of each resource."""
     run = event_log.record(stage.stack.command("up", "--yes", "--skip-preview", "--json"), ROOT)
     if run.status != 0:
         errors = [*event_log.failures(run.events), *run.other_lines]
@@ -63,7 +63,7 @@ def unchanged(stage: Stage) -> None:
 
 
 def restart(stage: Stage) -> None:
-    """All members stopped one after another, the first last, and started together."""
+    """Stop all members one after another, the first last, and measure starting them together."""
     cluster = stage.cluster
     with witnessed(cluster) as witness:
         begun = time.monotonic()
@@ -81,7 +81,7 @@ def restart(stage: Stage) -> None:
 
 
 def rolling(stage: Stage) -> None:
-    """One line of my.cnf, through all members."""
+    """Measure a rolling restart for one changed line of my.cnf."""
     with witnessed(stage.cluster) as witness:
         stage.stack.set("database.myCnf", "[mariadb]\nslow_query_log_file = bench.log\n")
         took = timed(stage.stack.up)
@@ -101,7 +101,9 @@ def scale(stage: Stage) -> None:
 
 
 def load_balancer(stage: Stage) -> None:
-    """A client behind the load balancers' writer port, while the writer is killed and a change rolls."""
+    """Measure a client behind the load balancers' writer port, while the writer is killed and a
+    change rolls.
+    """
     bring_images(LoadBalancer().image)
     stage.stack.set("loadBalancer.enabled", True)
     stage.note("balancer", "added to the running cluster", timed(stage.stack.up))
@@ -130,11 +132,11 @@ def load_balancer(stage: Stage) -> None:
 
 
 def _lost_server(stage: Stage) -> None:
-    """A server other than the writer's is cut off, with 40 idle sessions and a busy pool that holds locks."""
+    """Cut off a server other than the writer's, with 40 idle sessions and a busy pool that holds locks."""
     outputs, cluster = stage.stack.outputs(), stage.cluster
     (name,) = writers(outputs)
-    writer = next(one for one in cluster.members if one.name == name)
-    port = [one for one in balancer_ports(outputs, "writer") if one.member != writer.hostname][-1]
+    writer = next(member for member in cluster.members if member.name == name)
+    port = [port for port in balancer_ports(outputs, "writer") if port.member != writer.hostname][-1]
     pools.create_account(writer.endpoint, cluster.password)
     pool = pools.Pools([port])
     with pool.running(), ExitStack() as held:
@@ -162,7 +164,7 @@ def imports(stage: Stage) -> None:
 
 
 def everything(stage: Stage) -> None:
-    """The stage's stack is that of `Pulumi.dev-full.yaml`."""
+    """Measure the first `up` of the stack in `Pulumi.dev-full.yaml`."""
     took = timed(lambda: stage.stack.up(timeout=1800))
     stage.note("full", "every service at once, from nothing", took, target=360.0)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 Lines = list[tuple[float, str]]
 
 
-def followed(command: Sequence[str], cwd: Path | None = None) -> Lines:
+def timed_lines(command: Sequence[str], cwd: Path | None = None) -> Lines:
     """Runs a command. Returns its start, its lines and its end, each with its time."""
     lines = [(time.time(), "start")]
     with subprocess.Popen(
@@ -21,18 +21,18 @@ def followed(command: Sequence[str], cwd: Path | None = None) -> Lines:
     return [*lines, (time.time(), "end")]
 
 
-def logged(log: str, begun: float, ended: float) -> Lines:
-    """The lines of `docker logs --timestamps` between two times."""
+def timed_log_lines(log: str, begun: float, ended: float) -> Lines:
+    """Return the lines of `docker logs --timestamps` between two times."""
     parts = (line.partition(" ") for line in log.split("\n") if line[30:31] == " " and line[29] == "Z")
     lines = [(datetime.fromisoformat(stamp).timestamp(), text) for stamp, _, text in parts]
-    return [(begun, "start"), *sorted(one for one in lines if begun < one[0] < ended), (ended, "end")]
+    return [(begun, "start"), *sorted(line for line in lines if begun < line[0] < ended), (ended, "end")]
 
 
 def show(title: str, lines: Lines) -> float:
     """Prints each interval of at least 2 % with the lines around it, and returns the whole time."""
     whole = lines[-1][0] - lines[0][0]
     print(f"  {title}: {whole:.1f} s", flush=True)
-    for (at, before), (until, after) in pairwise(one for one in lines if one[1]):
+    for (at, before), (until, after) in pairwise(line for line in lines if line[1]):
         if until - at >= max(whole / 50, 0.3):
             print(
                 f"    at {at - lines[0][0]:5.1f} for {until - at:5.1f} s: {before:.100} → {after:.100}",

@@ -17,7 +17,7 @@ _GALERA_SWARM = (sys.executable, "-m", "galera_swarm")
 
 
 def typed(stage: Stage) -> None:
-    """On the dev stack, and again with load balancers, backups and monitoring."""
+    """Measure the commands on the dev stack, and again with load balancers, backups and monitoring."""
     helps = [timed(partial(run_command, (*_GALERA_SWARM, "--help"))) for _ in range(PAIRS)]
     stage.note("typed", "galera-swarm --help", statistics.median(helps), target=0.3)
     stack = Stack(name=NAME, config_file=ROOT / f"Pulumi.{NAME}.yaml", config=dev_config())
@@ -34,7 +34,7 @@ def typed(stage: Stage) -> None:
 
 
 def _compare(stage: Stage, what: str) -> None:
-    """The two commands alternate, so that both meet the same load."""
+    """Time the two commands alternately, so that both meet the same load."""
     up = partial(run_command, (*_GALERA_SWARM, "up", "--stack", NAME))
     up()
     words = ("pulumi", "preview", "--stack", NAME, "--config-file", str(effective_config(NAME)))

@@ -15,17 +15,19 @@ _TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def server_seconds(container: str) -> float:
-    """The CPU time of the database server in a container, since its start."""
+    """Return the CPU time of the database server in a container, since its start."""
     (server,) = (pid for pid, name in _processes(container) if name == SERVER)
     user, system = Path(f"/proc/{server}/stat").read_text().rpartition(")")[2].split()[11:13]
     return (int(user) + int(system)) / _TICKS
 
 
-def beside_percent(containers: Sequence[str], seconds: float = 20.0) -> float:
-    """The mean CPU use of each container apart from its server, in percent of a core, without clients."""
+def helper_cpu_percent(containers: Sequence[str], seconds: float = 20.0) -> float:
+    """Return the mean CPU use of each container apart from its server, in percent of a core,
+    without clients.
+    """
 
     def spent() -> float:
-        return sum(container_seconds(one) - server_seconds(one) for one in containers)
+        return sum(container_seconds(container) - server_seconds(container) for container in containers)
 
     begun, before = time.monotonic(), spent()
     time.sleep(seconds)
@@ -33,9 +35,9 @@ def beside_percent(containers: Sequence[str], seconds: float = 20.0) -> float:
 
 
 @contextmanager
-def standing_still(containers: Sequence[str]) -> Iterator[None]:
+def helpers_paused(containers: Sequence[str]) -> Iterator[None]:
     """Pauses all processes but the database servers, whose cluster would break up."""
-    stopped = beside_servers(containers)
+    stopped = helper_pids(containers)
     send(stopped, signal.SIGSTOP)
     try:
         yield
@@ -43,9 +45,9 @@ def standing_still(containers: Sequence[str]) -> Iterator[None]:
         send(stopped, signal.SIGCONT)
 
 
-def beside_servers(containers: Sequence[str]) -> list[int]:
-    """The containers' processes other than the database servers."""
-    return [pid for one in containers for pid, name in _processes(one) if name != SERVER]
+def helper_pids(containers: Sequence[str]) -> list[int]:
+    """Return the containers' processes other than the database servers."""
+    return [pid for container in containers for pid, name in _processes(container) if name != SERVER]
 
 
 def send(pids: Sequence[int], which: signal.Signals) -> None:
@@ -61,6 +63,6 @@ def _processes(container: str) -> list[tuple[int, str]]:
 
 
 def container_seconds(container: str) -> float:
-    """A container's CPU time, under either version of cgroups."""
+    """Return a container's CPU time, under either version of cgroups."""
     read = "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || cat /sys/fs/cgroup/cpu.stat"
     return processor_seconds(docker("exec", container, "sh", "-c", read))

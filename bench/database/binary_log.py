@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from bench.database.contest import Way, in_turns, mean_of, our_cluster, with_variables
+from bench.database.contest import Setup, in_turns, mean_of, our_cluster, with_variables
 from bench.database.sysbench import build
 from bench.stage import Stage
 from settings.model.backup import Backup
@@ -28,22 +28,22 @@ _COUNTERS = ("wsrep_last_committed", "Innodb_data_fsyncs", "Binlog_group_commits
 
 
 def binary_log(stage: Stage) -> None:
-    """Throughput, and for each transaction the CPU time and the syncs of three members."""
+    """Measure throughput, and for each transaction the CPU time and the syncs of three members."""
     build()
     build_image(BALANCER)
     build_image(IMAGE)
     options = Backup(enabled=True).server_options("")
     counts = {name: Counter[str]() for name in (_PLAIN, *_VARIANTS)}
     with our_cluster(IMAGE) as (unlogged, plain), our_cluster(IMAGE, options) as (members, logged):
-        ways = {_PLAIN: _counted(plain, unlogged, counts[_PLAIN])}
+        setups = {_PLAIN: _counted(plain, unlogged, counts[_PLAIN])}
         for name, variables in _VARIANTS.items():
-            ways[name] = _counted(with_variables(logged, members, **variables), members, counts[name])
-        turns = in_turns(ways, TURNS)
+            setups[name] = _counted(with_variables(logged, members, **variables), members, counts[name])
+        turns = in_turns(setups, TURNS)
     base = mean_of(turns[_PLAIN])
     for name, count in counts.items():
         found = mean_of(turns[name])
         commits, syncs, groups = (count[counter] for counter in _COUNTERS)
-        each = [one.rate / other.rate for one, other in zip(turns[name], turns[_PLAIN], strict=True)]
+        each = [turn.rate / other.rate for turn, other in zip(turns[name], turns[_PLAIN], strict=True)]
         note = (
             f"{min(each):.2f} to {max(each):.2f}; CPU {found.work / base.work:.2f} times; for each commit"
             f" {syncs / commits:.2f} InnoDB syncs and {groups / commits:.2f} binary log writes"
@@ -51,8 +51,8 @@ def binary_log(stage: Stage) -> None:
         stage.note("binary-log", f"writes {name}", found.rate / base.rate, unit="times", note=note)
 
 
-def _counted(way: Way, members: Members, count: Counter[str]) -> Way:
-    """The same setup, which also adds the increase of the members' counters to `count`."""
+def _counted(setup: Setup, members: Members, count: Counter[str]) -> Setup:
+    """Return the same setup, which also adds the increase of the members' counters to `count`."""
 
     def read() -> Counter[str]:
         found = Counter[str]()
@@ -63,9 +63,9 @@ def _counted(way: Way, members: Members, count: Counter[str]) -> Way:
 
     @contextmanager
     def meanwhile() -> Iterator[None]:
-        with way.meanwhile():
+        with setup.meanwhile():
             before = read()
             yield
             count.update(read() - before)
 
-    return replace(way, meanwhile=meanwhile)
+    return replace(setup, meanwhile=meanwhile)

@@ -16,7 +16,7 @@ from typing import TypeVar
 
 import pymysql
 
-from bench.database.beside import beside_percent, beside_servers, send, server_seconds, standing_still
+from bench.database.beside import helper_cpu_percent, helper_pids, helpers_paused, send, server_seconds
 from bench.database.slices import Side, in_slices
 from bench.database.stock import StockCluster
 from bench.database.sysbench import (
@@ -58,7 +58,7 @@ _Found = TypeVar("_Found")
 
 
 @dataclass(frozen=True)
-class Way:
+class Setup:
     """A setup to measure: access to a writing member, and the containers whose servers do the work.
 
     beside: containers that also run other processes. meanwhile: a context that is active only while this
@@ -80,13 +80,15 @@ class Turn:
 
 
 def contest(stage: Stage) -> None:
-    """Write transactions of 8 clients for each release series, and the cost of full durability."""
+    """Measure the write transactions of 8 clients for each release series, and the cost of full
+    durability.
+    """
     build()
     build_image(BALANCER)
     for image in IMAGES:
         build_image(image)
         with our_cluster(image) as (members, ours):
-            beside = beside_percent(ours.members)
+            beside = helper_cpu_percent(ours.members)
             stage.note(
                 "sql",
                 f"{image}: what a member does beside its server",
@@ -120,60 +122,60 @@ def _note_pair(stage: Stage, image: str, turns: Mapping[str, list[Turn]]) -> Non
 
 
 def mean_of(turns: Sequence[Turn]) -> Turn:
-    """The turns combined. Not a median: a turn in which the server flushes its pages counts, too."""
+    """Return the mean of the turns. A median would ignore a turn in which the server flushes its pages."""
     rates = [turn.rate for turn in turns]
     return Turn(statistics.fmean(rates), statistics.fmean([turn.work for turn in turns], weights=rates))
 
 
-def in_turns(ways: Mapping[str, Way], turns: int = TURNS) -> dict[str, list[Turn]]:
-    """Each setup's results, turn by turn; every second turn runs them in reverse order.
+def in_turns(setups: Mapping[str, Setup], turns: int = TURNS) -> dict[str, list[Turn]]:
+    """Return each setup's results, turn by turn; every second turn runs them in reverse order.
 
     Of the other setups, only the servers run meanwhile. An extra first turn warms up, and does not count.
     """
-    beside = {container for way in ways.values() for container in way.beside}
-    order, found = list(ways), {name: list[Turn]() for name in ways}
+    beside = {container for setup in setups.values() for container in setup.beside}
+    order, found = list(setups), {name: list[Turn]() for name in setups}
     for turn in range(turns + 1):
         for name in order if turn % 2 else order[::-1]:
-            way = ways[name]
-            with standing_still(sorted(beside - {*way.beside})), way.meanwhile():
-                found[name].append(_measured(way))
+            setup = setups[name]
+            with helpers_paused(sorted(beside - {*setup.beside})), setup.meanwhile():
+                found[name].append(_measured(setup))
     return {name: all_turns[1:] for name, all_turns in found.items()}
 
 
 def in_sliced_turns(
-    ways: Mapping[str, Way], turns: int = PAIRED_TURNS, slices: int = SLICES
+    setups: Mapping[str, Setup], turns: int = PAIRED_TURNS, slices: int = SLICES
 ) -> dict[str, list[Turn]]:
-    """As `in_turns`, but the setups share each turn, slice by slice."""
+    """Return results as `in_turns` does, but let the setups share each turn, slice by slice."""
     found = []
     for turn in range(turns + 1):
-        ordered = dict(ways.items() if turn % 2 else reversed([*ways.items()]))
-        found.append(_attempted(functools.partial(_sliced_turn, ordered, slices), *ways.values()))
-    return {name: [turn[name] for turn in found[1:]] for name in ways}
+        ordered = dict(setups.items() if turn % 2 else reversed([*setups.items()]))
+        found.append(_attempted(functools.partial(_sliced_turn, ordered, slices), *setups.values()))
+    return {name: [turn[name] for turn in found[1:]] for name in setups}
 
 
-def _sliced_turn(ways: Mapping[str, Way], slices: int) -> dict[str, Turn]:
+def _sliced_turn(setups: Mapping[str, Setup], slices: int) -> dict[str, Turn]:
     with ExitStack() as stack:
         sides = {}
-        for name, way in ways.items():
-            enough = _committed(way.access) + CLIENTS
-            clients = stack.enter_context(writing(way.access))
-            eventually("transactions", functools.partial(_has_committed, way.access, enough))
+        for name, setup in setups.items():
+            enough = _committed(setup.access) + CLIENTS
+            clients = stack.enter_context(writing(setup.access))
+            eventually("transactions", functools.partial(_has_committed, setup.access, enough))
             send([clients], signal.SIGSTOP)
-            sides[name] = Side(clients, beside_servers(way.beside))
-        before = {name: _done(way) for name, way in ways.items()}
+            sides[name] = Side(clients, helper_pids(setup.beside))
+        before = {name: _done(setup) for name, setup in setups.items()}
         seconds = in_slices(sides, slices)
-        after = {name: _done(way) for name, way in ways.items()}
+        after = {name: _done(setup) for name, setup in setups.items()}
     turns = {}
-    for name in ways:
+    for name in setups:
         count, work = (now - then for now, then in zip(after[name], before[name], strict=True))
         turns[name] = Turn(count / seconds[name], work / count)
     return turns
 
 
-def _done(way: Way) -> tuple[float, float]:
-    """The transactions and the servers' CPU seconds so far."""
-    _await_access(way)
-    return _committed(way.access), sum(map(server_seconds, way.members))
+def _done(setup: Setup) -> tuple[float, float]:
+    """Return the transactions and the servers' CPU seconds so far."""
+    _await_access(setup)
+    return _committed(setup.access), sum(map(server_seconds, setup.members))
 
 
 def _has_committed(access: Access, count: int) -> bool:
@@ -181,25 +183,25 @@ def _has_committed(access: Access, count: int) -> bool:
 
 
 def _committed(access: Access) -> int:
-    asked = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
-    return int(ask(Endpoint("", access.host, access.port), access.password, asked, user=ACCOUNT)[0][1])
+    query = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
+    return int(ask(Endpoint("", access.host, access.port), access.password, query, user=ACCOUNT)[0][1])
 
 
-def _measured(way: Way) -> Turn:
+def _measured(setup: Setup) -> Turn:
     def turn() -> Turn:
-        before = sum(map(server_seconds, way.members))
-        rate = writing_transactions(way.access)
-        return Turn(rate, (sum(map(server_seconds, way.members)) - before) / (rate * SECONDS))
+        before = sum(map(server_seconds, setup.members))
+        rate = writing_transactions(setup.access)
+        return Turn(rate, (sum(map(server_seconds, setup.members)) - before) / (rate * SECONDS))
 
-    return _attempted(turn, way)
+    return _attempted(turn, setup)
 
 
-def _attempted(measure: Callable[[], _Found], *ways: Way) -> _Found:
+def _attempted(measure: Callable[[], _Found], *setups: Setup) -> _Found:
     """Measures with retries, since members of an overloaded machine lose each other and drop clients."""
     reason = SysbenchError("not measured")
     for _ in range(ATTEMPTS):
-        for way in ways:
-            _await_access(way)
+        for setup in setups:
+            _await_access(setup)
         try:
             return measure()
         except SysbenchError as exc:
@@ -207,8 +209,8 @@ def _attempted(measure: Callable[[], _Found], *ways: Way) -> _Found:
     raise reason
 
 
-def _await_access(way: Way) -> None:
-    eventually("a way to the database", functools.partial(_answers, way.access))
+def _await_access(setup: Setup) -> None:
+    eventually("a way to the database", functools.partial(_answers, setup.access))
 
 
 def _answers(access: Access) -> bool:
@@ -219,8 +221,8 @@ def _answers(access: Access) -> bool:
     return True
 
 
-def with_variables(way: Way, members: Members, **variables: int) -> Way:
-    """The same setup, with these global variables set on all members while it is measured."""
+def with_variables(setup: Setup, members: Members, **variables: int) -> Setup:
+    """Return the same setup, with these global variables set on all members while it is measured."""
 
     def assign(values: Mapping[str, object]) -> None:
         for n in members.started:
@@ -236,12 +238,17 @@ def with_variables(way: Way, members: Members, **variables: int) -> Way:
         finally:
             assign(before)
 
-    return replace(way, meanwhile=meanwhile)
+    return replace(setup, meanwhile=meanwhile)
 
 
 @contextmanager
-def our_cluster(image: str, options: str = "", settings: Sequence[str] = ()) -> Iterator[tuple[Members, Way]]:
-    """Three members with the tables, and access through their load balancer. options: added to my.cnf."""
+def our_cluster(
+    image: str, options: str = "", settings: Sequence[str] = ()
+) -> Iterator[tuple[Members, Setup]]:
+    """Yield three members with the tables, and access through their load balancer.
+
+    options: added to my.cnf.
+    """
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
         members = Members(Path(room), image=image, settings=settings)
         stack.callback(members.close)
@@ -255,16 +262,16 @@ def our_cluster(image: str, options: str = "", settings: Sequence[str] = ()) -> 
         made = stack.enter_context(account(lambda sql: members.sql(1, sql), front.host, front.port))
         make_tables(made)
         names = [members.name(n) for n in (1, 2, 3)]
-        yield members, Way(made, names, beside=[*names, balancers.name(1)])
+        yield members, Setup(made, names, beside=[*names, balancers.name(1)])
 
 
 @contextmanager
-def _stock_cluster(image: str) -> Iterator[Way]:
-    """The same setup with stock members."""
+def _stock_cluster(image: str) -> Iterator[Setup]:
+    """Yield the same setup with stock members."""
     cluster = StockCluster(image)
     with ExitStack() as stack:
         stack.callback(cluster.close)
         cluster.start()
-        access = stack.enter_context(account(cluster.ask, cluster.balance(BALANCER), 3306))
+        access = stack.enter_context(account(cluster.run_sql, cluster.balance(BALANCER), 3306))
         make_tables(access)
-        yield Way(access, [cluster.name(n) for n in (1, 2, 3)])
+        yield Setup(access, [cluster.name(n) for n in (1, 2, 3)])

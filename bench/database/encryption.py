@@ -44,16 +44,16 @@ CLEAR, BETWEEN, EVERYWHERE = "in clear text", "with TLS between members", "with 
 
 
 def encryption(stage: Stage) -> None:
-    """Each workload in each setup, and the loss through TLS, as the median of the turns."""
+    """Measure each workload in each setup, and the loss through TLS, as the median of the turns."""
     build()
     for image in (IMAGE, BALANCER):
         build_image(image)
     with _cluster(encrypted=False) as clear, _cluster(encrypted=True) as encrypted:
-        ways = {CLEAR: clear, BETWEEN: replace(encrypted, certificates=None), EVERYWHERE: encrypted}
+        setups = {CLEAR: clear, BETWEEN: replace(encrypted, certificates=None), EVERYWHERE: encrypted}
         for what, (measure, port) in WORK.items():
-            accesses = {name: replace(access, port=port) for name, access in ways.items()}
+            accesses = {name: replace(access, port=port) for name, access in setups.items()}
             rounds = [{name: measure(access) for name, access in accesses.items()} for _ in range(TURNS)]
-            found = {name: statistics.median(one[name] for one in rounds) for name in accesses}
+            found = {name: statistics.median(rates[name] for rates in rounds) for name in accesses}
             for name, rate in found.items():
                 stage.note("tls", f"{what}, {name}", rate, unit=UNIT)
             lost = 100 * (1 - found[EVERYWHERE] / found[CLEAR])
@@ -62,7 +62,7 @@ def encryption(stage: Stage) -> None:
 
 @contextmanager
 def _cluster(*, encrypted: bool) -> Iterator[Access]:
-    """Three members with a load balancer and the tables. With TLS, the client uses it too."""
+    """Yield three members with a load balancer and the tables. With TLS, the client uses it too."""
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
         place = Path(room)
         members = Members(place, image=IMAGE)
@@ -92,14 +92,14 @@ def _with_tls(members: Members, place: Path) -> Path:
     members.mounts = [f"{laid}:/etc/galera-swarm/tls:ro"]
     members.settings = ["GALERA_TLS_CLIENTS=optional", "GALERA_TLS_MEMBERS=required"]
     authority.directory = clients
-    authority.put("client-cert.pem", unshown := _never_shown())
+    authority.put("client-cert.pem", unshown := _unused_client_certificate())
     authority.put("client-key.pem", unshown)
     authority.put("cacert.pem", authority.certificate)
     return clients
 
 
-def _never_shown() -> str:
-    """A client certificate with its key, which sysbench insists on loading.
+def _unused_client_certificate() -> str:
+    """Return a client certificate with its key, which sysbench insists on loading.
 
     A server without a client CA would reject it. TLS 1.3 has no DSA signatures, so OpenSSL never sends it.
     """

@@ -19,7 +19,10 @@ FROZEN = {"one of three": (3,), "two of three": (2, 3)}
 
 
 def freezes(stage: Stage) -> None:
-    """The longest write pause, and the outcome. The two clusters are nearly idle, so they run at once."""
+    """Measure the longest write pause, and the outcome.
+
+    The two clusters are nearly idle, so they run at once.
+    """
     build_image(IMAGE)
     with ThreadPoolExecutor() as pool:
         for series in list(pool.map(_series, ("fast", "tolerant"))):

@@ -52,7 +52,7 @@ def query_statistics(stage: Stage) -> None:
 
 @contextmanager
 def _member(settings: Sequence[str]) -> Iterator[tuple[str, Access]]:
-    """One member's container, and access to its tables."""
+    """Yield one member's container, and access to its tables."""
     with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
         members = Members(Path(directory), image=IMAGE, settings=settings)
         stack.callback(members.close)
@@ -67,6 +67,6 @@ def _member(settings: Sequence[str]) -> Iterator[tuple[str, Access]]:
 
 
 def _memory(container: str) -> float:
-    """Resident memory of the container's database server, in MiB."""
+    """Return the resident memory of the container's database server, in MiB."""
     rows = [line.split() for line in docker("top", container, "-eo", "pid,rss,comm").splitlines()]
     return next(int(row[1]) for row in rows if row[2] == SERVER) / 1024

@@ -26,7 +26,10 @@ _SAMPLE = """SELECT variable_value,
 
 
 def row_comparison(stage: Stage) -> None:
-    """Throughput over the whole run against that while the agent is idle. Separate runs vary too much."""
+    """Compare the throughput of the whole run with that while the agent is idle.
+
+    Separate runs vary too much.
+    """
     build()
     build_image(IMAGE)
     with tempfile.TemporaryDirectory() as room, ExitStack() as stack:
@@ -56,7 +59,7 @@ def row_comparison(stage: Stage) -> None:
 
 
 def _rates(members: Members) -> list[tuple[float, bool]]:
-    """Commits a second in each interval, and whether the agent worked at either end of it."""
+    """Return the commits per second of each interval, and whether the agent worked at either end of it."""
     time.sleep(5)  # the clients start
     samples = []
     with members.connection(1, 60) as session, session.cursor() as cursor:

@@ -5,7 +5,7 @@ import statistics
 from collections.abc import Mapping
 from dataclasses import replace
 
-from bench.database.contest import Way, in_sliced_turns, mean_of, our_cluster
+from bench.database.contest import Setup, in_sliced_turns, mean_of, our_cluster
 from bench.database.sysbench import ACCOUNT, build, make_tables
 from bench.stage import Stage
 from settings import sizing
@@ -22,7 +22,9 @@ TURNS, SLICES = 5, 8
 
 
 def sizes(stage: Stage) -> None:
-    """Three members each, sized for the default server: 2 cores, 4 GB of memory and a disk of 25 GB."""
+    """Measure clusters of three members, sized for the default server: 2 cores, 4 GB of memory and a 25 GB
+    disk.
+    """
     build()
     build_image(BALANCER)
     build_image(IMAGE)
@@ -34,17 +36,17 @@ def sizes(stage: Stage) -> None:
         _compare(stage, "data five times the buffer pool", large)
 
 
-def _enlarged(members: Members, way: Way) -> Way:
+def _enlarged(members: Members, setup: Setup) -> Setup:
     members.sql(1, f"DROP TABLE {ACCOUNT}.sbtest1")
-    access = replace(way.access, tables=_TABLES, rows=(5 * POOL_MB << 20) // _ROW_BYTES // _TABLES)
+    access = replace(setup.access, tables=_TABLES, rows=(5 * POOL_MB << 20) // _ROW_BYTES // _TABLES)
     make_tables(access)
     stored_mb = int(members.inside(1, f"du -sm /var/lib/mysql/{ACCOUNT}").split()[0])
     assert stored_mb >= 5 * POOL_MB, f"the tables have only {stored_mb} MB"
-    return replace(way, access=access)
+    return replace(setup, access=access)
 
 
-def _compare(stage: Stage, what: str, ways: Mapping[str, Way]) -> None:
-    turns = in_sliced_turns(ways, TURNS, SLICES)
+def _compare(stage: Stage, what: str, setups: Mapping[str, Setup]) -> None:
+    turns = in_sliced_turns(setups, TURNS, SLICES)
     each = [new.rate / old.rate for old, new in zip(turns["fixed"], turns["derived"], strict=True)]
     error = f"± {statistics.stdev(each) / math.sqrt(TURNS):.3f} in {TURNS} turns"
     times = mean_of(turns["fixed"]).rate / mean_of(turns["derived"]).rate

@@ -65,15 +65,15 @@ class StockCluster:
         )
         return self._address(name)
 
-    def ask(self, statement: str, n: int = 1) -> str:
+    def run_sql(self, statement: str, n: int = 1) -> str:
         """Runs a statement as root, through the member's socket."""
         return docker("exec", "--interactive", self.name(n), "mariadb", "-N", stdin=statement)
 
     def _is_synced(self, n: int) -> bool:
         running = docker("inspect", "--format", "{{.State.Running}}", self.name(n)) == "true"
         assert running, f"the server of {self.image} ended before it was Synced"
-        asked = "SHOW STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_cluster_size')"
-        status = docker("exec", self.name(n), "mariadb", "-N", "-e", asked, check=False).split()
+        query = "SHOW STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_cluster_size')"
+        status = docker("exec", self.name(n), "mariadb", "-N", "-e", query, check=False).split()
         return status == ["wsrep_cluster_size", str(n), "wsrep_local_state_comment", "Synced"] or (
             status == ["wsrep_local_state_comment", "Synced", "wsrep_cluster_size", str(n)]
         )

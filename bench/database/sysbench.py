@@ -75,17 +75,17 @@ def build(image: str = IMAGE, context: Path = Path(__file__).parent) -> None:
 
 
 @contextmanager
-def account(ask: Callable[[str], object], host: str, port: int) -> Iterator[Access]:
-    """A temporary database and account for the client. ask: runs a statement as root."""
+def account(run_sql: Callable[[str], object], host: str, port: int) -> Iterator[Access]:
+    """Create a temporary database and account for the client. `run_sql` runs a statement as root."""
     password = secrets.token_hex(16)
-    ask(f"CREATE DATABASE {ACCOUNT}")
+    run_sql(f"CREATE DATABASE {ACCOUNT}")
     try:
-        ask(f"CREATE USER {ACCOUNT}@'%' IDENTIFIED BY '{password}'")
-        ask(f"GRANT ALL ON {ACCOUNT}.* TO {ACCOUNT}@'%'")
+        run_sql(f"CREATE USER {ACCOUNT}@'%' IDENTIFIED BY '{password}'")
+        run_sql(f"GRANT ALL ON {ACCOUNT}.* TO {ACCOUNT}@'%'")
         yield Access(host, port, password)
     finally:
-        ask(f"DROP USER IF EXISTS {ACCOUNT}@'%'")
-        ask(f"DROP DATABASE {ACCOUNT}")
+        run_sql(f"DROP USER IF EXISTS {ACCOUNT}@'%'")
+        run_sql(f"DROP DATABASE {ACCOUNT}")
 
 
 def make_tables(access: Access) -> None:
@@ -100,27 +100,33 @@ def prepare(access: Access) -> None:
 
 
 def writing_transactions(access: Access) -> float:
-    """Write transactions per second of all clients. Each changes two rows, deletes one and inserts one."""
+    """Return the write transactions per second of all clients.
+
+    Each changes two rows, deletes one and inserts one.
+    """
     return rate(_sysbench(access, "run", SECONDS))
 
 
 def write_for(access: Access, seconds: int, pace: int = 0) -> float:
-    """The same workload for `seconds`, which must be below LONGEST_SECONDS. pace: transactions a second."""
+    """Run the same workload for `seconds`, which must be below LONGEST_SECONDS.
+
+    `pace` is in transactions per second.
+    """
     return rate(_sysbench(access, "run", seconds, pace=pace))
 
 
 def reading_transactions(access: Access) -> float:
-    """Read-only transactions per second: ten rows by their keys, and four ranges of a hundred."""
+    """Return the read-only transactions per second: ten rows by their keys, and four ranges of a hundred."""
     return rate(_sysbench(access, "run", SECONDS, "oltp_read_only"))
 
 
 def connections(access: Access) -> float:
-    """Queries per second of clients that reconnect for each."""
+    """Return the queries per second of clients that reconnect for each."""
     return rate(_sysbench(access, "run", 0, "/connect.lua", events=CONNECTIONS))
 
 
 def rate(report: str) -> float:
-    """The transactions per second in sysbench's report. Raises SysbenchError."""
+    """Return the transactions per second in sysbench's report. Raises SysbenchError."""
     found = _RATE.search(report)
     if found is None:
         message = f"sysbench reports no transactions:\n{report}"
@@ -156,7 +162,7 @@ def writing(access: Access) -> Iterator[int]:
 
 
 def _process_of(container: str) -> int:
-    """The PID of the container's main process; 0 if it does not run."""
+    """Return the PID of the container's main process; 0 if it does not run."""
     return int(docker("inspect", "--format={{.State.Pid}}", container, check=False) or 0)
 
 
@@ -181,7 +187,7 @@ def _sysbench(
 def _call(
     access: Access, command: str, seconds: int, work: str = _WRITES, events: int = 0
 ) -> tuple[list[str], str]:
-    """Arguments for docker, and stdin. The password is on stdin, where other users cannot read it."""
+    """Return docker's arguments and stdin. The password is on stdin, where other users cannot read it."""
     options = {
         "mysql-host": access.host,
         "mysql-port": access.port,

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from bench import results
-from bench.machine import described, machine
+from bench.machine import describe_machine, machine
 from bench.results import Figure
 from settings.model.etcd import Etcd
 from settings.model.load_balancer import LoadBalancer
@@ -89,5 +89,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
         return
     facts, found = machine(), results.rows(figures)
     file = results.write(results.document(found, facts), "faults")
-    lines = lay_out(["", "recovery", results.table(found), described(facts), f"written to {file}"], PIPE)
+    lines = lay_out(
+        ["", "recovery", results.table(found), describe_machine(facts), f"written to {file}"], PIPE
+    )
     terminalreporter.write_line("\n".join(lines))

@@ -6,15 +6,15 @@ from contextlib import contextmanager
 import pytest
 
 from bench.database import contest
-from bench.database.contest import Turn, Way, in_sliced_turns, in_turns, mean_of
+from bench.database.contest import Setup, Turn, in_sliced_turns, in_turns, mean_of
 from bench.database.slices import Side
 from bench.database.sysbench import Access, SysbenchError
 
 CUT_OFF = SysbenchError("lost connection")
 
 
-def way(name: str) -> Way:
-    return Way(Access(name, 3306, "a-word"), [f"{name}-1"], beside=[f"{name}-1", f"{name}-balancer"])
+def way(name: str) -> Setup:
+    return Setup(Access(name, 3306, "a-word"), [f"{name}-1"], beside=[f"{name}-1", f"{name}-balancer"])
 
 
 @pytest.fixture
@@ -29,11 +29,11 @@ def seen(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, list[str]]]:
         yield
         still.clear()
 
-    def measured(one: Way) -> Turn:
-        found.append((one.access.host, list(still)))
+    def measured(setup: Setup) -> Turn:
+        found.append((setup.access.host, list(still)))
         return Turn(float(len(found)), 0.0)
 
-    monkeypatch.setattr(contest, "standing_still", standing_still)
+    monkeypatch.setattr(contest, "helpers_paused", standing_still)
     monkeypatch.setattr(contest, "_measured", measured)
     return found
 
@@ -98,7 +98,7 @@ def test_in_sliced_turns_each_is_counted_by_its_own_seconds(monkeypatch: pytest.
         "writing": writing,
         "in_slices": in_slices,
         "send": lambda *_: None,
-        "beside_servers": lambda containers: [len(containers)],
+        "helper_pids": lambda containers: [len(containers)],
         "server_seconds": lambda container: 6.0 * len(orders),
         "_answers": lambda access: True,
         "_committed": lambda access: committed[access.host],

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.results import Figure, document, rows, shown, table, write
+from bench.results import Figure, document, format_value, rows, table, write
 from tests.printed import piped
 
 
@@ -37,7 +37,7 @@ def test_repetitions_become_one_row_whose_median_counts() -> None:
     ],
 )
 def test_values_have_the_digits_they_deserve(value: float, unit: str, text: str) -> None:
-    assert shown(value, unit) == text
+    assert format_value(value, unit) == text
 
 
 def printed(*figures: Figure) -> str:
@@ -64,8 +64,8 @@ def test_the_file_holds_machine_figures_and_what_else_was_found(tmp_path: Path) 
     assert read["machine"] == {"cores": 2}
     assert read["failure"] == "none"
     assert read["date"] in file.name
-    (one,) = read["figures"]
-    assert (one["step"], one["value"], one["target"], one["verdict"], one["values"]) == (
+    (written,) = read["figures"]
+    assert (written["step"], written["value"], written["target"], written["verdict"], written["values"]) == (
         "up",
         7.0,
         6.0,
