@@ -121,7 +121,7 @@ def trusted_by_clients(infra: Infrastructure) -> pulumi.Input[str] | None:
         return infra.authority.certificate
     from providers.pki import pem
 
-    return tls.authority and pem.written(pem.certificates(tls.authority))
+    return tls.authority and pem.to_pem(pem.certificates(tls.authority))
 
 
 @renamed_keyword("ground", "infra")

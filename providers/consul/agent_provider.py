@@ -14,7 +14,7 @@ from providers.consul.errors import ConsulError, NoAnswerError
 from providers.consul.leaving import clear_marker, leave
 from providers.consul.voters import voters
 from providers.patience import START_SECONDS, NotYet, Patience
-from providers.pki import ExpiryLooks
+from providers.pki import ExpiryChecks
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import RepeatedProvider, whole
 from providers.swarm.errors import NoServiceError, SwarmError
@@ -126,7 +126,7 @@ class _Wait:
         self._server: Session | None = None
         self._manager: Session | None = None
         self._is_current, self._tasks = False, set[str]()
-        self._expiry = ExpiryLooks(self._patience, f"Consul's agent on {props['node']}", "server")
+        self._expiry = ExpiryChecks(self._patience, f"Consul's agent on {props['node']}", "server")
 
     def until_it_works(self) -> str:
         return self._patience.until(
@@ -195,7 +195,7 @@ class _Wait:
         """
         endpoints = {host: (host, int(port)) for host, _, port in (peer.rpartition(":") for peer in peers)}
         away = None if missing is None else [address.rpartition(":")[0] for address in missing]
-        return self._expiry.only_renewal_lacks(server, str(self._props["address"]), endpoints, away)
+        return self._expiry.needs_only_renewal(server, str(self._props["address"]), endpoints, away)
 
     def _sessions(self) -> tuple[Session, Session]:
         if self._server is None:

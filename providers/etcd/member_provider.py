@@ -16,7 +16,7 @@ from providers.etcd.health import FULL, health_of_voters
 from providers.etcd.leave import leave
 from providers.etcd.peers import EtcdPeer, others_of, through_any
 from providers.patience import START_SECONDS, NotYet, Patience
-from providers.pki import ExpiryLooks
+from providers.pki import ExpiryChecks
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, without_provider
 
@@ -106,7 +106,7 @@ class _Wait:
         self._patience = Patience.of(props)
         self._detail = ""
         self._next_stir = STIR_SECONDS
-        self._expiry = ExpiryLooks(self._patience, self._name, "member")
+        self._expiry = ExpiryChecks(self._patience, self._name, "member")
 
     def until_healthy(self) -> dict[str, Any]:
         """The resource's outputs; empty if the only obstacle is other members' expired certificates."""
@@ -171,7 +171,7 @@ class _Wait:
         missing = None
         if sick is not None and self._name not in sick:
             missing = [names.get(urlsplit(url).hostname, url) for url in sick]
-        return self._expiry.only_renewal_lacks(server, self._name, endpoints, missing)
+        return self._expiry.needs_only_renewal(server, self._name, endpoints, missing)
 
     def _ask_the_others(self, *, stir: bool) -> None:
         """Raise EtcdError if the cluster has removed the member. With `stir`, also write a log entry.

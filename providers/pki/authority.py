@@ -14,14 +14,16 @@ import pulumi
 from pulumi.dynamic import CheckFailure, CheckResult, CreateResult, DiffResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.pki.succession import parted, step_due, step_of_this_run, taken
+from providers.pki.succession import after_step, parted, step_due, step_of_this_run
 from providers.pki.validity import Validity, failures, is_due
 from providers.stateless import StatelessProvider, without_provider
 
 
 @dataclass(frozen=True, kw_only=True)
 class AuthorityArgs:
-    """common_name: the issuer's name. Changing it creates a new CA.
+    """The CA's name and lifetime.
+
+    common_name: the issuer's name. Changing it creates a new CA.
 
     valid_days, renew_days: the renewal window exceeds the lifetime of signed certificates, so none is cut
     short.
@@ -72,7 +74,7 @@ class AuthorityProvider(StatelessProvider):
         outs = self.taken_over(_olds, _news)
         step, validity, now = step_due(_olds), Validity.from_props(outs), datetime.now(UTC)
         if step:
-            outs = taken(step, outs, begins=validity.begins(now), ends=validity.ends(now))
+            outs = after_step(step, outs, begins=validity.begins(now), ends=validity.ends(now))
         if not step or is_due(outs, _news):
             _, beside = parted(str(outs["certificate"]))
             renewed = _signed(outs, str(outs["private_key"]))
@@ -84,10 +86,12 @@ class Authority(ResourceOf[AuthorityArgs], module="pki", name="Authority"):
     """One certificate authority."""
 
     certificate: pulumi.Output[str]
-    """PEM, for everything that must trust the CA. During a rotation it holds two certificates, that of the
-    signing key first."""
+    """The certificate in PEM, for everything that must trust the CA.
+
+    During a rotation it holds two certificates, that of the signing key first.
+    """
     private_key: pulumi.Output[str]
-    """PEM, a secret."""
+    """The private key in PEM, a secret."""
     authority_id: pulumi.Output[str]
     """The digest of its public key. It changes only when certificates have to be signed again."""
     oldest_id: pulumi.Output[str | None]

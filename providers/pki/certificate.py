@@ -72,9 +72,9 @@ class Certificate(ResourceOf[CertificateArgs], module="pki", name="Certificate")
     """One certificate and its key."""
 
     certificate: pulumi.Output[str]
-    """PEM."""
+    """The certificate in PEM."""
     private_key: pulumi.Output[str]
-    """PEM, a secret."""
+    """The private key in PEM, a secret."""
     expires: pulumi.Output[str]
     """When the certificate expires, in ISO 8601."""
 

@@ -10,7 +10,7 @@ PATIENCE_SECONDS = 20.0
 
 
 def mistimed(server: Session, certificates: Mapping[str, str]) -> str:
-    """A message about the first certificate that is not valid on the server now; empty if all are.
+    """Return a message about the first certificate that is not valid on the server now; empty if all are.
 
     certificates: a description for the message to the certificate in PEM. Raises SshError.
     """
@@ -29,7 +29,10 @@ def mistimed(server: Session, certificates: Mapping[str, str]) -> str:
 
 
 def mistimed_of(member: str, certificate: str, ssh: SshInputs) -> str:
-    """`mistimed` for one member's certificate. An unreachable server passes, since it presents nothing."""
+    """Return the message of `mistimed` for a member's certificate.
+
+    An unreachable server passes, since it presents nothing.
+    """
     try:
         with connect(Target.from_inputs(ssh), deadline_seconds=PATIENCE_SECONDS) as server:
             return mistimed(server, {f"the certificate of {member}": certificate})

@@ -23,42 +23,42 @@ from providers.pki.served import served_until
 from providers.ssh import Session
 
 #: The delay before the voters' certificates are first checked, and the interval between checks.
-FIRST_LOOK_SECONDS, LOOK_SECONDS = 5.0, 10.0
+FIRST_CHECK_SECONDS, CHECK_SECONDS = 5.0, 10.0
 
 
-class ExpiryLooks:
+class ExpiryChecks:
     """Checks the voters' certificates during one wait, rarely, since it takes a handshake with each.
 
-    who: the waiting member, for messages. kind: what the others are called, such as "member".
+    waiter: the waiting member, for messages. kind: what the others are called, such as "member".
     """
 
-    def __init__(self, patience: Patience, who: str, kind: str) -> None:
-        self._patience, self._who, self._kind = patience, who, kind
-        self._next = FIRST_LOOK_SECONDS
+    def __init__(self, patience: Patience, waiter: str, kind: str) -> None:
+        self._patience, self._waiter, self._kind = patience, waiter, kind
+        self._next = FIRST_CHECK_SECONDS
         self.expired = ""
         """The voters whose certificates had expired at the last check."""
 
-    def only_renewal_lacks(
+    def needs_only_renewal(
         self,
         server: Session,
         member: str,
-        doors: Mapping[str, tuple[str, int]],
+        endpoints: Mapping[str, tuple[str, int]],
         missing: Collection[str] | None,
     ) -> bool:
-        """Evaluate `waits_for_renewal_only`, and warn if it holds. False while no check is due.
+        """Evaluate `waits_for_renewal_only`, and warn if it holds. Return False while no check is due.
 
-        doors: each voter's name to the host and port at which it presents its certificate to its peers.
+        endpoints: each voter's name to the host and port at which it presents its certificate to its peers.
         """
         if self._patience.elapsed < self._next:
             return False
-        self._next = self._patience.elapsed + LOOK_SECONDS
-        until = {name: served_until(server, *endpoint) for name, endpoint in doors.items()}
+        self._next = self._patience.elapsed + CHECK_SECONDS
+        until = {name: served_until(server, *endpoint) for name, endpoint in endpoints.items()}
         now = datetime.now(UTC)
         self.expired = ", ".join(name for name, end in until.items() if end is not None and end <= now)
         if not waits_for_renewal_only(member, until, missing=missing, now=now):
             return False
         message = (
-            f"warning: {self._who} runs with its new certificate; those of {self.expired} have expired, so"
+            f"warning: {self._waiter} runs with its new certificate; those of {self.expired} have expired, so"
             f" not every {self._kind} can be healthy until they are renewed"
         )
         print(message, file=sys.stderr, flush=True)

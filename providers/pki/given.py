@@ -19,7 +19,7 @@ Fault = tuple[str, str]
 
 
 def faults(certificate: str, key: str, authority: str | None, now: datetime) -> Iterator[Fault]:
-    """Why a server could not use the certificate, or no client could verify it. Never quotes a key.
+    """Yield why a server could not use the certificate, or no client could verify it. Never quotes a key.
 
     All arguments are PEM. certificate: the server's and any intermediate certificates, in any order.
     """
@@ -33,7 +33,7 @@ def faults(certificate: str, key: str, authority: str | None, now: datetime) -> 
     except PemError as exc:
         yield part, str(exc)
         return
-    if not _belongs(private, chain[0]):
+    if not _key_matches(private, chain[0]):
         if pem.is_ca(chain[0]):
             yield (
                 "certificate",
@@ -50,40 +50,41 @@ def faults(certificate: str, key: str, authority: str | None, now: datetime) -> 
 
 
 def served(certificate: str, key: str) -> str:
-    """The PEM file that a server loads, built from texts in which `faults` finds nothing."""
-    return pem.written(pem.chain(certificate)) + pem.private_key(key)
+    """Return the PEM file that a server loads, built from texts in which `faults` finds nothing."""
+    return pem.to_pem(pem.chain(certificate)) + pem.private_key(key)
 
 
 def ends(certificate: str) -> datetime:
-    """When the server's certificate in such a text expires."""
+    """Return when the server's certificate in such a text expires."""
     return pem.chain(certificate)[0].not_valid_after_utc
 
 
 def days_left(certificate: str, now: datetime) -> int:
-    """The days until the server's certificate expires."""
+    """Return the days until the server's certificate expires."""
     return (ends(certificate) - now).days
 
 
 def names_in(certificate: str) -> list[str]:
-    """The names and addresses in the server's certificate of a text; none without one."""
+    """Return the names and addresses in the server's certificate of a text; none without one."""
     try:
         names = (
             pem.chain(certificate)[0].extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         )
     except (ValueError, x509.ExtensionNotFound):
         return []
-    return [str(one.value) for one in names if isinstance(one, x509.DNSName | x509.IPAddress)]
+    return [str(name.value) for name in names if isinstance(name, x509.DNSName | x509.IPAddress)]
 
 
 def is_for(certificate: str, name: str) -> bool:
-    """Whether the server's certificate in a text is valid for this name; False if there is none.
+    """Return whether the server's certificate in a text is valid for this name; False if there is none.
 
     Matches like clients do (RFC 9525): ignoring case, and with `*` standing for the whole first label.
     """
-    asked = name.lower().removesuffix(".")
-    _, dot, domain = asked.partition(".")
+    wanted = name.lower().removesuffix(".")
+    _, dot, domain = wanted.partition(".")
     return any(
-        one.lower() == asked or (dot and one.lower() == f"*.{domain}") for one in names_in(certificate)
+        listed.lower() == wanted or (dot and listed.lower() == f"*.{domain}")
+        for listed in names_in(certificate)
     )
 
 
@@ -111,7 +112,7 @@ def _unusable(certificate: x509.Certificate, now: datetime) -> Iterator[str]:
 
 
 def _weak(certificate: x509.Certificate) -> str:
-    """Why OpenSSL's default security level 2 (112 bits, SSL_CTX_set_security_level) rejects it, or "".
+    """Return why OpenSSL's default security level 2 (112 bits, SSL_CTX_set_security_level) rejects it, or "".
 
     The server would not load it, and no client would accept it. A root's own signature is never checked.
     """
@@ -135,7 +136,7 @@ def _weak(certificate: x509.Certificate) -> str:
     return ""
 
 
-def _belongs(key: str, certificate: x509.Certificate) -> bool:
+def _key_matches(key: str, certificate: x509.Certificate) -> bool:
     public = serialization.load_pem_private_key(key.encode(), password=None).public_key()
     form = (serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
     return public.public_bytes(*form) == certificate.public_key().public_bytes(*form)
@@ -144,17 +145,17 @@ def _belongs(key: str, certificate: x509.Certificate) -> bool:
 def _broken_chain(
     chain: Sequence[x509.Certificate], roots: Sequence[x509.Certificate], now: datetime
 ) -> Fault | None:
-    """The one reason why the chain, in the order of `pem.chain`, does not lead to a root."""
+    """Return the one reason why the chain, in the order of `pem.chain`, does not lead to a root."""
     linked = [chain[0]]
-    for one in chain[1:]:
-        if any(is_signed(below, [one]) for below in linked):
-            linked.append(one)
-    others = [one for one in chain if one not in linked]
+    for candidate in chain[1:]:
+        if any(is_signed(below, [candidate]) for below in linked):
+            linked.append(candidate)
+    others = [other for other in chain if other not in linked]
     last = linked[-1]
     is_whole = is_signed(last, [last])
-    is_trusted = any(one in roots or is_signed(one, roots) for one in linked)
+    is_trusted = any(link in roots or is_signed(link, roots) for link in linked)
     if not (is_whole or is_trusted) and (roots or any(map(pem.is_ca, others))):
-        if any(one.subject == last.issuer for one in roots):
+        if any(root.subject == last.issuer for root in roots):
             return (
                 "authority",
                 f"is named {_name(last.issuer)} like the certificate's issuer, but has another key",
@@ -167,8 +168,8 @@ def _broken_chain(
         return "certificate", f"holds {_name(others[0].subject)}, which is not part of its chain: remove it"
     if roots and not is_trusted:
         return "authority", f"has not signed the certificate, whose chain ends at {_name(last.issuer)}"
-    issuers = [one for one in (*linked[1:], *roots) if is_signed(chain[0], [one])]
-    if issuers and all(one.not_valid_after_utc <= now for one in issuers):
+    issuers = [candidate for candidate in (*linked[1:], *roots) if is_signed(chain[0], [candidate])]
+    if issuers and all(signer.not_valid_after_utc <= now for signer in issuers):
         issuer = issuers[0]
         day = issuer.not_valid_after_utc.date()
         message = f"holds the issuer {_name(issuer.subject)}, which expired on {day}"

@@ -23,7 +23,7 @@ class PemError(ValueError):
 
 
 def certificates(text: str) -> list[x509.Certificate]:
-    """The certificates of a text, each once, in its order. Raises PemError."""
+    """Return the certificates of a text, each once, in its order. Raises PemError."""
     found: list[x509.Certificate] = []
     blocks = _blocks(text)
     for label, body in blocks:
@@ -36,16 +36,16 @@ def certificates(text: str) -> list[x509.Certificate]:
             message = f"is damaged: certificate {len(found) + 1} in it cannot be decoded; copy the file again"
             raise PemError(message) from exc
     if not found:
-        raise PemError(_instead(text, blocks, "a certificate"))
+        raise PemError(_describe_content(text, blocks, "a certificate"))
     return list(dict.fromkeys(found))
 
 
 def private_key(text: str) -> str:
-    """The private key of a text, alone. Raises PemError."""
+    """Return the private key of a text, alone. Raises PemError."""
     blocks = _blocks(text)
     keys = [(label, body) for label, body in blocks if label.endswith("PRIVATE KEY") and "SSH" not in label]
     if not keys:
-        raise PemError(_instead(text, blocks, "a private key"))
+        raise PemError(_describe_content(text, blocks, "a private key"))
     label, body = keys[0]
     if label.startswith("ENCRYPTED") or "DEK-Info:" in body:
         message = "has a passphrase, which cannot be entered at startup: remove it with `openssl pkey`"
@@ -62,47 +62,51 @@ def private_key(text: str) -> str:
 
 
 def holds_key(text: str) -> bool:
-    """Whether there is a private key in a text."""
+    """Return whether there is a private key in a text."""
     return "PRIVATE KEY-----" in text
 
 
 def chain(text: str) -> list[x509.Certificate]:
-    """The certificates of a text: the server's first, then each one's issuer, then any others.
+    """Return the certificates of a text: the server's first, then each one's issuer, then any others.
 
     Raises PemError.
     """
     left = certificates(text)
-    ends = [one for one in left if not any(is_signed(other, [one]) for other in left if other != one)]
+    ends = [
+        candidate
+        for candidate in left
+        if not any(is_signed(other, [candidate]) for other in left if other != candidate)
+    ]
     ordered = [min(ends or left, key=is_ca)]
     left.remove(ordered[0])
-    while issuers := [one for one in left if is_signed(ordered[-1], [one])]:
+    while issuers := [candidate for candidate in left if is_signed(ordered[-1], [candidate])]:
         ordered.append(issuers[0])
         left.remove(issuers[0])
     return ordered + left
 
 
-def written(some: Sequence[x509.Certificate]) -> str:
-    """The certificates as PEM."""
-    return "".join(one.public_bytes(serialization.Encoding.PEM).decode() for one in some)
+def to_pem(items: Sequence[x509.Certificate]) -> str:
+    """Return the certificates as PEM."""
+    return "".join(certificate.public_bytes(serialization.Encoding.PEM).decode() for certificate in items)
 
 
 def is_signed(certificate: x509.Certificate, by: Sequence[x509.Certificate]) -> bool:
-    """Whether one of the certificates in `by` has issued this one."""
-    for one in by:
+    """Return whether one of the certificates in `by` has issued this one."""
+    for candidate in by:
         try:
-            certificate.verify_directly_issued_by(one)
+            certificate.verify_directly_issued_by(candidate)
         except (InvalidSignature, TypeError):
             continue
         except (ValueError, UnsupportedAlgorithm):
             # Another name, or a signature that the library no longer verifies, such as SHA-1.
-            if certificate.issuer != one.subject:
+            if certificate.issuer != candidate.subject:
                 continue
         return True
     return False
 
 
 def is_ca(certificate: x509.Certificate) -> bool:
-    """Whether it may issue certificates."""
+    """Return whether it may issue certificates."""
     try:
         return certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
     except x509.ExtensionNotFound:
@@ -122,8 +126,8 @@ def _decoded(body: str) -> bytes:
     return base64.b64decode(_SPACE.sub("", body), validate=True)
 
 
-def _instead(text: str, blocks: Sequence[tuple[str, str]], wanted: str) -> str:
-    """What the text is, if it does not hold what is wanted."""
+def _describe_content(text: str, blocks: Sequence[tuple[str, str]], wanted: str) -> str:
+    """Return what the text is, if it does not hold what is wanted."""
     if blocks:
         label = blocks[0][0]
         if label.endswith("REQUEST"):

@@ -17,7 +17,7 @@ REPLY_SECONDS = 4.0
 
 
 def served_until(server: Session, host: str, port: int) -> datetime | None:
-    """When the certificate at an address expires, as seen from the server. None if none is presented.
+    """Return when the certificate at an address expires, as seen from the server. None if none is presented.
 
     The certificate is not verified, so an expired one is reported like any other.
     """
@@ -25,8 +25,10 @@ def served_until(server: Session, host: str, port: int) -> datetime | None:
 
 
 def sql_served_until(server: Session, host: str, port: int) -> datetime | None:
-    """`served_until` for a database server, which presents its certificate only if a client requests TLS."""
-    return _until(server, host, port, _ask_for_tls)
+    """Return what `served_until` does for a database server, which presents its certificate only if a client
+    requests TLS.
+    """
+    return _until(server, host, port, _request_tls)
 
 
 def _until(
@@ -49,7 +51,7 @@ def _until(
         channel.close()
 
 
-def _ask_for_tls(channel: "paramiko.Channel") -> None:
+def _request_tls(channel: "paramiko.Channel") -> None:
     """Read the server's greeting and answer with the SSLRequest of MariaDB's and MySQL's protocol.
 
     A packet is a length in three bytes, a sequence number and the payload. The request holds only the

@@ -24,7 +24,7 @@ _AFTER: Mapping[str, tuple[str, ...]] = {"trust": ("", "forget"), "use": ("trust
 
 
 def step_of_this_run() -> str:
-    """The step that the environment requests, or "". Raises ValueError for an unknown one."""
+    """Return the step that the environment requests, or "". Raises ValueError for an unknown one."""
     step = os.environ.get(STEP_VARIABLE, "")
     if step and step not in _AFTER:
         message = (
@@ -35,13 +35,16 @@ def step_of_this_run() -> str:
 
 
 def step_due(outs: Mapping[str, Any]) -> str:
-    """The step that a CA with these outputs takes now, or ""."""
+    """Return the step that a CA with these outputs takes now, or ""."""
     step = step_of_this_run()
     return step if step and str(outs.get("step") or "") in _AFTER[step] else ""
 
 
-def taken(step: str, outs: Mapping[str, Any], *, begins: datetime, ends: datetime) -> dict[str, Any]:
-    """The CA's outputs after the step. begins, ends: the validity of a certificate that is issued now."""
+def after_step(step: str, outs: Mapping[str, Any], *, begins: datetime, ends: datetime) -> dict[str, Any]:
+    """Return the CA's outputs after the step.
+
+    begins, ends: the validity of a certificate that is issued now.
+    """
     # Lazy: the package is slow to load, and a diff does without it.
     from providers.pki.x509 import end_of, new_key, public_digest, self_signed
 

@@ -18,7 +18,9 @@ LONGEST_FOR_CLIENTS = timedelta(days=825)
 
 @dataclass(frozen=True, kw_only=True)
 class Validity:
-    """days: from now until expiry. renew_days: how many days before expiry a deployment renews it.
+    """A certificate's lifetime.
+
+    days: from now until expiry. renew_days: how many days before expiry a deployment renews it.
 
     backdated: how long before now its validity begins.
     """
@@ -29,7 +31,7 @@ class Validity:
 
     @classmethod
     def from_props(cls, props: Mapping[str, Any]) -> "Validity":
-        """From the inputs `valid_days` and `renew_days`, which every resource here has.
+        """Build it from the inputs `valid_days` and `renew_days`, which every resource here has.
 
         A server-only certificate is backdated less, to stay within `LONGEST_FOR_CLIENTS`.
         """
@@ -39,16 +41,16 @@ class Validity:
         return cls(days=days, renew_days=whole(props, "renew_days"), backdated=backdated)
 
     def begins(self, now: datetime) -> datetime:
-        """The backdated start of validity, in whole seconds as certificates store it."""
+        """Return the backdated start of validity, in whole seconds as certificates store it."""
         return now.replace(microsecond=0) - self.backdated
 
     def ends(self, now: datetime, *, latest: datetime | None = None) -> datetime:
-        """The expiry, capped at `latest` so that a certificate does not outlive its CA."""
+        """Return the expiry, capped at `latest` so that a certificate does not outlive its CA."""
         end = now.replace(microsecond=0) + timedelta(days=self.days)
         return min(end, latest) if latest else end
 
     def is_due(self, expires: str, now: datetime) -> bool:
-        """Whether a certificate that expires at `expires` (ISO 8601) is within its renewal window.
+        """Return whether a certificate that expires at `expires` (ISO 8601) is within its renewal window.
 
         Also true if it is not valid yet, because the clock that issued it was too far ahead.
         """
@@ -58,7 +60,7 @@ class Validity:
 
 
 def failures(props: Mapping[str, Any]) -> list[CheckFailure]:
-    """What is wrong with `valid_days` and `renew_days`; nothing while they are not known."""
+    """Return what is wrong with `valid_days` and `renew_days`; nothing while they are not known."""
     if holds_unknown([props.get("valid_days"), props.get("renew_days")]):
         return []
     validity = Validity.from_props(props)
@@ -72,7 +74,7 @@ def failures(props: Mapping[str, Any]) -> list[CheckFailure]:
 
 
 def is_due(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
-    """Whether the recorded `expires` is within the currently configured renewal window."""
+    """Return whether the recorded `expires` is within the currently configured renewal window."""
     expires = olds.get("expires")
     if not isinstance(expires, str) or holds_unknown(
         [expires, news.get("valid_days"), news.get("renew_days")]

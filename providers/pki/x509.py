@@ -24,7 +24,7 @@ class Names:
 
 
 def new_key() -> str:
-    """A private key (P-256, PKCS #8)."""
+    """Return a private key (P-256, PKCS #8)."""
     return (
         ec.generate_private_key(ec.SECP256R1())
         .private_bytes(
@@ -35,7 +35,7 @@ def new_key() -> str:
 
 
 def public_digest(private_key: str) -> str:
-    """Digest of the public part of a key."""
+    """Return the digest of a key's public part."""
     der = (
         _key(private_key)
         .public_key()
@@ -45,12 +45,12 @@ def public_digest(private_key: str) -> str:
 
 
 def end_of(certificate: str) -> datetime:
-    """When a certificate expires."""
+    """Return when a certificate expires."""
     return x509.load_pem_x509_certificate(certificate.encode()).not_valid_after_utc
 
 
 def held(text: str) -> tuple[datetime, datetime]:
-    """The validity period of the first certificate in a text, which others and a key may follow.
+    """Return the validity period of the first certificate in a text, which others and a key may follow.
 
     The others are ignored: clients need only those that lead to their own CA, so one may be long expired.
     """
@@ -59,7 +59,7 @@ def held(text: str) -> tuple[datetime, datetime]:
 
 
 def self_signed(private_key: str, common_name: str, *, begins: datetime, ends: datetime) -> str:
-    """The certificate of a CA that may sign only end-entity certificates."""
+    """Return the certificate of a CA that may sign only end-entity certificates."""
     key, name = _key(private_key), _name(common_name)
     builder = (
         _builder(name, name, key.public_key(), begins, ends)
@@ -78,7 +78,7 @@ def signed(
     begins: datetime,
     ends: datetime,
 ) -> str:
-    """A certificate for the public part of `private_key`, signed by the CA."""
+    """Return a certificate for the public part of `private_key`, signed by the CA."""
     issuer = x509.load_pem_x509_certificate(authority_certificate.encode())
     signer = _key(authority_key)
     builder = (

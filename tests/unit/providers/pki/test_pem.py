@@ -21,7 +21,7 @@ BAG = "Bag Attributes\n    localKeyID: 01 00 00 00\nsubject=CN = db\n"
 PARAMETERS = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
 OLD_FORM = serialization.PrivateFormat.TraditionalOpenSSL
 BUNDLE = pkcs7.serialize_certificates(
-    [one.certificate for one in (ROOT, LEAF, INTERMEDIATE)], serialization.Encoding.PEM
+    [issued.certificate for issued in (ROOT, LEAF, INTERMEDIATE)], serialization.Encoding.PEM
 ).decode()
 ACCEPTED = {
     **{
@@ -30,13 +30,13 @@ ACCEPTED = {
     },
     "joined without a line end": (L.strip() + M, KEY, R),
     "exported from a pfx on Windows": tuple(
-        (BAG + one).replace("\n", "\r\n") for one in (L + BAG + M, KEY, R)
+        (BAG + text).replace("\n", "\r\n") for text in (L + BAG + M, KEY, R)
     ),
     "byte order marks": (f"\ufeff{L}\ufeff{M}", f"\ufeff{KEY}", f"\ufeff{R}"),
     "a key behind its curve's parameters": (L + M, PARAMETERS + LEAF.key(OLD_FORM), R),
-    "indented": tuple(textwrap.indent(one, "    ") for one in (L + M, KEY, R)),
-    "on one line": tuple(one.replace("\n", " ") for one in (L + M, KEY, R)),
-    "with escaped line ends": tuple(one.replace("\n", "\\n") for one in (L + M, KEY, R)),
+    "indented": tuple(textwrap.indent(text, "    ") for text in (L + M, KEY, R)),
+    "on one line": tuple(text.replace("\n", " ") for text in (L + M, KEY, R)),
+    "with escaped line ends": tuple(text.replace("\n", "\\n") for text in (L + M, KEY, R)),
     "the leaf twice": (L + L + M, KEY, R),
     "one file for everything": (KEY + L + M, KEY + L + M, R),
     "the intermediate in the CA bundle": (L, KEY, M.strip() + R),
@@ -63,7 +63,7 @@ def test_what_is_accepted_is_loaded_and_verified(files: tuple[str, str, str], tm
     certificate, key, authority = files
     assert list(given.faults(certificate, key, authority, NOW)) == []
     (tmp_path / "served").write_text(given.served(certificate, key))
-    handshake(tmp_path / "served", pem.written(pem.certificates(authority)))
+    handshake(tmp_path / "served", pem.to_pem(pem.certificates(authority)))
     assert given.is_for(certificate, "db-1.sandbox.test")
     assert given.ends(certificate) == LEAF.certificate.not_valid_after_utc
 

@@ -219,12 +219,12 @@ class TestChanges:
     def test_a_server_only_certificate_is_reissued_after_a_smaller_clock_error(
         self, monkeypatch: pytest.MonkeyPatch, usages: list[str], *, is_due: bool
     ) -> None:
-        ahead, asked = datetime.now(UTC) + timedelta(days=365), request(made_authority(), usages=usages)
+        ahead, inputs = datetime.now(UTC) + timedelta(days=365), request(made_authority(), usages=usages)
         with monkeypatch.context() as wrong:
             wrong.setattr(certificate_module, "datetime", SimpleNamespace(now=lambda _zone: ahead))
-            leaf = made(asked)
+            leaf = made(inputs)
         assert (parsed(leaf).not_valid_before_utc > datetime.now(UTC)) is is_due
-        assert CertificateProvider().diff("id", leaf, asked).changes is is_due
+        assert CertificateProvider().diff("id", leaf, inputs).changes is is_due
 
     @given(
         days=st.integers(4000, 8000),
@@ -284,4 +284,4 @@ def test_a_clock_that_was_wrong(made: str, looked: int, *, holds: bool, is_due: 
 def test_invalid_inputs_are_refused_by_check(change: dict[str, Any], refused: str | None) -> None:
     authority = {"authority_id": "a", "certificate": "c", "private_key": "k"}
     failures = CertificateProvider().check({}, request(authority, **change)).failures
-    assert [one.property for one in failures] == ([refused] if refused else [])
+    assert [failure.property for failure in failures] == ([refused] if refused else [])

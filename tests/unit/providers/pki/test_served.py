@@ -86,8 +86,8 @@ def test_a_database_shows_its_own_once_it_is_asked_for_tls(serve: Serve, tmp_pat
     def treat(visitor: socket.socket) -> None:
         with visitor:
             visitor.sendall(len(greeting).to_bytes(3, "little") + b"\0" + greeting)
-            asked = visitor.recv(36)
-            assert (asked[:4], len(asked), asked[5] & 0x08) == (b"\x20\0\0\x01", 36, 0x08)
+            request = visitor.recv(36)
+            assert (request[:4], len(request), request[5] & 0x08) == (b"\x20\0\0\x01", 36, 0x08)
             with tls.wrap_socket(visitor, server_side=True):
                 pass
 

@@ -23,16 +23,16 @@ def deployed(
     ours, theirs = AuthorityProvider(), CertificateProvider()
     if before is None:
         authority = dict(ours.create(dict(INPUTS)).outs or {})
-        return {"authority": authority, "leaf": dict(theirs.create(asked(authority)).outs or {})}
+        return {"authority": authority, "leaf": dict(theirs.create(leaf_inputs(authority)).outs or {})}
     authority, leaf = before["authority"], before["leaf"]
     if ours.diff("id", authority, dict(INPUTS)).changes:
         authority = dict(ours.update("id", authority, dict(INPUTS)).outs or {})
-    if theirs.diff("id", leaf, asked(authority)).changes:
-        leaf = dict(theirs.update("id", leaf, asked(authority)).outs or {})
+    if theirs.diff("id", leaf, leaf_inputs(authority)).changes:
+        leaf = dict(theirs.update("id", leaf, leaf_inputs(authority)).outs or {})
     return {"authority": authority, "leaf": leaf}
 
 
-def asked(authority: dict[str, Any]) -> dict[str, Any]:
+def leaf_inputs(authority: dict[str, Any]) -> dict[str, Any]:
     return {
         "authority_id": authority["authority_id"],
         "authority_certificate": authority["certificate"],
@@ -45,8 +45,8 @@ def asked(authority: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def believes(one: dict[str, Any], other: dict[str, Any]) -> bool:
-    trusted = x509.load_pem_x509_certificates(one["authority"]["certificate"].encode())
+def trusts(truster: dict[str, Any], other: dict[str, Any]) -> bool:
+    trusted = x509.load_pem_x509_certificates(truster["authority"]["certificate"].encode())
     shown = x509.load_pem_x509_certificate(other["leaf"]["certificate"].encode())
     policy = PolicyBuilder().store(Store(trusted)).time(datetime.now(UTC))
     try:
@@ -63,12 +63,12 @@ def test_neighbouring_steps_trust_each_other_and_the_old_ca_ends_up_untrusted(
     for step in STEPS:
         states.append(deployed(monkeypatch, states[-1], step))
     for before, after in pairwise(states):
-        assert believes(before, after)
-        assert believes(after, before)
+        assert trusts(before, after)
+        assert trusts(after, before)
     first, last = states[0], states[-1]
-    assert not believes(last, first)
-    assert not believes(first, last)
-    assert [one["leaf"]["certificate"] == first["leaf"]["certificate"] for one in states] == [
+    assert not trusts(last, first)
+    assert not trusts(first, last)
+    assert [state["leaf"]["certificate"] == first["leaf"]["certificate"] for state in states] == [
         *(True, True, False, False)
     ]
     assert parted(last["authority"]["certificate"]) == (last["authority"]["certificate"], "")
@@ -130,4 +130,4 @@ def test_a_renewal_during_a_rotation_keeps_both_certificates(
     after = parted(state["authority"]["certificate"])
     assert after[0] != before[0]
     assert after[1] == before[1]
-    assert believes(state, state)
+    assert trusts(state, state)
