@@ -10,12 +10,12 @@ import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.etcd.control import must
+from providers.etcd.control import run_etcdctl
 from providers.etcd.decision import Decision, decide
 from providers.etcd.errors import EtcdError
 from providers.etcd.leave import is_removed, leave
-from providers.etcd.peers import EtcdPeer, others_of, through_any, volumes
-from providers.etcd.volume import look, write_config
+from providers.etcd.peers import EtcdPeer, any_working_member, others_of, volumes
+from providers.etcd.volume import inspect_volume, write_config
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 from providers.stateless import StatelessProvider, gone, without_provider
 
@@ -80,7 +80,7 @@ class AddedMemberProvider(StatelessProvider):
         """Report the member as gone if its volume is missing or the cluster has removed it."""
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=REFRESH_SECONDS) as server:
-                has_config = look(server, str(props["volume"])).has_config
+                has_config = inspect_volume(server, str(props["volume"])).has_config
             return self.found(id_, props) if has_config and not is_removed(props) else gone()
         except (SshError, EtcdError) as exc:
             return self.unseen(id_, props, exc)
@@ -98,8 +98,8 @@ class AddedMember(ResourceOf[AddedMemberArgs], module="etcd", name="EtcdSeat"):
 def _added(inputs: Mapping[str, Any], server: Session) -> dict[str, str]:
     name, peer_url = str(inputs["name"]), str(inputs["peer_url"])
     others = others_of(inputs)
-    own = look(server, str(inputs["volume"]))
-    with through_any(others) as link:
+    own = inspect_volume(server, str(inputs["volume"]))
+    with any_working_member(others) as link:
         decision = decide(
             name=name,
             peer_url=peer_url,
@@ -122,8 +122,10 @@ def _added(inputs: Mapping[str, Any], server: Session) -> dict[str, str]:
 def _joined(session: Session, through: str, name: str, peer_url: str, decision: Decision) -> dict[str, str]:
     """Add the member as a learner, which does not count for the quorum until it has caught up."""
     for member_id in decision.remove:
-        must(session, through, "member", "remove", member_id, doing=f"removing the old entry of {name}")
-    output = must(
+        run_etcdctl(
+            session, through, "member", "remove", member_id, doing=f"removing the old entry of {name}"
+        )
+    output = run_etcdctl(
         session,
         through,
         *("member", "add", name, f"--peer-urls={peer_url}", "--learner", "--write-out=json"),
@@ -131,17 +133,17 @@ def _joined(session: Session, through: str, name: str, peer_url: str, decision: 
     )
     members = json.loads(output)["members"]
     known = [
-        f"{one.get('name') or name}={url}"
-        for one in members
-        for url in one["peerURLs"]
-        if one.get("name") or peer_url in one["peerURLs"]
+        f"{member.get('name') or name}={url}"
+        for member in members
+        for url in member["peerURLs"]
+        if member.get("name") or peer_url in member["peerURLs"]
     ]
     return {"initial-cluster": ",".join(sorted(known)), "initial-cluster-state": "existing"}
 
 
 def _move(news: Mapping[str, Any]) -> None:
     name, peer_url = str(news["name"]), str(news["peer_url"])
-    with through_any(others_of(news)) as link:
+    with any_working_member(others_of(news)) as link:
         if link is None:
             message = (
                 f"{name} cannot move to {peer_url}: no other member is reachable to record that; bring the"
@@ -151,7 +153,7 @@ def _move(news: Mapping[str, Any]) -> None:
         session, through, view = link
         for listed in view.of(name, peer_url):
             args = ("member", "update", listed.member_id, f"--peer-urls={peer_url}")
-            must(session, through, *args, doing=f"recording the new address of {name}")
+            run_etcdctl(session, through, *args, doing=f"recording the new address of {name}")
 
 
 def _write(

@@ -27,7 +27,7 @@ exec docker exec "$c" {words}
 
 
 @dataclass(frozen=True, kw_only=True)
-class Listed:
+class MemberEntry:
     """An entry of the member list. A member that has never started has no name yet."""
 
     member_id: str
@@ -42,11 +42,11 @@ class ClusterView:
     """The member list that a majority of the cluster agrees on."""
 
     cluster_id: str
-    members: tuple[Listed, ...]
+    members: tuple[MemberEntry, ...]
 
-    def of(self, name: str, peer_url: str) -> tuple[Listed, ...]:
-        """The entries with this member's name or peer URL."""
-        return tuple(one for one in self.members if one.name == name or peer_url in one.peer_urls)
+    def of(self, name: str, peer_url: str) -> tuple[MemberEntry, ...]:
+        """Return the entries with this member's name or peer URL."""
+        return tuple(member for member in self.members if member.name == name or peer_url in member.peer_urls)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -81,19 +81,19 @@ def in_container(session: Session, service: str, *words: str, seconds: float = E
 
 
 def member_list(session: Session, service: str) -> ClusterView | None:
-    """The cluster's member list, or None if this member does not reach a majority."""
+    """Return the cluster's member list, or None if this member does not reach a majority."""
     done = etcdctl(session, service, "member", "list", "--write-out=json")
     return parse_members(done.stdout) if done.ok else None
 
 
 def member_status(session: Session, service: str) -> MemberStatus | None:
-    """The member's own status, which needs no majority. None if it does not answer."""
+    """Return the member's own status, which needs no majority. None if it does not answer."""
     done = etcdctl(session, service, "endpoint", "status", "--write-out=json")
     return parse_status(done.stdout) if done.ok else None
 
 
-def must(session: Session, service: str, *words: str, doing: str) -> str:
-    """The output of an etcdctl command that must succeed. Raises EtcdError.
+def run_etcdctl(session: Session, service: str, *words: str, doing: str) -> str:
+    """Return the output of an etcdctl command that must succeed. Raises EtcdError.
 
     Retries while the cluster is "unhealthy": etcd accepts a membership change only after all members have
     been connected for five seconds.
@@ -108,13 +108,13 @@ def must(session: Session, service: str, *words: str, doing: str) -> str:
     raise EtcdError(message)
 
 
-def last_words(session: Session, service: str) -> str:
-    """The last error in the member's log, or else its last message."""
-    return worst_line(log_tail(session, service, 40)).strip()
+def last_error(session: Session, service: str) -> str:
+    """Return the last error in the member's log, or else its last message."""
+    return last_error_line(log_tail(session, service, 40)).strip()
 
 
-def worst_line(log: str) -> str:
-    """The message of the last error, or of the last line, of a log in etcd's JSON form."""
+def last_error_line(log: str) -> str:
+    """Return the message of the last error, or of the last line, of a log in etcd's JSON form."""
     message, worst = "", ""
     for line in log.splitlines():
         try:
@@ -130,25 +130,28 @@ def worst_line(log: str) -> str:
 
 
 def parse_members(text: str) -> ClusterView:
-    """What `member list --write-out=json` prints. Raises EtcdError for anything else."""
+    """Parse the output of `member list --write-out=json`. Raises EtcdError for anything else."""
     answer = _object(text)
     return ClusterView(
         cluster_id=_hex(answer.get("header", {}).get("cluster_id")),
         members=tuple(
-            Listed(
-                member_id=_hex(one.get("ID")),
-                name=str(one.get("name") or ""),
-                peer_urls=tuple(one.get("peerURLs") or ()),
-                is_learner=bool(one.get("isLearner")),
-                client_urls=tuple(one.get("clientURLs") or ()),
+            MemberEntry(
+                member_id=_hex(member.get("ID")),
+                name=str(member.get("name") or ""),
+                peer_urls=tuple(member.get("peerURLs") or ()),
+                is_learner=bool(member.get("isLearner")),
+                client_urls=tuple(member.get("clientURLs") or ()),
             )
-            for one in answer.get("members") or ()
+            for member in answer.get("members") or ()
         ),
     )
 
 
 def parse_status(text: str) -> MemberStatus:
-    """What `endpoint status --write-out=json` prints of one endpoint. Raises EtcdError for anything else."""
+    """Parse the output of `endpoint status --write-out=json` for one endpoint.
+
+    Raises EtcdError for anything else.
+    """
     entries = _json(text)
     if not isinstance(entries, list) or len(entries) != 1 or not isinstance(entries[0], dict):
         message = f"etcdctl did not return one endpoint's status: {text[:200]!r}"
@@ -162,7 +165,7 @@ def parse_status(text: str) -> MemberStatus:
         leader=_hex(status.get("leader")),
         is_learner=bool(status.get("isLearner")),
         db_bytes=int(status.get("dbSize") or 0),
-        errors=tuple(str(one) for one in status.get("errors") or ()),
+        errors=tuple(str(error) for error in status.get("errors") or ()),
         applied=int(status.get("raftAppliedIndex") or 0),
         storage=str(status.get("storageVersion") or ""),
     )
@@ -185,5 +188,5 @@ def _json(text: str) -> Any:
 
 
 def _hex(number: Any) -> str:
-    """An ID in hexadecimal, as etcd writes it everywhere but in JSON."""
+    """Return an ID in hexadecimal, as etcd writes it everywhere but in JSON."""
     return f"{int(number):x}" if number else ""

@@ -21,7 +21,10 @@ Way = Literal["birth", "keep", "join"]
 
 @dataclass(frozen=True, kw_only=True)
 class Decision:
-    """way: how the member enters. remove: IDs of entries to remove first. refusal: why it cannot, or ""."""
+    """How a member enters its cluster.
+
+    way: how the member enters. remove: IDs of entries to remove first. refusal: why it cannot, or "".
+    """
 
     way: Way = "keep"
     remove: tuple[str, ...] = ()
@@ -40,24 +43,24 @@ def decide(
     """Apply the table above. others: the other members' volumes, None for an unreachable server."""
     if view is not None:
         listed = view.of(name, peer_url)
-        if own.has_data and any(one.name == name and peer_url in one.peer_urls for one in listed):
+        if own.has_data and any(entry.name == name and peer_url in entry.peer_urls for entry in listed):
             return Decision(way="keep")
-        return Decision(way="join", remove=tuple(one.member_id for one in listed))
+        return Decision(way="join", remove=tuple(entry.member_id for entry in listed))
     if own.has_data:
         return Decision(way="keep")
     with_data = sorted(other for other, state in others.items() if state is not None and state.has_data)
-    silent = sorted(other for other, state in others.items() if state is None)
-    if is_first and not with_data and not silent:
+    unreachable = sorted(other for other, state in others.items() if state is None)
+    if is_first and not with_data and not unreachable:
         return Decision(way="birth")
-    return Decision(refusal=_refusal(name, with_data, silent))
+    return Decision(refusal=_refusal(name, with_data, unreachable))
 
 
-def _refusal(name: str, with_data: list[str], silent: list[str]) -> str:
+def _refusal(name: str, with_data: list[str], unreachable: list[str]) -> str:
     seen = []
     if with_data:
         seen.append(f"the cluster has data on {', '.join(with_data)}")
-    if silent:
-        seen.append(f"the servers of {', '.join(silent)} do not answer")
+    if unreachable:
+        seen.append(f"the servers of {', '.join(unreachable)} do not answer")
     if not seen:
         seen.append("no server has data of it")
     return (

@@ -20,7 +20,9 @@ _NOSPACE = "NOSPACE"
 
 @dataclass(frozen=True, kw_only=True)
 class Health:
-    """sick: the unhealthy members, with the reason. The NOSPACE alarm does not count here.
+    """The result of a health check.
+
+    sick: the unhealthy members, with the reason. The NOSPACE alarm does not count here.
 
     is_full: that alarm is active. Members then keep their quorum and serve reads, so they can be restarted
     and defragmented one by one, but they reject writes.
@@ -31,12 +33,12 @@ class Health:
 
 
 def health(session: Session, service: str) -> Health:
-    """The health of one member. Raises EtcdError if etcdctl's output cannot be parsed."""
+    """Return the health of one member. Raises EtcdError if etcdctl's output cannot be parsed."""
     return _query(session, service)
 
 
 def health_of_voters(session: Session, service: str) -> Health:
-    """The health of all voters, queried through one member. Raises EtcdError like `health`.
+    """Return the health of all voters, queried through one member. Raises EtcdError like `health`.
 
     Learners are left out: they refuse health requests, and do not count for the quorum.
     """
@@ -44,14 +46,17 @@ def health_of_voters(session: Session, service: str) -> Health:
     view = member_list(session, service) if now.sick else None
     if view is None:
         return now
-    learners = {url for one in view.members if one.is_learner for url in one.client_urls}
+    learners = {url for member in view.members if member.is_learner for url in member.client_urls}
     return Health(
         sick={who: why for who, why in now.sick.items() if who not in learners}, is_full=now.is_full
     )
 
 
 def _query(session: Session, service: str, *words: str) -> Health:
-    """etcdctl exits with 1 while any alarm is active, so its output decides, not its exit status."""
+    """Query the health.
+
+    etcdctl exits with 1 while any alarm is active, so its output decides, not its exit status.
+    """
     done = etcdctl(session, service, "endpoint", "health", *words, "--write-out=json")
     if not done.stdout.strip():
         return Health(sick={service: done.reason()})
@@ -62,26 +67,26 @@ def _query(session: Session, service: str, *words: str) -> Health:
 
 
 def parse_health(text: str) -> Health:
-    """What `endpoint health --write-out=json` prints. Raises EtcdError for anything else."""
+    """Parse the output of `endpoint health --write-out=json`. Raises EtcdError for anything else."""
     try:
         entries: Any = json.loads(text)
     except ValueError:
         entries = None
-    if not isinstance(entries, list) or not all(isinstance(one, dict) for one in entries) or not entries:
+    if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries) or not entries:
         message = f"etcdctl did not return the health of endpoints: {text[:200]!r}"
         raise EtcdError(message)
     sick, is_full = {}, False
-    for one in entries:
-        error = str(one.get("error") or ("" if one.get("health") else "not healthy"))
+    for entry in entries:
+        error = str(entry.get("error") or ("" if entry.get("health") else "not healthy"))
         full = _is_full(error)
         is_full = is_full or full
         if error and not full:
-            sick[str(one.get("endpoint") or "?")] = error
+            sick[str(entry.get("endpoint") or "?")] = error
     return Health(sick=sick, is_full=is_full)
 
 
 def _is_full(error: str) -> bool:
-    """Whether the error consists only of NOSPACE alarms."""
+    """Return whether the error consists only of NOSPACE alarms."""
     if not error.startswith(_ALARMS):
         return False
     return set(error.removeprefix(_ALARMS).split()) == {_NOSPACE}

@@ -6,7 +6,7 @@ from typing import Any
 
 from providers.etcd.control import etcdctl
 from providers.etcd.errors import EtcdError
-from providers.etcd.peers import could_agree, others_of, through_any
+from providers.etcd.peers import any_working_member, has_voting_majority, others_of
 from providers.patience import NotYet, Patience
 from providers.ssh import SshError
 from providers.swarm import SILENT_ARE_GONE, SILENT_VARIABLE, silent_are_gone
@@ -56,7 +56,7 @@ def _try_removal(props: Mapping[str, Any]) -> str:
     A removal that reported a failure may still have taken effect, which the next attempt finds out.
     """
     name, peer_url = str(props["name"]), str(props["peer_url"])
-    with through_any(others_of(props)) as link:
+    with any_working_member(others_of(props)) as link:
         if link is not None:
             session, through, view = link
             for listed in view.of(name, peer_url):
@@ -64,7 +64,7 @@ def _try_removal(props: Mapping[str, Any]) -> str:
                 if not done.ok:
                     return f"removing {name} through {through} on {session.name} failed: {done.reason()}"
             return ""
-    if not silent_are_gone() and could_agree(props["peers"]):
+    if not silent_are_gone() and has_voting_majority(props["peers"]):
         return "a majority answers, and has no leader"
     # The first member leaves last, when no member list remains.
     if name != props["peers"][0]["name"]:
@@ -73,6 +73,9 @@ def _try_removal(props: Mapping[str, Any]) -> str:
 
 
 def is_removed(props: Mapping[str, Any]) -> bool:
-    """Whether a majority answers and does not list the member. Without an answer, it is not removed."""
-    with through_any(others_of(props)) as link:
+    """Return whether a majority answers and does not list the member.
+
+    Without an answer, it is not removed.
+    """
+    with any_working_member(others_of(props)) as link:
         return link is not None and not link[2].of(str(props["name"]), str(props["peer_url"]))

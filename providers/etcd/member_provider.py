@@ -10,11 +10,11 @@ import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
 from providers.arguments import ResourceOf, all_but, inputs_of
-from providers.etcd.control import MemberStatus, etcdctl, last_words, member_status
+from providers.etcd.control import MemberStatus, etcdctl, last_error, member_status
 from providers.etcd.errors import EtcdError
 from providers.etcd.health import FULL, health_of_voters
 from providers.etcd.leave import leave
-from providers.etcd.peers import EtcdPeer, others_of, through_any
+from providers.etcd.peers import EtcdPeer, any_working_member, others_of
 from providers.patience import START_SECONDS, NotYet, Patience
 from providers.pki import ExpiryChecks
 from providers.ssh import Session, SshError, SshInputs, Target, connect
@@ -24,7 +24,7 @@ from providers.stateless import StatelessProvider, without_provider
 RECONNECT_SECONDS = 20.0
 REFRESH_SECONDS = 5.0
 #: The interval between the writes that unblock a member (`_ask_the_others`), and their lease's lifetime.
-STIR_SECONDS, LEASE_SECONDS = 10.0, 10
+WRITE_ENTRY_SECONDS, LEASE_SECONDS = 10.0, 10
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -105,11 +105,13 @@ class _Wait:
         self._others = others_of(props)
         self._patience = Patience.of(props)
         self._detail = ""
-        self._next_stir = STIR_SECONDS
+        self._next_stir = WRITE_ENTRY_SECONDS
         self._expiry = ExpiryChecks(self._patience, self._name, "member")
 
     def until_healthy(self) -> dict[str, Any]:
-        """The resource's outputs; empty if the only obstacle is other members' expired certificates."""
+        """Return the resource's outputs; empty if the only obstacle is other members' expired
+        certificates.
+        """
         return self._patience.until(
             self._poll,
             who=self._name,
@@ -128,10 +130,10 @@ class _Wait:
         with connect(target, deadline_seconds=RECONNECT_SECONDS) as server:
             status = member_status(server, self._name)
             if status is None:
-                self._detail = last_words(server, self._name)
+                self._detail = last_error(server, self._name)
                 if self._waits_for_renewal_only(server, None):
                     return {}
-                self._ask_the_others(stir=True)
+                self._check_membership(write_entry=True)
                 return NotYet("it does not answer")
             # Only a learner's growth is progress: a voter's data grows whenever clients write.
             grown = status.db_bytes if status.is_learner else 0
@@ -141,7 +143,7 @@ class _Wait:
             return _outputs(status) if self._is_healthy(server) else NotYet("not every member is healthy")
 
     def _is_healthy(self, server: Session) -> bool:
-        """Whether every voter is healthy. A full database only causes a warning.
+        """Return whether every voter is healthy. A full database only causes a warning.
 
         Waiting would not clear it, and it must not block the rolling restart that applies a larger quota.
         """
@@ -150,14 +152,14 @@ class _Wait:
             self._detail = "; ".join(f"{who}: {why}" for who, why in now.sick.items())
             if self._waits_for_renewal_only(server, now.sick):
                 return True
-            self._ask_the_others(stir=False)
+            self._check_membership(write_entry=False)
             return False
         if now.is_full:
             print(f"warning: {self._name}: {FULL}", file=sys.stderr, flush=True)
         return True
 
     def _waits_for_renewal_only(self, server: Session, sick: Mapping[str, str] | None) -> bool:
-        """Whether the only obstacle is that other members' certificates have expired (`pki.expired`).
+        """Return whether the only obstacle is that other members' certificates have expired (`pki.expired`).
 
         sick: unhealthy members by client URL. None, or this member's own name in it, means that no majority
         answers. A member without a majority serves no client, but still presents its certificate to its
@@ -173,8 +175,8 @@ class _Wait:
             missing = [names.get(urlsplit(url).hostname, url) for url in sick]
         return self._expiry.needs_only_renewal(server, self._name, endpoints, missing)
 
-    def _ask_the_others(self, *, stir: bool) -> None:
-        """Raise EtcdError if the cluster has removed the member. With `stir`, also write a log entry.
+    def _check_membership(self, *, write_entry: bool) -> None:
+        """Raise EtcdError if the cluster has removed the member. With `write_entry`, also write a log entry.
 
         A member that has received a snapshot counts it as applied only with the next log entry. If the log is
         5000 entries ahead until then, it rejects its own first request and serves no client (seen with
@@ -182,8 +184,8 @@ class _Wait:
         """
         if self._patience.elapsed < self._next_stir:
             return
-        self._next_stir = self._patience.elapsed + STIR_SECONDS
-        with through_any(self._others) as link:
+        self._next_stir = self._patience.elapsed + WRITE_ENTRY_SECONDS
+        with any_working_member(self._others) as link:
             if link is None:
                 return
             if not link[2].of(self._name, self._peer_url):
@@ -192,13 +194,13 @@ class _Wait:
                     " `galera-swarm refresh`, then `galera-swarm up` to add it again"
                 )
                 raise EtcdError(message)
-            if stir:
+            if write_entry:
                 etcdctl(link[0], link[1], "lease", "grant", str(LEASE_SECONDS))
 
     def _promote(self, member_id: str) -> NotYet:
         """Try to promote the learner to a voter. The leader refuses until it has caught up."""
         self._detail = ""
-        with through_any(self._others) as link:
+        with any_working_member(self._others) as link:
             if link is None:
                 return NotYet("a learner, and no member is reachable to promote it")
             done = etcdctl(link[0], link[1], "member", "promote", member_id)

@@ -9,7 +9,7 @@ import pulumi
 
 from providers.etcd.control import ClusterView, member_list, member_status
 from providers.etcd.errors import EtcdError
-from providers.etcd.volume import VolumeState, look
+from providers.etcd.volume import VolumeState, inspect_volume
 from providers.ssh import Session, SshError, SshInputs, Target, connect
 
 #: How long to wait for another member's server, so that an unreachable one does not hold up the rest.
@@ -25,13 +25,17 @@ class EtcdPeer(TypedDict):
 
 
 def others_of(props: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """The peers in a member's properties, without the member itself."""
+    """Return the peers in a member's properties, without the member itself."""
     return [peer for peer in props["peers"] if peer["name"] != props["name"]]
 
 
 @contextmanager
-def through_any(peers: Sequence[Mapping[str, Any]]) -> Iterator[tuple[Session, str, ClusterView] | None]:
-    """The session, service name and member list of the first member that reaches a majority, or None."""
+def any_working_member(
+    peers: Sequence[Mapping[str, Any]],
+) -> Iterator[tuple[Session, str, ClusterView] | None]:
+    """Yield the session, service name and member list of the first member that reaches a majority,
+    or None.
+    """
     with ExitStack() as open_session:
         yield _first(peers, open_session)
 
@@ -51,8 +55,8 @@ def _first(
     return None
 
 
-def could_agree(peers: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a majority of all members answer as voters, so that a leader can soon be elected."""
+def has_voting_majority(peers: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether a majority of all members answer as voters, so that a leader can soon be elected."""
     with ThreadPoolExecutor(max_workers=max(1, len(peers))) as pool:
         return sum(pool.map(_is_voter, peers)) * 2 > len(peers)
 
@@ -67,7 +71,7 @@ def _is_voter(peer: Mapping[str, Any]) -> bool:
 
 
 def volumes(peers: Sequence[Mapping[str, Any]], volume: str) -> dict[str, VolumeState | None]:
-    """The state of each member's volume; None if its server is unreachable."""
+    """Return the state of each member's volume; None if its server is unreachable."""
     with ThreadPoolExecutor(max_workers=max(1, len(peers))) as pool:
         states = pool.map(lambda peer: _volume(peer, volume), peers)
     return {str(peer["name"]): state for peer, state in zip(peers, states, strict=True)}
@@ -76,6 +80,6 @@ def volumes(peers: Sequence[Mapping[str, Any]], volume: str) -> dict[str, Volume
 def _volume(peer: Mapping[str, Any], volume: str) -> VolumeState | None:
     try:
         with connect(Target.from_inputs(peer["ssh"]), deadline_seconds=PEER_SECONDS) as session:
-            return look(session, volume)
+            return inspect_volume(session, volume)
     except SshError:
         return None

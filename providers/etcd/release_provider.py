@@ -23,7 +23,7 @@ from providers.containers import list_containers
 from providers.etcd.control import member_status
 from providers.etcd.errors import EtcdError
 from providers.etcd.peers import PEER_SECONDS, EtcdPeer
-from providers.etcd.volume import DATA, INSIDE, look
+from providers.etcd.volume import DATA, INSIDE, inspect_volume
 from providers.release_numbers import numbers_in
 from providers.ssh import Session, SshError, Target, connect
 from providers.stateless import RepeatedProvider
@@ -45,7 +45,10 @@ _UNLESS_LOCKED = '[ -z "$({containers})" ] || exit 0\n'
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdReleaseArgs:
-    """image: what all members are to run. peers: all members. volume: their data volume."""
+    """The image to check.
+
+    image: what all members are to run. peers: all members. volume: their data volume.
+    """
 
     image: pulumi.Input[str]
     peers: Sequence[EtcdPeer]
@@ -54,7 +57,10 @@ class EtcdReleaseArgs:
 
 @dataclass(frozen=True, kw_only=True)
 class Found:
-    """release: what a member runs, or its data's storage version if stopped. data: that storage version."""
+    """The versions of one member.
+
+    release: what a member runs, or its data's storage version if stopped. data: that storage version.
+    """
 
     member: str
     release: Release
@@ -85,24 +91,24 @@ class EtcdRelease(ResourceOf[EtcdReleaseArgs], module="etcd", name="EtcdRelease"
 
 
 def not_ready(found: Sequence[Found]) -> list[Found]:
-    """The members that are too old to share a cluster with the newer series.
+    """Return the members that are too old to share a cluster with the newer series.
 
     Once a member runs that series, stopped members do not count: the upgrade has to bring them back.
     """
-    has_begun = any(one.runs and one.release >= NEWER for one in found)
-    return [one for one in found if one.release < READY and (one.runs or not has_begun)]
+    has_begun = any(member.runs and member.release >= NEWER for member in found)
+    return [member for member in found if member.release < READY and (member.runs or not has_begun)]
 
 
 def unreadable(found: Sequence[Found], wanted: Release) -> list[Found]:
-    """The members whose data belongs to a later series than `wanted`."""
-    return [one for one in found if one.data[:2] > wanted[:2]]
+    """Return the members whose data belongs to a later series than `wanted`."""
+    return [member for member in found if member.data[:2] > wanted[:2]]
 
 
 def _check_image(props: Mapping[str, Any]) -> None:
     image, volume = str(props["image"]), str(props["volume"])
     with ThreadPoolExecutor(max_workers=max(1, len(props["peers"]))) as pool:
         seen = pool.map(lambda peer: _found(peer, volume, image), props["peers"])
-        found = [one for one in seen if one]
+        found = [versions for versions in seen if versions]
     if not found:
         return
     wanted = _release_of(
@@ -129,12 +135,12 @@ def _check_image(props: Mapping[str, Any]) -> None:
 
 
 def _found(peer: Mapping[str, Any], volume: str, image: str) -> Found | None:
-    """The member's versions, or None if it has no data or they cannot be determined."""
+    """Return the member's versions, or None if it has no data or they cannot be determined."""
     name = str(peer["name"])
     try:
         with connect(Target.from_inputs(peer["ssh"]), deadline_seconds=PEER_SECONDS) as server:
             status = member_status(server, name)
-            if status is None and not look(server, volume).has_data:
+            if status is None and not inspect_volume(server, volume).has_data:
                 return None
             data = numbers_in(status.storage if status else _data_version(server, name, volume, image))
             release = numbers_in(status.version) if status else data
@@ -152,7 +158,7 @@ def _found(peer: Mapping[str, Any], volume: str, image: str) -> Found | None:
 
 
 def _data_version(server: Session, peer: str, volume: str, image: str) -> str:
-    """The data's storage version, which etcd records since 3.6. Empty if unknown."""
+    """Return the data's storage version, which etcd records since 3.6. Empty if unknown."""
     file = f"{INSIDE}/{DATA}/member/snap/db"
     words = [
         "etcdutl",
@@ -172,7 +178,7 @@ def _data_version(server: Session, peer: str, volume: str, image: str) -> str:
 
 
 def _release_of(image: str, ssh: Mapping[str, Any]) -> Release:
-    """The etcd version in the image, regardless of its tag."""
+    """Return the etcd version in the image, regardless of its tag."""
     with connect(Target.from_inputs(ssh), deadline_seconds=PEER_SECONDS) as server:
         output = server.must(
             _RUN + shlex.join(["etcd", image, "--version"]),

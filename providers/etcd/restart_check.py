@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 import pulumi
 
 from providers.arguments import ResourceOf, inputs_of
-from providers.etcd.control import Listed, member_list
+from providers.etcd.control import MemberEntry, member_list
 from providers.etcd.errors import EtcdError
 from providers.etcd.health import health_of_voters
 from providers.pki import mistimed_of
@@ -17,7 +17,9 @@ from providers.ssh import SshError, SshInputs, Target, connect
 
 @dataclass(frozen=True, kw_only=True)
 class EtcdRestartCheckArgs:
-    """ssh: the member's server. member: its name. certificate: its certificate, in PEM.
+    """The member that is about to restart.
+
+    ssh: the member's server. member: its name. certificate: its certificate, in PEM.
 
     triggers: what restarts it.
     """
@@ -39,7 +41,9 @@ class EtcdRestartCheckProvider(RestartCheckProvider):
         return mistimed_of(str(props["member"]), str(props["certificate"]), props["ssh"])
 
     def voters(self, props: Mapping[str, Any]) -> Voters | None:
-        """None if the member does not answer or reaches no majority: its restart then costs no quorum."""
+        """Return the voters, or None if the member does not answer or reaches no majority: its restart then
+        costs no quorum.
+        """
         member = str(props["member"])
         try:
             with connect(Target.from_inputs(props["ssh"]), deadline_seconds=SERVER_SECONDS) as server:
@@ -49,13 +53,16 @@ class EtcdRestartCheckProvider(RestartCheckProvider):
             return None
         if view is None:
             return None
-        voting = [one for one in view.members if not one.is_learner]
-        return Voters(well={one.name or one.member_id: _is_healthy(one, sick) for one in voting})
+        voting = [entry for entry in view.members if not entry.is_learner]
+        return Voters(well={entry.name or entry.member_id: _is_healthy(entry, sick) for entry in voting})
 
 
-def _is_healthy(one: Listed, sick: Mapping[str, str]) -> bool:
-    """A member that has never started has no client URL, so the health check did not cover it."""
-    return bool(one.client_urls) and not {*one.client_urls, one.name} & set(sick)
+def _is_healthy(member: MemberEntry, sick: Mapping[str, str]) -> bool:
+    """Return whether the member is healthy.
+
+    One that has never started has no client URL, so the check did not cover it.
+    """
+    return bool(member.client_urls) and not {*member.client_urls, member.name} & set(sick)
 
 
 class EtcdRestartCheck(ResourceOf[EtcdRestartCheckArgs], module="etcd", name="EtcdLeeway"):

@@ -15,7 +15,7 @@ CONFIG = "etcd.yaml"
 DATA = "data"
 #: Where the data of a removed member is moved. Only the latest is kept.
 REMOVED = "data.removed"
-LOOK_SECONDS = 30.0
+INSPECT_SECONDS = 30.0
 
 _INSPECT = r"""
 v={volume}
@@ -44,17 +44,23 @@ _ASIDE = """rm -rf "$m/{removed}"
 
 @dataclass(frozen=True, kw_only=True)
 class VolumeState:
-    """has_config: the volume holds etcd.yaml. has_data: etcd has begun to write into it."""
+    """What a member's volume contains.
+
+    has_config: the volume holds etcd.yaml. has_data: etcd has begun to write into it.
+    """
 
     has_config: bool = False
     has_data: bool = False
 
 
-def look(session: Session, volume: str) -> VolumeState:
-    """The state of the volume; one that does not exist is empty. Raises CommandFailedError without Docker."""
+def inspect_volume(session: Session, volume: str) -> VolumeState:
+    """Return the state of the volume; one that does not exist is empty.
+
+    Raises CommandFailedError without Docker.
+    """
     command = _INSPECT.format(volume=shlex.quote(volume), config=CONFIG, data=DATA)
     output = session.must(
-        command, doing=f"inspecting the volume {volume}", timeout_seconds=LOOK_SECONDS
+        command, doing=f"inspecting the volume {volume}", timeout_seconds=INSPECT_SECONDS
     ).split()
     return VolumeState(has_config="config" in output, has_data="data" in output)
 
@@ -64,5 +70,5 @@ def write_config(session: Session, volume: str, config: str, *, put_data_aside: 
     aside = _ASIDE.format(removed=REMOVED, data=DATA) if put_data_aside else ""
     command = _WRITE.format(volume=shlex.quote(volume), config=CONFIG, aside=aside)
     session.must(
-        command, doing=f"writing into the volume {volume}", stdin=config, timeout_seconds=LOOK_SECONDS
+        command, doing=f"writing into the volume {volume}", stdin=config, timeout_seconds=INSPECT_SECONDS
     )

@@ -160,15 +160,15 @@ class FakeEtcd:
 
     def served_until(self, server: FakeEtcdServer, host: str, port: int) -> datetime | None:
         """The certificate at the peer port, which is open as soon as the member runs."""
-        shows = next(one for one in self.servers if one.url == f"https://{host}:{port}")
+        shows = next(peer for peer in self.servers if peer.url == f"https://{host}:{port}")
         if not (shows.is_running and shows.is_up):
             return None
         return datetime.now(UTC) + timedelta(days=-1 if shows in self.expired else 700)
 
     def peers(self, count: int) -> list[dict[str, Any]]:
         return [
-            {"name": one.member, "ssh": {"host": one.name, "privateKey": "p"}, "peer_url": one.url}
-            for one in self.servers[:count]
+            {"name": peer.member, "ssh": {"host": peer.name, "privateKey": "p"}, "peer_url": peer.url}
+            for peer in self.servers[:count]
         ]
 
     def etcdctl(self, server: FakeEtcdServer, words: list[str]) -> Completed:
@@ -191,8 +191,8 @@ class FakeEtcd:
         if not self.has_majority or mine is None or mine.is_learner:
             return _failed("context deadline exceeded")
         if words[:2] == ["endpoint", "health"]:
-            asked = self.entries if "--cluster" in words else [mine]
-            return self._health([entry for entry in asked if entry.name])
+            queried = self.entries if "--cluster" in words else [mine]
+            return self._health([entry for entry in queried if entry.name])
         if words[0] == "member" and words[1] in ("add", "remove") and self.unsettled:
             self.unsettled -= 1
             return _failed("etcdserver: unhealthy cluster")
@@ -204,7 +204,7 @@ class FakeEtcd:
             return _succeeded({"member": {"ID": added.member_id}, **self._list()})
         if words[:2] == ["member", "list"]:
             return _succeeded(self._list())
-        entry = next(one for one in self.entries if f"{one.member_id:x}" == words[2])
+        entry = next(entry for entry in self.entries if f"{entry.member_id:x}" == words[2])
         if words[1] == "remove":
             self.entries.remove(entry)
             if self.unheard:
@@ -219,10 +219,10 @@ class FakeEtcd:
             entry.is_learner = False
         return _succeeded("done")
 
-    def _health(self, asked: list[Entry]) -> Completed:
+    def _health(self, queried: list[Entry]) -> Completed:
         """The JSON on stdout, and status 1 if any endpoint has an error, as of 3.6.6."""
         health: list[dict[str, Any]] = []
-        for entry in asked:
+        for entry in queried:
             error = "".join(f"{alarm} " for alarm in self.alarms)
             error = f"Active Alarm(s): {error}" if error else ""
             if not self.running(entry):
@@ -232,7 +232,7 @@ class FakeEtcd:
             health.append({"endpoint": entry.client_url, "health": not error, "took": "1ms"})
             if error:
                 health[-1]["error"] = error
-        is_sick = any("error" in one for one in health)
+        is_sick = any("error" in report for report in health)
         return Completed(
             exit_status=int(is_sick),
             stdout=json.dumps(health),
@@ -255,13 +255,13 @@ class FakeEtcd:
             "header": {"cluster_id": 0xC1},
             "members": [
                 {
-                    "ID": one.member_id,
-                    "name": one.name,
-                    "peerURLs": [one.url],
-                    "clientURLs": [one.client_url] if one.name else [],
-                    "isLearner": one.is_learner,
+                    "ID": entry.member_id,
+                    "name": entry.name,
+                    "peerURLs": [entry.url],
+                    "clientURLs": [entry.client_url] if entry.name else [],
+                    "isLearner": entry.is_learner,
                 }
-                for one in self.entries
+                for entry in self.entries
             ],
         }
 

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from providers.etcd.control import Listed, parse_members, parse_status, worst_line
+from providers.etcd.control import MemberEntry, last_error_line, parse_members, parse_status
 from providers.etcd.errors import EtcdError
 from providers.etcd.health import Health, parse_health
 
@@ -28,7 +28,7 @@ def test_members_are_read_as_listed(members: list[tuple[int, str, list[str], boo
     view = parse_members(json.dumps({"header": {"cluster_id": 2**64 - 1}, "members": listed}))
     assert view.cluster_id == "f" * 16
     assert view.members == tuple(
-        Listed(member_id=f"{number:x}", name=name, peer_urls=tuple(urls), is_learner=is_learner)
+        MemberEntry(member_id=f"{number:x}", name=name, peer_urls=tuple(urls), is_learner=is_learner)
         for number, name, urls, is_learner in members
     )
 
@@ -86,4 +86,4 @@ def test_the_alarm_of_a_full_database_is_distinguished_from_unhealthiness(error:
     ],
 )
 def test_the_worst_line_of_a_log(log: str, worst: str) -> None:
-    assert worst_line(log) == worst
+    assert last_error_line(log) == worst
