@@ -30,12 +30,12 @@ class Member:
     session: Session
 
     def mountpoint(self) -> str:
-        """The path of its volume on the server."""
-        command = f"docker volume inspect -f '{{{{.Mountpoint}}}}' {VOLUME}"
-        return self.session.must(command, doing=f"looking for the volume of {self.name}").strip()
+        """Return the path of its volume on the server."""
+        etcdctl_output = f"docker volume inspect -f '{{{{.Mountpoint}}}}' {VOLUME}"
+        return self.session.must(etcdctl_output, doing=f"looking for the volume of {self.name}").strip()
 
     def config(self) -> dict[str, Any]:
-        """The configuration it runs with."""
+        """Return the configuration that the member runs with."""
         path = shlex.quote(f"{self.mountpoint()}/{CONFIG}")
         return dict(
             json.loads(self.session.must(f"cat {path}", doing=f"reading the configuration of {self.name}"))
@@ -44,7 +44,8 @@ class Member:
 
 @contextmanager
 def members_of(outputs: Outputs, *, skip_silent: bool = False) -> Iterator[list[Member]]:
-    """All members, in order. With `skip_silent`, those on unreachable servers are reported and left out.
+    """Yield all members, in order. With `skip_silent`, those on unreachable servers are reported and left
+    out.
 
     Raises OperationError unless every server answers, or with `skip_silent` when none does.
     """
@@ -54,15 +55,15 @@ def members_of(outputs: Outputs, *, skip_silent: bool = False) -> Iterator[list[
     ssh_targets = targets(outputs)
     with ExitStack() as sessions:
         members = []
-        for one in outputs["etcd"]["members"]:
+        for entry in outputs["etcd"]["members"]:
             try:
-                link = connect(ssh_targets[one["server"]], deadline_seconds=SSH_SECONDS)
-                members.append(Member(name=one["name"], session=sessions.enter_context(link)))
+                link = connect(ssh_targets[entry["server"]], deadline_seconds=SSH_SECONDS)
+                members.append(Member(name=entry["name"], session=sessions.enter_context(link)))
             except SshError as exc:
                 if skip_silent:
-                    say(f"{one['name']} is skipped, its server does not answer: {exc}")
+                    say(f"{entry['name']} is skipped, its server does not answer: {exc}")
                     continue
-                message = f"the server of {one['name']} does not answer, and nothing was touched: {exc}"
+                message = f"the server of {entry['name']} does not answer, and nothing was touched: {exc}"
                 raise OperationError(message) from exc
         if not members:
             message = "no server of an etcd member is reachable: bring one back first (`galera-swarm status`)"
@@ -70,8 +71,8 @@ def members_of(outputs: Outputs, *, skip_silent: bool = False) -> Iterator[list[
         yield members
 
 
-def command(member: Member, *words: str, doing: str, seconds: int = 30) -> str:
-    """The output of an etcdctl command that has to succeed. Raises OperationError."""
+def etcdctl_output(member: Member, *words: str, doing: str, seconds: int = 30) -> str:
+    """Return the output of an etcdctl command that has to succeed. Raises OperationError."""
     done = etcdctl(member.session, member.name, *words, seconds=seconds)
     if not done.ok:
         message = f"{doing} on {member.name} failed: {done.reason()}"

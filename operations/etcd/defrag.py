@@ -7,7 +7,7 @@ alarm of a full database is no obstacle, since only a defragmentation clears it.
 from collections.abc import Sequence
 
 from operations.errors import OperationError
-from operations.etcd.cluster import Member, await_healthy, command, say
+from operations.etcd.cluster import Member, await_healthy, etcdctl_output, say
 from providers.etcd.control import MemberStatus, parse_status
 
 _SECONDS = 600
@@ -18,8 +18,8 @@ def defragment(members: Sequence[Member]) -> None:
     is_full = await_healthy(members)
     leader = _status(members[0]).leader
     before = {member.name: _status(member) for member in members}
-    for member in sorted(members, key=lambda one: before[one.name].member_id == leader):
-        command(member, "defrag", doing="defragmenting", seconds=_SECONDS)
+    for member in sorted(members, key=lambda member: before[member.name].member_id == leader):
+        etcdctl_output(member, "defrag", doing="defragmenting", seconds=_SECONDS)
         is_full = await_healthy(members)
         now = _status(member)
         say(f"{member.name}: {before[member.name].db_bytes} bytes before, {now.db_bytes} bytes now")
@@ -28,7 +28,7 @@ def defragment(members: Sequence[Member]) -> None:
 
 
 def _disarm(members: Sequence[Member]) -> None:
-    command(members[0], "alarm", "disarm", doing="clearing the alarm NOSPACE")
+    etcdctl_output(members[0], "alarm", "disarm", doing="clearing the alarm NOSPACE")
     if await_healthy(members):
         message = (
             "every member is defragmented, but the alarm NOSPACE is back: the database holds more than"
@@ -39,4 +39,4 @@ def _disarm(members: Sequence[Member]) -> None:
 
 
 def _status(member: Member) -> MemberStatus:
-    return parse_status(command(member, "endpoint", "status", "--write-out=json", doing="asking"))
+    return parse_status(etcdctl_output(member, "endpoint", "status", "--write-out=json", doing="asking"))

@@ -37,7 +37,7 @@ def restore(members: Sequence[Member], source: Path) -> None:
         _prepare(members, source, image, urls)
         swap(members, aside)
     finally:
-        _tidy(members)
+        _remove_temporary_files(members)
     if await_healthy(members):
         say(f"as when the snapshot was taken, {FULL}")
     say(f"{len(members)} members run on {source.name}; the previous data is kept as {aside} in each volume")
@@ -83,7 +83,7 @@ def _unpack(members: Sequence[Member], image: str, urls: dict[str, str]) -> None
         )
 
 
-def _tidy(members: Sequence[Member]) -> None:
+def _remove_temporary_files(members: Sequence[Member]) -> None:
     """Remove the temporary files. They only take space, so an unreachable server is merely reported."""
     for member in members:
         try:

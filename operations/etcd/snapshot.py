@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from operations.errors import OperationError
-from operations.etcd.cluster import Member, command, say
+from operations.etcd.cluster import Member, etcdctl_output, say
 from operations.transfer import download
 from providers.etcd import EtcdError
 from providers.etcd.control import etcdctl, in_container, member_status
@@ -54,7 +54,7 @@ def snapshot(members: Sequence[Member], target: Path, *, allow_stale: bool = Fal
 def _take_stale(members: Sequence[Member], target: Path, reasons: dict[str, str]) -> bool:
     """Try the members, the most advanced first. Returns whether one succeeded; failures go in `reasons`."""
     applied = {member.name: _applied(member) for member in members}
-    for member in sorted(members, key=lambda one: applied[one.name], reverse=True):
+    for member in sorted(members, key=lambda member: applied[member.name], reverse=True):
         try:
             _take(member, target)
         except (SshError, OperationError) as exc:
@@ -76,7 +76,7 @@ def _applied(member: Member) -> int:
 def _take(member: Member, target: Path) -> None:
     path = f"{member.mountpoint()}/{_NAME}"
     try:
-        command(member, "snapshot", "save", _INSIDE, doing="taking the snapshot", seconds=_SECONDS)
+        etcdctl_output(member, "snapshot", "save", _INSIDE, doing="taking the snapshot", seconds=_SECONDS)
         done = in_container(
             member.session, member.name, "etcdutl", "snapshot", "status", _INSIDE, "--write-out=json"
         )

@@ -51,7 +51,10 @@ def _replace_data(member: Member, aside: str) -> None:
 
 
 def _roll_back(member: Member, aside: str) -> None:
-    """Idempotent. The unpacked data is removed first, so that a delayed swap can no longer happen."""
+    """Put the member's previous data back.
+
+    The unpacked data is removed first, so that a delayed swap can no longer happen. This is safe to repeat.
+    """
     script = (
         f"{_lock_volume(member)} && rm -rf {UNPACKED} && "
         f"if [ -d {aside} ]; then rm -rf {DATA} && mv -T {aside} {DATA}; fi"
@@ -60,7 +63,9 @@ def _roll_back(member: Member, aside: str) -> None:
 
 
 def _lock_volume(member: Member) -> str:
-    """Shell code that locks the volume: a command that was interrupted here may still be running there."""
+    """Return shell code that locks the volume: a command that was interrupted here may still be running
+    there.
+    """
     return f"cd {shlex.quote(member.mountpoint())} && exec 9<. && flock -w {_LOCK_SECONDS} 9"
 
 
