@@ -34,7 +34,7 @@ def advance(stack: DeployedStack, *, to_the_end: bool) -> None:
 
 
 def _advance(stack: DeployedStack, deploy: Deploy, *, to_the_end: bool) -> None:
-    before = _taken(stack)
+    before = _last_steps(stack)
     again = f"galera-swarm rotate-authority{' --all' * to_the_end} --stack {stack.name}"
     # A run that still changes something may have completed an interrupted step, or only applied the stack
     # file. The state does not tell which, and one step too many would lock out clients that are not prepared.
@@ -53,19 +53,21 @@ def _advance(stack: DeployedStack, deploy: Deploy, *, to_the_end: bool) -> None:
 
 
 def _compose_obstacle(stack: DeployedStack) -> str:
-    """Why the new CA's certificates could lock out a Compose service; empty if they cannot."""
+    """Return why the new CA's certificates could lock out a Compose service; empty if they cannot."""
     database, provider = stack.all_outputs().get("database") or {}, swarm_provider(stack.resources())
     if not provider or not database.get("authority") or database.get("ownCertificate"):
         return ""
     services = services_of(provider)
     if services is None:
         return "the swarm's services could not be listed, and some may trust only the old CA"
-    names = sorted(one["Spec"]["Name"] for one in services if has_other_ca(one, database["authority"]))
+    names = sorted(
+        service["Spec"]["Name"] for service in services if has_other_ca(service, database["authority"])
+    )
     return f"the new CA has not reached all containers of {', '.join(names)}" if names else ""
 
 
 def _take(deploy: Deploy, name: str, step: str) -> None:
-    with _asked_for(step):
+    with _requesting_step(step):
         _bring_up(deploy, name, lambda _: step)
 
 
@@ -85,7 +87,7 @@ def _bring_up(deploy: Deploy, name: str, finished: Callable[[Mapping[str, int]],
 
 
 def steps_left(taken: set[str]) -> list[str]:
-    """The remaining steps, given each CA's last step ("" for one that was never rotated).
+    """Return the remaining steps, given each CA's last step ("" for one that was never rotated).
 
     An interrupted run may have left some CAs one step behind.
     """
@@ -95,10 +97,12 @@ def steps_left(taken: set[str]) -> list[str]:
     return order[1:] if "trust" in changing else order[2:]
 
 
-def _taken(stack: DeployedStack) -> set[str]:
+def _last_steps(stack: DeployedStack) -> set[str]:
     resources = stack.resources() if stack.all_outputs() else []
     found = {
-        str(one["outputs"].get("step") or "") for one in resources if one["type"].endswith("pki:Authority")
+        str(resource["outputs"].get("step") or "")
+        for resource in resources
+        if resource["type"].endswith("pki:Authority")
     }
     if not found:
         message = f"stack {stack.name} has no CA of its own to rotate"
@@ -107,7 +111,7 @@ def _taken(stack: DeployedStack) -> set[str]:
 
 
 @contextmanager
-def _asked_for(step: str) -> Iterator[None]:
+def _requesting_step(step: str) -> Iterator[None]:
     os.environ[STEP_VARIABLE] = step
     try:
         yield

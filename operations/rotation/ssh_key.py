@@ -51,7 +51,7 @@ fi
 """
 
 
-class Reach(Protocol):
+class RunScript(Protocol):
     """Runs a shell script on a server, with one private key and nothing else. Raises ToolError."""
 
     def __call__(self, host: Host, key: Path, script: str, stdin: str) -> None: ...
@@ -64,11 +64,11 @@ class KeyFiles:
     current: Path
 
     @property
-    def coming(self) -> Path:
+    def next_key(self) -> Path:
         return self.current.with_name(f"{self.current.name}.next")
 
     @property
-    def going(self) -> Path:
+    def previous_key(self) -> Path:
         return self.current.with_name(f"{self.current.name}.previous")
 
 
@@ -82,36 +82,41 @@ def rotate_key(stack: DeployedStack) -> None:
     servers = list(hosts(outputs).values())
     files, comment = KeyFiles(ROOT / key_file), f"galera-swarm-{stack.name}"
     with incomplete_last(bring_up) as deploy:
-        rotate(files, servers, comment=comment, settle=lambda: deploy(stack.name), reach=by_ssh)
+        rotate(files, servers, comment=comment, settle=lambda: deploy(stack.name), run_script=run_over_ssh)
 
 
 def rotate(
-    files: KeyFiles, servers: Sequence[Host], *, comment: str, settle: Callable[[], object], reach: Reach
+    files: KeyFiles,
+    servers: Sequence[Host],
+    *,
+    comment: str,
+    settle: Callable[[], object],
+    run_script: RunScript,
 ) -> None:
     """Exchange the key, or go on where a killed run stopped.
 
     settle: brings the stack up with the key that is in `files.current`. Raises ToolError.
     """
-    if not files.going.exists():
-        generate(files.coming)
-        new_public = public_half(files.coming).replace(GENERATED, comment)
+    if not files.previous_key.exists():
+        generate(files.next_key)
+        new_public = public_key_of(files.next_key).replace(GENERATED, comment)
         for host in servers:
             say(f"  {host.name}: added the new SSH key")
-            reach(host, files.current, ADMIT, new_public)
-            reach(host, files.coming, "exit 0", "")
-        os.link(files.current, files.going)
-    if files.coming.exists():
-        files.coming.replace(files.current)
+            run_script(host, files.current, ADMIT, new_public)
+            run_script(host, files.next_key, "exit 0", "")
+        os.link(files.current, files.previous_key)
+    if files.next_key.exists():
+        files.next_key.replace(files.current)
     settle()
-    old_public = public_half(files.going)
+    old_public = public_key_of(files.previous_key)
     for host in servers:
         say(f"  {host.name}: removed the old SSH key")
-        reach(host, files.current, RETIRE, old_public)
-    files.going.unlink()
+        run_script(host, files.current, RETIRE, old_public)
+    files.previous_key.unlink()
 
 
-def public_half(private: Path) -> str:
-    """The public line of a private key. Raises ToolError."""
+def public_key_of(private: Path) -> str:
+    """Return the public line of a private key. Raises ToolError."""
     done = subprocess.run(
         ["ssh-keygen", "-y", "-f", str(private)], capture_output=True, text=True, check=False
     )
@@ -121,8 +126,8 @@ def public_half(private: Path) -> str:
     return done.stdout.strip()
 
 
-def by_ssh(host: Host, key: Path, script: str, stdin: str) -> None:
-    """`Reach` through the OpenSSH client."""
+def run_over_ssh(host: Host, key: Path, script: str, stdin: str) -> None:
+    """Implement `RunScript` with the OpenSSH client."""
     with dataclasses.replace(host, login=dataclasses.replace(host.login, key_file=str(key))).openssh(
         f"sh -c {shlex.quote(script)}"
     ) as command:

@@ -7,7 +7,7 @@ import pytest
 
 from client.hosts import Host
 from operations.rotation import ssh_key as key_rotation
-from operations.rotation.ssh_key import ADMIT, RETIRE, KeyFiles, public_half, rotate
+from operations.rotation.ssh_key import ADMIT, RETIRE, KeyFiles, public_key_of, rotate
 from providers.ssh import Login
 from tools.errors import ToolError
 
@@ -24,13 +24,13 @@ class KilledError(Exception):
 class FakeServers:
     """Servers as sets of authorized keys. The run can be killed at the n-th step, or a server be down."""
 
-    def __init__(self, first: str, *, kill_at: int | None = None, silent: str = "") -> None:
+    def __init__(self, first: str, *, kill_at: int | None = None, unreachable: str = "") -> None:
         self.keys = {host.name: {first} for host in HOSTS}
-        self.acts, self.kill_at, self.silent = 0, kill_at, silent
+        self.acts, self.kill_at, self.unreachable = 0, kill_at, unreachable
 
     def __call__(self, host: Host, key: Path, script: str, stdin: str) -> None:
         self.act()
-        if host.name == self.silent or body(public_half(key)) not in self.keys[host.name]:
+        if host.name == self.unreachable or body(public_key_of(key)) not in self.keys[host.name]:
             message = f"{host.name} does not let this key in"
             raise ToolError(message)
         if script == ADMIT:
@@ -58,8 +58,8 @@ def halves(monkeypatch: pytest.MonkeyPatch) -> None:
         if not path.exists():
             path.write_text(f"ssh-ed25519 key-{next(made)}")
 
-    monkeypatch.setattr(key_rotation, "public_half", Path.read_text)
-    monkeypatch.setitem(globals(), "public_half", Path.read_text)
+    monkeypatch.setattr(key_rotation, "public_key_of", Path.read_text)
+    monkeypatch.setitem(globals(), "public_key_of", Path.read_text)
     monkeypatch.setattr(key_rotation, "generate", make)
 
 
@@ -69,7 +69,7 @@ def exchanged(files: KeyFiles, servers: FakeServers) -> None:
         for host in HOSTS:
             servers(host, files.current, "exit 0", "")
 
-    rotate(files, HOSTS, comment="test", settle=settle, reach=servers)
+    rotate(files, HOSTS, comment="test", settle=settle, run_script=servers)
 
 
 @pytest.mark.usefixtures("halves")
@@ -78,7 +78,7 @@ def test_afterwards_the_servers_take_the_new_key_only(tmp_path: Path) -> None:
     files.current.write_text("ssh-ed25519 old")
     servers = FakeServers("old")
     exchanged(files, servers)
-    new = body(public_half(files.current))
+    new = body(public_key_of(files.current))
     assert new != "old"
     assert servers.keys == {host.name: {new} for host in HOSTS}
     assert [path.name for path in tmp_path.iterdir()] == ["key"]
@@ -94,17 +94,17 @@ def test_a_kill_at_any_step_locks_nobody_out_and_the_next_run_finishes(tmp_path:
         with pytest.raises(KilledError):
             exchanged(files, servers)
         for keys in servers.keys.values():
-            assert body(public_half(files.current)) in keys
+            assert body(public_key_of(files.current)) in keys
         exchanged(files, servers)
         (left,) = {frozenset(keys) for keys in servers.keys.values()}
-        assert left == {body(public_half(files.current))}
+        assert left == {body(public_key_of(files.current))}
         assert "old" not in left
 
 
 @pytest.mark.usefixtures("halves")
 def test_a_kill_in_the_middle_of_the_swap_is_recovered(tmp_path: Path) -> None:
     files = KeyFiles(tmp_path / "key")
-    for path, word in ((files.current, "old"), (files.going, "old"), (files.coming, "new")):
+    for path, word in ((files.current, "old"), (files.previous_key, "old"), (files.next_key, "new")):
         path.write_text(f"ssh-ed25519 {word}")
     servers = FakeServers("old")
     for keys in servers.keys.values():
@@ -118,7 +118,7 @@ def test_a_kill_in_the_middle_of_the_swap_is_recovered(tmp_path: Path) -> None:
 def test_an_unreachable_server_stops_it_before_the_old_key_is_removed(tmp_path: Path) -> None:
     files = KeyFiles(tmp_path / "key")
     files.current.write_text("ssh-ed25519 old")
-    servers = FakeServers("old", silent="db-2")
+    servers = FakeServers("old", unreachable="db-2")
     with pytest.raises(ToolError, match="db-2"):
         exchanged(files, servers)
     assert files.current.read_text() == "ssh-ed25519 old"
@@ -129,9 +129,9 @@ def test_an_unreachable_server_stops_it_before_the_old_key_is_removed(tmp_path: 
 def test_a_key_is_generated_once_and_without_a_public_file(tmp_path: Path, name: str, kind: str) -> None:
     path = tmp_path / name
     key_rotation.generate(path)
-    first = public_half(path)
+    first = public_key_of(path)
     key_rotation.generate(path)
-    assert public_half(path) == first
+    assert public_key_of(path) == first
     assert first.startswith(kind)
     assert path.stat().st_mode & 0o777 == 0o600
     assert [entry.name for entry in tmp_path.iterdir()] == [name]
@@ -140,7 +140,7 @@ def test_a_key_is_generated_once_and_without_a_public_file(tmp_path: Path, name:
 def test_an_invalid_key_file_is_reported(tmp_path: Path) -> None:
     (tmp_path / "key").write_text("nothing")
     with pytest.raises(ToolError, match="not a usable private SSH key"):
-        public_half(tmp_path / "key")
+        public_key_of(tmp_path / "key")
 
 
 @pytest.mark.parametrize(

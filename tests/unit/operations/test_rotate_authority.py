@@ -90,10 +90,10 @@ def test_a_finished_step_is_reported_even_if_a_member_is_down_afterwards(
     monkeypatch.setattr("client.stack.DeployedStack", lambda _name: stack)
     monkeypatch.setattr(rotate_authority, "bring_up", stack.bring_up)
     assert main(["rotate-authority"], enter=False) == 1
-    heard = capsys.readouterr()
-    assert "not all Synced" in heard.err
-    assert expected in heard.out
-    assert ("is done" in heard.out) is bool(expected)
+    output = capsys.readouterr()
+    assert "not all Synced" in output.err
+    assert expected in output.out
+    assert ("is done" in output.out) is bool(expected)
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ def test_a_stack_without_a_ca_is_refused(
 
 
 def mounting(authority: str) -> dict[str, Any]:
-    secrets = [{"SecretName": one.name} for one in secrets_of({"database": {"authority": authority}})]
+    secrets = [{"SecretName": secret.name} for secret in secrets_of({"database": {"authority": authority}})]
     return {"Name": "shop_web", "TaskTemplate": {"ContainerSpec": {"Secrets": secrets}}}
 
 
