@@ -7,7 +7,7 @@ from pathlib import Path
 from client.members import Answer, Member, query_all
 
 SCRIPTS = Path(__file__).resolve().parent
-_SILENT = "unreachable"
+_UNREACHABLE = "unreachable"
 #: Errors that refuse a login, and so show that the database server is working.
 _REFUSED = ("ERROR 1040", "ERROR 1045", "ERROR 1203", "ERROR 1226")
 
@@ -24,7 +24,7 @@ class Evidence:
 
     member: str
     server: str
-    phase: str = _SILENT
+    phase: str = _UNREACHABLE
     why: str = ""
     uuid: str = ""
     seqno: int | None = None
@@ -36,27 +36,29 @@ class Evidence:
 
     @property
     def is_silent(self) -> bool:
-        """Whether it is unreachable, so that it may hold any data and may even be Primary."""
-        return self.phase == _SILENT
+        """Return whether it is unreachable, so that it may hold any data and may even be Primary."""
+        return self.phase == _UNREACHABLE
 
     @property
     def is_unusable(self) -> bool:
-        """Whether it has data that no election can choose."""
+        """Return whether it has data that no election can choose."""
         return self.phase == "failed" or self.data == "lost" or self.flaw == "inconsistent"
 
     @property
     def position(self) -> str:
-        """`UUID:seqno`, or "-" if unknown."""
+        """Return `UUID:seqno`, or "-" if the position is unknown."""
         return f"{self.uuid}:{self.seqno}" if self.uuid and self.seqno is not None else "-"
 
 
 def ask_all(members: Sequence[Member]) -> list[Evidence]:
-    """The state of all members, in order. One that does not answer is marked as unreachable."""
-    return [read_answer(member, answer) for member, answer in zip(members, query_all(members), strict=True)]
+    """Return the state of all members, in order. One that does not answer is marked as unreachable."""
+    return [
+        parse_evidence(member, answer) for member, answer in zip(members, query_all(members), strict=True)
+    ]
 
 
-def read_answer(member: Member, answer: Answer) -> Evidence:
-    """The recovery state in a member's answer."""
+def parse_evidence(member: Member, answer: Answer) -> Evidence:
+    """Return the recovery state in a member's answer."""
     notes, facts = answer.notes, answer.facts
     if answer.failure or notes.get("member") != member.name:
         why = answer.failure or "its container's answer cannot be read"

@@ -12,7 +12,7 @@ from client.outputs import Outputs
 from operations.errors import OperationError
 from operations.galera.dialogue import Confirm, ask_again, must_agree, say, show
 from operations.galera.evidence import SCRIPTS, Evidence
-from operations.galera.verdict import nobody_is_primary, objections, silent_losses
+from operations.galera.verdict import objections, require_no_primary, unreachable_warnings
 from providers.ssh import connect
 
 #: The timeout for the member to act on an override; its script gives up earlier.
@@ -26,7 +26,9 @@ SCHEMA_CHANGE_RANKS = {"filled": 3, "no": 2, "ddl": 1, "unfilled": 0}
 
 @dataclass(frozen=True, kw_only=True)
 class Override:
-    """name, value: the file in the member's volume, and its content. acts_now: it takes effect at once.
+    """An override for one member.
+
+    name, value: the file in the member's volume, and its content. acts_now: it takes effect at once.
 
     effect: what the member would do. warnings: what the operator must see first.
     """
@@ -58,7 +60,7 @@ def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, c
     again = ask_again(members, chosen, confirm)
     override = judge(again, chosen, forced)
     must_agree(seen, again, chosen)
-    member = next(one for one in members if one.name == chosen)
+    member = next(member for member in members if member.name == chosen)
     acts_now = "yes" if override.acts_now else "no"
     before = f"word={override.name} value={shlex.quote(override.value)} acts_now={acts_now}\n"
     with connect(member.target, deadline_seconds=_SSH_SECONDS) as session:
@@ -73,10 +75,10 @@ def apply_override(outputs: Outputs, judge: Judge, *, named: str, forced: str, c
 
 
 def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
-    """The override that lets a member delete its data, so that it can receive an SST."""
+    """Return the override that lets a member delete its data, so that it can receive an SST."""
     name = forced or named
     if not name:
-        parked = [one.member for one in seen if one.phase in _WAITING]
+        parked = [state.member for state in seen if state.phase in _WAITING]
         message = (
             "name the member whose data is to be deleted, with --member; parked:"
             f" {', '.join(parked) or 'none'}"
@@ -89,7 +91,7 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
     if not value:
         message = f"{name} has no data to discard"
         raise OperationError(message)
-    primary = any(one.phase == "primary" for one in seen)
+    primary = any(state.phase == "primary" for state in seen)
     if chosen.member != forced:
         _refuse(_copies_lost(chosen, seen), chosen, "discards its data")
     warnings = ["transactions that only it holds are lost: copy its volume first if you may need them"]
@@ -108,21 +110,23 @@ def discard(seen: Sequence[Evidence], named: str, forced: str) -> Override:
 
 
 def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
-    """The override that lets a member bootstrap without the last Primary view, or from unusable data."""
-    nobody_is_primary(seen)
-    running = [one.member for one in seen if one.phase == "nonprimary"]
+    """Return the override that lets a member bootstrap without the last Primary view, or from
+    unusable data.
+    """
+    require_no_primary(seen)
+    running = [state.member for state in seen if state.phase == "nonprimary"]
     if running:
         message = f"{', '.join(running)} is running without quorum: use `galera-swarm promote`"
         raise OperationError(message)
-    able = [one for one in seen if one.phase == "parked" and one.uuid and one.seqno is not None]
+    able = [state for state in seen if state.phase == "parked" and state.uuid and state.seqno is not None]
     if forced or named:
         chosen = _parked(seen, forced or named)
         if chosen not in able:
             message = f"{chosen.member} does not know its position, so it cannot bootstrap"
             raise OperationError(message)
     elif able:
-        able.sort(key=lambda one: -SCHEMA_CHANGE_RANKS.get(one.flaw, SCHEMA_CHANGE_RANKS["no"]))
-        chosen = max(able, key=lambda one: (not one.is_unusable, one.view_seqno, one.seqno or 0))
+        able.sort(key=lambda state: -SCHEMA_CHANGE_RANKS.get(state.flaw, SCHEMA_CHANGE_RANKS["no"]))
+        chosen = max(able, key=lambda state: (not state.is_unusable, state.view_seqno, state.seqno or 0))
     else:
         message = "no parked member knows its position, so none can bootstrap"
         raise OperationError(message)
@@ -138,29 +142,29 @@ def bootstrap(seen: Sequence[Evidence], named: str, forced: str) -> Override:
         member=chosen,
         effect=f"bootstrap the cluster from {chosen.position}",
         acts_now=True,
-        warnings=(*against, *silent_losses(seen)),
+        warnings=(*against, *unreachable_warnings(seen)),
     )
 
 
 def _parked(seen: Sequence[Evidence], name: str) -> Evidence:
-    for one in seen:
-        if one.member == name and one.phase in _WAITING:
-            return one
-        if one.member == name:
-            why = f" ({one.why})" if one.why else ""
-            message = f"{name} is {one.phase}{why}, and this command works only on a parked member"
+    for state in seen:
+        if state.member == name and state.phase in _WAITING:
+            return state
+        if state.member == name:
+            why = f" ({state.why})" if state.why else ""
+            message = f"{name} is {state.phase}{why}, and this command works only on a parked member"
             raise OperationError(message)
-    message = f"{name} is not a member of this stack, which has {', '.join(one.member for one in seen)}"
+    message = f"{name} is not a member of this stack, which has {', '.join(state.member for state in seen)}"
     raise OperationError(message)
 
 
 def _copies_lost(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
-    """Why discarding the member would probably lose data, judging by the reachable members."""
-    others = [one for one in seen if one is not chosen and one.uuid and not one.is_silent]
-    others = [one for one in others if chosen.uuid in ("", one.uuid)]
-    if chosen.data == "foreign" or any(one.phase == "primary" for one in others):
+    """Return why discarding the member would probably lose data, judging by the reachable members."""
+    others = [state for state in seen if state is not chosen and state.uuid and not state.is_silent]
+    others = [state for state in others if chosen.uuid in ("", state.uuid)]
+    if chosen.data == "foreign" or any(state.phase == "primary" for state in others):
         return []
-    kept = [one.seqno or 0 for one in others if one.discard != one.uuid and not one.is_unusable]
+    kept = [state.seqno or 0 for state in others if state.discard != state.uuid and not state.is_unusable]
     if not kept:
         return ["no other reachable member has data with its cluster UUID, so this may be the last copy"]
     if chosen.data in ("lost", "unknown"):

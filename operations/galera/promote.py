@@ -45,7 +45,7 @@ def promote(outputs: Outputs, *, named: str, forced: str, confirm: Confirm, pass
     again = ask_again(members, chosen.member, confirm)
     judge(again, named=chosen.member, forced=forced)
     must_agree(seen, again, chosen.member)
-    why = _promote_member(next(one for one in members if one.name == chosen.member), password)
+    why = _promote_member(next(member for member in members if member.name == chosen.member), password)
     if why:
         message = f"{chosen.member} was not promoted: {why}"
         raise OperationError(message)

@@ -19,7 +19,7 @@ class Verdict:
 
 
 def judge(seen: Sequence[Evidence], *, named: str = "", forced: str = "") -> Verdict:
-    """The member to promote: the one named, else the most advanced one.
+    """Return the member to promote: the one named, else the most advanced one.
 
     forced: promote this one although others are more advanced, or have another cluster UUID.
     Raises OperationError, with the reason and a remedy, if the promotion is not allowed.
@@ -27,7 +27,7 @@ def judge(seen: Sequence[Evidence], *, named: str = "", forced: str = "") -> Ver
     if named and forced and named != forced:
         message = f"--member is {named} but --force is {forced}: name the same member"
         raise OperationError(message)
-    nobody_is_primary(seen)
+    require_no_primary(seen)
     chosen = _chosen(seen, forced or named)
     against = objections(chosen, seen)
     if against and chosen.member != forced:
@@ -39,16 +39,16 @@ def judge(seen: Sequence[Evidence], *, named: str = "", forced: str = "") -> Ver
     return Verdict(member=chosen, warnings=(*against, *_uncertainties(chosen, seen)))
 
 
-def nobody_is_primary(seen: Sequence[Evidence]) -> None:
+def require_no_primary(seen: Sequence[Evidence]) -> None:
     """Raises OperationError while a member is Primary, or may soon be."""
-    primary = [one.member for one in seen if one.phase == "primary"]
+    primary = [state.member for state in seen if state.phase == "primary"]
     if primary:
         message = (
             f"{', '.join(primary)} {_is(primary)} Primary, so the quorum is not lost: the others rejoin"
             " automatically; `galera-swarm status` shows what they are waiting for"
         )
         raise OperationError(message)
-    moving = [f"{one.member} ({one.phase})" for one in seen if one.phase in _TRANSITIONAL]
+    moving = [f"{state.member} ({state.phase})" for state in seen if state.phase in _TRANSITIONAL]
     if moving:
         message = (
             f"{', '.join(moving)} {_is(moving)} starting or stopping, and may become Primary: try again in a"
@@ -58,15 +58,19 @@ def nobody_is_primary(seen: Sequence[Evidence]) -> None:
 
 
 def _chosen(seen: Sequence[Evidence], name: str) -> Evidence:
-    able = [one for one in seen if one.phase == "nonprimary"]
+    able = [state for state in seen if state.phase == "nonprimary"]
     if name:
-        for one in seen:
-            if one.member == name and one in able:
-                return one
-            if one.member == name:
-                message = f"{name} cannot be promoted: it is {one.phase}{f' ({one.why})' if one.why else ''}"
+        for state in seen:
+            if state.member == name and state in able:
+                return state
+            if state.member == name:
+                message = (
+                    f"{name} cannot be promoted: it is {state.phase}{f' ({state.why})' if state.why else ''}"
+                )
                 raise OperationError(message)
-        message = f"{name} is not a member of this stack, which has {', '.join(one.member for one in seen)}"
+        message = (
+            f"{name} is not a member of this stack, which has {', '.join(state.member for state in seen)}"
+        )
         raise OperationError(message)
     if not able:
         message = (
@@ -74,32 +78,34 @@ def _chosen(seen: Sequence[Evidence], name: str) -> Evidence:
             " members of the last Primary view answer; list permanently lost members in database.absent"
         )
         raise OperationError(message)
-    return max(able, key=lambda one: (one.view_seqno, -1 if one.seqno is None else one.seqno))
+    return max(able, key=lambda state: (state.view_seqno, -1 if state.seqno is None else state.seqno))
 
 
 def objections(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
-    """Why another member should be promoted in its place."""
+    """Return why another member should be promoted in its place."""
     found = []
     if chosen.seqno is None or not chosen.uuid:
         found.append("its own position is not known")
-    for one in seen:
-        if one is chosen or not one.uuid:
+    for state in seen:
+        if state is chosen or not state.uuid:
             continue
-        if chosen.uuid and one.uuid != chosen.uuid:
-            found.append(f"{one.member} has another cluster UUID, {one.uuid}")
-        elif one.view_seqno > chosen.view_seqno:
-            found.append(f"{one.member} was in a newer Primary view, {one.view_seqno}: {' '.join(one.view)}")
-        elif one.seqno is not None and chosen.seqno is not None and one.seqno > chosen.seqno:
-            found.append(f"{one.member} is more advanced, at {one.seqno} and not {chosen.seqno}")
+        if chosen.uuid and state.uuid != chosen.uuid:
+            found.append(f"{state.member} has another cluster UUID, {state.uuid}")
+        elif state.view_seqno > chosen.view_seqno:
+            found.append(
+                f"{state.member} was in a newer Primary view, {state.view_seqno}: {' '.join(state.view)}"
+            )
+        elif state.seqno is not None and chosen.seqno is not None and state.seqno > chosen.seqno:
+            found.append(f"{state.member} is more advanced, at {state.seqno} and not {chosen.seqno}")
     return found
 
 
-def silent_losses(seen: Sequence[Evidence]) -> list[str]:
-    """Warnings about what unreachable members would lose."""
+def unreachable_warnings(seen: Sequence[Evidence]) -> list[str]:
+    """Return warnings about what unreachable members would lose."""
     found = [
-        f"{one.member} is unreachable ({one.why}): transactions that only it holds will be lost"
-        for one in seen
-        if one.is_silent
+        f"{state.member} is unreachable ({state.why}): transactions that only it holds will be lost"
+        for state in seen
+        if state.is_silent
     ]
     if found:
         found.append(
@@ -110,14 +116,14 @@ def silent_losses(seen: Sequence[Evidence]) -> list[str]:
 
 
 def _uncertainties(chosen: Evidence, seen: Sequence[Evidence]) -> list[str]:
-    """Warnings about what cannot be determined from here."""
-    found = silent_losses(seen)
-    found += [f"{one.member} cannot report its position" for one in seen if one.is_unusable]
-    known = {one.member for one in seen}
+    """Return warnings about what cannot be determined from here."""
+    found = unreachable_warnings(seen)
+    found += [f"{state.member} cannot report its position" for state in seen if state.is_unusable]
+    known = {state.member for state in seen}
     strangers = [name for name in chosen.view if name not in known]
     if strangers:
         found.append(f"of its last Primary view {', '.join(strangers)} {_is(strangers)} not in this stack")
-    if not any(one.is_silent for one in seen) and not strangers:
+    if not any(state.is_silent for state in seen) and not strangers:
         found.append("all members answer: if the network is intact, they will merge within two minutes")
     return found
 

@@ -12,7 +12,7 @@ ALL = ("galera-1", "galera-2", "galera-3")
 
 
 def member(number: int, phase: str = "nonprimary", seqno: int | None = 10, **more: Any) -> Evidence:
-    one = Evidence(
+    evidence = Evidence(
         member=f"galera-{number}",
         server=f"db-{number}",
         phase=phase,
@@ -21,7 +21,7 @@ def member(number: int, phase: str = "nonprimary", seqno: int | None = 10, **mor
         view_seqno=4,
         view=ALL,
     )
-    return dataclasses.replace(one, **more)
+    return dataclasses.replace(evidence, **more)
 
 
 SILENT = {"phase": "unreachable", "why": "its server does not answer"}

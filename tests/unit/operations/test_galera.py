@@ -11,7 +11,7 @@ from client.stack import DeployedStack
 from commands.main import main
 from operations.errors import OperationError
 from operations.galera import dialogue, promote
-from operations.galera.evidence import Evidence, read_answer
+from operations.galera.evidence import Evidence, parse_evidence
 from operations.galera.verdict import judge
 from providers.ssh import Completed
 from tests.unit.operations.fake_galera import (
@@ -142,7 +142,7 @@ ANSWERS = [
     ("text", "phase", "seqno", "why"), [c[1:] for c in ANSWERS], ids=[c[0] for c in ANSWERS]
 )
 def test_reads(text: str, phase: str, seqno: int | None, why: str) -> None:
-    seen = read_answer(MEMBER, parse_answer(text))
+    seen = parse_evidence(MEMBER, parse_answer(text))
     assert (seen.phase, seen.seqno) == (phase, seqno)
     assert why in seen.why
     assert bool(why) == bool(seen.why)

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from client.members import QUERY, Member, parse_answer
-from operations.galera.evidence import SCRIPTS, read_answer
+from operations.galera.evidence import SCRIPTS, parse_evidence
 from providers.ssh import Target
 from tests.unit.services.galera.shell import FakePeers, Shell
 from tests.unit.services.galera.tables import UUID_A
@@ -130,8 +130,8 @@ def test_the_query_reports_the_members_recovery_state(lonely: Shell) -> None:
         server="db-1",
         target=Target(host="10.140.0.10", host_key=None, private_key="key"),
     )
-    seen = read_answer(member, parse_answer(run(lonely, str(QUERY)).stdout))
+    seen = parse_evidence(member, parse_answer(run(lonely, str(QUERY)).stdout))
     assert (seen.phase, seen.position, seen.view_seqno) == ("nonprimary", f"{UUID_A}:41", 9)
     assert seen.view == ("galera-1", "galera-2", "galera-3")
     lonely.peers.program("mariadb", "echo 'ERROR 2002 (HY000)' >&2; exit 1")
-    assert "does not answer" in read_answer(member, parse_answer(run(lonely, str(QUERY)).stdout)).why
+    assert "does not answer" in parse_evidence(member, parse_answer(run(lonely, str(QUERY)).stdout)).why
