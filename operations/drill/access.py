@@ -27,7 +27,7 @@ class Link:
         self.logins = 0
 
     def session(self) -> Session:
-        """Raises SshError."""
+        """Return the session, and open it if necessary. Raises SshError."""
         if not (self._session and self._session.is_open):
             self.close()
             self._session = self._stack.enter_context(connect(self._target, deadline_seconds=SSH_SECONDS))
@@ -35,7 +35,7 @@ class Link:
         return self._session
 
     def shell(self, command: str) -> str:
-        """The output of a command that has to succeed."""
+        """Return the output of a command that has to succeed."""
         return self.session().must(command, doing="a step of the drill")
 
     def close(self) -> None:
@@ -48,12 +48,14 @@ class Access:
 
     def __init__(self, outputs: Outputs, password: str) -> None:
         self.outputs, self.password = outputs, password
-        self.members = {one.name: one for one in members_of(outputs)}
-        self._ports = {one["member"]: int(one["port"]) for one in outputs["database"]["endpoints"]}
+        self.members = {member.name: member for member in members_of(outputs)}
+        self._ports = {
+            endpoint["member"]: int(endpoint["port"]) for endpoint in outputs["database"]["endpoints"]
+        }
 
     @contextmanager
     def sql_on(self, member: str) -> Iterator["SqlConnection"]:
-        """A connection with autocommit to that very member."""
+        """Yield a connection with autocommit to exactly this member."""
         with (
             connect(self.members[member].target, deadline_seconds=SSH_SECONDS) as server,
             sql(server, self._ports[member], self.password, writes=True) as connection,
@@ -62,7 +64,7 @@ class Access:
             yield connection
 
     def logs_commits(self) -> bool:
-        """Whether every member writes its log at each commit, so that the commit survives SIGKILL."""
+        """Return whether every member writes its log at each commit, so that the commit survives SIGKILL."""
         for member in self.members:
             with self.sql_on(member) as connection:
                 if int(rows(connection, "SELECT @@innodb_flush_log_at_trx_commit")[0][0]) == 0:
@@ -71,7 +73,7 @@ class Access:
 
     @contextmanager
     def victims(self, names: Sequence[str]) -> Iterator[list[Victim]]:
-        """Each has a session of its own, so that all can be killed at once."""
+        """Yield the members as victims, each with its own session, so that all can be killed at once."""
         links = {name: Link(self.members[name].target) for name in names}
         try:
             yield [Victim(name, self.members[name].service, link.shell) for name, link in links.items()]
@@ -87,19 +89,22 @@ class Client:
     """
 
     def __init__(self, access: Access, holder: str | None) -> None:
-        outputs, servers = access.outputs, {name: one.server for name, one in access.members.items()}
+        outputs, servers = access.outputs, {name: member.server for name, member in access.members.items()}
         balancer = outputs.get("loadBalancer", {})
         if address := balancer.get("virtualIp"):
             server = min(servers.values(), key=lambda name: name == holder)
             listed = [(server, address, balancer["writer"][0]["port"])]
         elif balancer:
-            listed = [(one["server"], one["host"], one["port"]) for one in balancer["writer"]]
+            listed = [
+                (endpoint["server"], endpoint["host"], endpoint["port"]) for endpoint in balancer["writer"]
+            ]
         else:
             listed = [
-                (servers[one["member"]], one["host"], one["port"]) for one in outputs["database"]["endpoints"]
+                (servers[endpoint["member"]], endpoint["host"], endpoint["port"])
+                for endpoint in outputs["database"]["endpoints"]
             ]
         # Only the members' servers have the CA that verifies them. One more address is enough to fail over.
-        listed = [one for one in listed if one[0] in servers.values()][:2]
+        listed = [route for route in listed if route[0] in servers.values()][:2]
         self._routes = [(Link(targets(outputs)[server]), host, int(port)) for server, host, port in listed]
         self._password, self._authority = access.password, ""
         self._access, self._user = access, "root"
@@ -119,12 +124,12 @@ class Client:
 
     @property
     def was_cut_off(self) -> bool:
-        """Whether SSH has broken, so that a pause says nothing about the cluster."""
+        """Return whether SSH has broken, so that a pause says nothing about the cluster."""
         return any(link.logins > 1 for link, _, _ in self._routes)
 
     @contextmanager
     def connect(self, refusals: int) -> Iterator["SqlConnection"]:
-        """For `Ledger.writing`."""
+        """Yield a connection for `Ledger.writing`."""
         link, host, port = self._routes[refusals % len(self._routes)]
         with sql(
             link.session(),

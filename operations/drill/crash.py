@@ -42,7 +42,7 @@ class Victim:
     shell: Callable[[str], str]
 
     def processes(self) -> set[str]:
-        """Its database servers, each as CONTAINER:PID."""
+        """Return its database servers, each as CONTAINER:PID."""
         return set(self.shell(f"{find_container(self.service)}{_FIND}").split())
 
 
@@ -50,14 +50,14 @@ def kill(victims: Sequence[Victim]) -> tuple[float, list[set[str]]]:
     """Kill all at once. Returns the monotonic time of the kill, and the processes of each that are gone."""
 
     def end(victim: Victim, processes: set[str]) -> None:
-        pids = " ".join(one.partition(":")[2] for one in processes)
+        pids = " ".join(process.partition(":")[2] for process in processes)
         if left := victim.shell(_KILL.format(pids=pids)).split():
             message = f"process {left[0]} of {victim.name} has survived SIGKILL"
             raise NotCarriedOutError(message)
 
     with ThreadPoolExecutor(len(victims)) as pool:
         found = list(pool.map(Victim.processes, victims))
-        if idle := [one.name for one, processes in zip(victims, found, strict=True) if not processes]:
+        if idle := [victim.name for victim, processes in zip(victims, found, strict=True) if not processes]:
             message = f"no database server runs in {', '.join(idle)}, so nothing was killed"
             raise NotCarriedOutError(message)
         begun = time.monotonic()

@@ -86,7 +86,7 @@ class Ledger:
                 stop.wait(0.05)
 
     def _insert(self, connection: "SqlConnection", table: str, stop: threading.Event) -> None:
-        """Until the block ends, or a ping fails."""
+        """Insert rows until the block ends or a ping fails."""
         while True:
             number = next(self._numbers)
             rows(connection, f"INSERT INTO {table} VALUES (%s)", number)
@@ -99,7 +99,7 @@ class Ledger:
 
 
 def is_alive(connection: "SqlConnection") -> bool:
-    """Whether the server still has the session."""
+    """Return whether the server still has the session."""
     try:
         connection.ping(reconnect=False)
     except (pymysql.err.MySQLError, OSError):
@@ -107,8 +107,8 @@ def is_alive(connection: "SqlConnection") -> bool:
     return True
 
 
-def held_by(member: "SqlConnection", table: str) -> set[int]:
-    """The rows that a member has once it has applied all earlier commits."""
+def rows_on(member: "SqlConnection", table: str) -> set[int]:
+    """Return the rows that a member has once it has applied all earlier commits."""
     until = time.monotonic() + _VIEW_SECONDS
     while True:
         try:

@@ -22,7 +22,10 @@ QUORUM_ALERTS = {
 
 @dataclass(frozen=True)
 class Step:
-    """skipped: why it does not run. stops: the database loses its quorum. endangers: services that may."""
+    """One step of a drill.
+
+    skipped: why it does not run. stops: the database loses its quorum. endangers: services that may.
+    """
 
     name: str
     skipped: str = ""
@@ -39,7 +42,7 @@ def plan(
     logs_commits: bool = True,
     only_copy: str = "",
 ) -> list[Step]:
-    """All steps in their order. Raises OperationError.
+    """Return all steps in their order. Raises OperationError.
 
     environments: the members', as deployed. only_copy: other data that a server's reboot would delete.
     """
@@ -48,8 +51,8 @@ def plan(
         raise OperationError(message)
     counts = {name: len(host.members) for name, host in hosts(outputs).items()}
     total = sum(counts.values())
-    is_tolerant = any(SILENCE_VARIABLE in one for one in environments)
-    is_ephemeral = any(one.get("GALERA_STORAGE") == "ephemeral" for one in environments)
+    is_tolerant = any(SILENCE_VARIABLE in environment for environment in environments)
+    is_ephemeral = any(environment.get("GALERA_STORAGE") == "ephemeral" for environment in environments)
     caution = "--safe was given" if safe else "database.storage is ephemeral" if is_ephemeral else ""
 
     def failure(name: str, lost: int, lacking: str = "") -> Step:
@@ -84,15 +87,15 @@ def plan(
 
 
 def warning(stack: str, steps: Sequence[Step]) -> str:
-    """What the operator agrees to."""
-    due = [one for one in steps if not one.skipped]
-    lines = [f"The drill runs these steps on stack {stack}: {', '.join(one.name for one in due)}."]
-    if any(one.name.startswith("kill") for one in due):
+    """Return the warning that the operator has to confirm."""
+    due = [step for step in steps if not step.skipped]
+    lines = [f"The drill runs these steps on stack {stack}: {', '.join(step.name for step in due)}."]
+    if any(step.name.startswith("kill") for step in due):
         lines.append("Killing a member breaks its clients' connections, and pauses all writes.")
-    if any(one.name == "reboot" for one in due):
+    if any(step.name == "reboot" for step in due):
         lines.append("The server with the virtual IP reboots, with everything else that runs on it.")
-    if weak := [service for one in due for service in one.endangers]:
+    if weak := [service for step in due for service in step.endangers]:
         lines.append(f"That may stop {' and '.join(weak)} until the server is back.")
-    if stopping := [one.name for one in due if one.stops]:
+    if stopping := [step.name for step in due if step.stops]:
         lines.append(f"THE DATABASE WILL BE DOWN during {', '.join(stopping)}; --safe leaves that out.")
     return "\n".join(lines)

@@ -31,8 +31,8 @@ class Signals:
     def __enter__(self) -> "Signals":
         # An ignored one stays so, as under `nohup`.
         numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-        heeded = [one for one in numbers if signal.getsignal(one) != signal.SIG_IGN]
-        self._before = {number: signal.signal(number, self._handle) for number in heeded}
+        handled = [number for number in numbers if signal.getsignal(number) != signal.SIG_IGN]
+        self._before = {number: signal.signal(number, self._handle) for number in handled}
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -41,7 +41,7 @@ class Signals:
 
     @contextmanager
     def interruptible(self) -> Iterator[None]:
-        """Raises KeyboardInterrupt, also for a signal that came before."""
+        """Let signals interrupt the block. Raises KeyboardInterrupt, also for a signal that came before."""
         self._is_armed = True
         try:
             if self._is_pending:
@@ -63,17 +63,17 @@ class _UnsuccessfulError(Exception):
 
 @dataclass(frozen=True)
 class Result:
-    """is_clean: the drill's databases were dropped."""
+    """The outcomes of a drill. is_clean: the drill's databases were dropped."""
 
     outcomes: list[Outcome]
     is_clean: bool
 
 
 def drill(stack: str, access: Access, plan: Sequence[Step], readiness: Callable[[], Readiness]) -> Result:
-    """Raises one of `ERRORS` if it cannot begin, and KeyboardInterrupt after cleaning up."""
+    """Run the drill. Raises one of `ERRORS` if it cannot begin, and KeyboardInterrupt after cleaning up."""
     steps = Steps(stack=stack, access=access, database=PREFIX + secrets.token_hex(6), readiness=readiness)
-    stops = any(one.stops for one in plan)
-    also = [alert for one in plan for service, alert in QUORUM_ALERTS.items() if service in one.endangers]
+    stops = any(step.stops for step in plan)
+    also = [alert for step in plan for service, alert in QUORUM_ALERTS.items() if service in step.endangers]
     with (
         Signals() as signals,
         suppress(_UnsuccessfulError),
@@ -91,11 +91,13 @@ def drill(stack: str, access: Access, plan: Sequence[Step], readiness: Callable[
 
 
 def run_steps(plan: Sequence[Step], run: Callable[[Step], Outcome]) -> list[Outcome]:
-    """No further failure is injected into a stack whose state is in doubt."""
+    """Run the steps in order. No further failure is injected into a stack whose state is in doubt."""
     outcomes: list[Outcome] = []
     for step in plan:
         stopped = [
-            f"the drill stopped at {one.step}" for one in outcomes if one.result in (FAILED, INCOMPLETE)
+            f"the drill stopped at {outcome.step}"
+            for outcome in outcomes
+            if outcome.result in (FAILED, INCOMPLETE)
         ]
         if reason := step.skipped or "".join(stopped):
             outcomes.append(Outcome(step=step.name, result=SKIPPED, detail=reason))
@@ -111,15 +113,22 @@ def _create(steps: Steps) -> None:
     with steps.access.sql_on(next(iter(steps.access.members))) as connection:
         for (name,) in rows(connection, "SHOW DATABASES"):
             if name.startswith(PREFIX):
-                _tell(f"warning: the database {name!r} may be left from a killed drill; if so, drop it")
+                _print_notice(
+                    f"warning: the database {name!r} may be left from a killed drill; if so, drop it"
+                )
         rows(connection, f"CREATE DATABASE {steps.database}")
         rows(connection, f"CREATE TABLE {steps.database}.entries (n INT PRIMARY KEY) ENGINE = InnoDB")
 
 
 def _clean_up(steps: Steps) -> bool:
-    """Waits for a cluster that is still recovering. A member that is away drops them when it rejoins."""
+    """Drop the drill's databases, waiting for a cluster that is still recovering.
+
+    An absent member drops them when it rejoins.
+    """
     names, reason = (steps.database, steps.request.into), ""
-    _tell(f"cleaning up; if the cluster is down, this waits for it for up to {START_SECONDS // 60} minutes")
+    _print_notice(
+        f"cleaning up; if the cluster is down, this waits for it for up to {START_SECONDS // 60} minutes"
+    )
     try:
         steps.stop_restore()
         for _ in Patience(START_SECONDS).pauses():
@@ -135,10 +144,12 @@ def _clean_up(steps: Steps) -> bool:
     except OperationError as exc:
         reason = str(exc)
     statements = "; ".join(f"DROP DATABASE IF EXISTS {name}" for name in names)
-    _tell(f'the cleanup failed: {reason}\nrun: galera-swarm sql --stack {steps.stack} -e "{statements}"')
+    _print_notice(
+        f'the cleanup failed: {reason}\nrun: galera-swarm sql --stack {steps.stack} -e "{statements}"'
+    )
     return False
 
 
-def _tell(text: str) -> None:
+def _print_notice(text: str) -> None:
     with suppress(OSError):  # after SIGHUP the terminal is gone
         print(text, file=sys.stderr, flush=True)

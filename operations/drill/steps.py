@@ -13,7 +13,7 @@ from operations.backup.target import planned
 from operations.consistency.check import DIFFERENT, EQUAL, check_consistency
 from operations.drill.access import Access, Client
 from operations.drill.crash import NotCarriedOutError, crash
-from operations.drill.ledger import Ledger, held_by
+from operations.drill.ledger import Ledger, rows_on
 from operations.drill.plan import Step
 from operations.drill.report import FAILED, INCOMPLETE, PASSED, SLOW, Outcome
 from operations.errors import OperationError
@@ -30,7 +30,10 @@ ERRORS = (OperationError, GaleraError, SshError)
 
 @dataclass(kw_only=True)
 class Steps:
-    """database: the drill's own, with the table `entries`. readiness: asks the stack how it is."""
+    """Runs the steps.
+
+    `database` is the drill's own, with the table `entries`. `readiness` checks the stack's health.
+    """
 
     stack: str
     access: Access
@@ -42,11 +45,14 @@ class Steps:
 
     @property
     def request(self) -> Request:
-        """Of the partial restore."""
+        """Return the request of the partial restore."""
         return Request(into=f"{self.database}_restored", database="", tables=[(self.database, "dropped")])
 
     def run(self, step: Step) -> Outcome:
-        """An error before the failure is injected proves nothing; a later one is the stack's failure."""
+        """Run one step.
+
+        An error before the failure is injected proves nothing; a later one is the stack's failure.
+        """
         outcome = Outcome(step=step.name, result=INCOMPLETE, detail="", target=step.target)
         try:
             holder = await_ready(self.readiness, SETTLE_SECONDS).virtual_ip
@@ -68,13 +74,15 @@ class Steps:
             return replace(outcome, result=result, detail=" ".join(str(exc).split()))
 
     def _act(self, name: str, client: Client) -> str:
-        """Returns what it did, for the table."""
+        """Carry out the step, and return its description for the table."""
         members = list(self.access.members)
         if client.member not in members:
             message = f"{client.address} leads to {client.member}, which is not a member of this stack"
             raise NotCarriedOutError(message)
         actions: dict[str, Callable[[], str]] = {
-            "kill-reader": lambda: self._kill([one for one in members if one != client.member][-1:], client),
+            "kill-reader": lambda: self._kill(
+                [member for member in members if member != client.member][-1:], client
+            ),
             "kill-writer": lambda: self._kill([client.member], client),
             "kill-all": lambda: self._kill(members, client),
             "reboot": lambda: self._reboot(client),
@@ -84,7 +92,10 @@ class Steps:
         return actions[name]()
 
     def _judged(self, outcome: Outcome) -> Outcome:
-        """Counts the rows of earlier steps too: a later crash could still lose them."""
+        """Return the outcome with its result.
+
+        The rows of earlier steps count too, since a later crash could still lose them.
+        """
         expected = {"entries": set(self.ledger.acknowledged)}
         if self._restored is not None:
             expected["dropped"], self._restored = self._restored, None
@@ -94,7 +105,7 @@ class Steps:
                 missing[member] = {
                     (table, number)
                     for table, numbers in expected.items()
-                    for number in numbers - held_by(connection, f"{self.database}.{table}")
+                    for number in numbers - rows_on(connection, f"{self.database}.{table}")
                 }
         lost = len(set().union(*missing.values()))
         outcome = replace(outcome, rows=sum(map(len, expected.values())), lost=lost)
@@ -138,7 +149,7 @@ class Steps:
         return f"rebooted {holder} under writes to {client.address}; healthy after {took}"
 
     def _restore(self, member: str) -> str:
-        """As docs/how-to/restore-table.md does it, with a copy of the rows so far."""
+        """Restore a copy of the rows so far, as docs/how-to/restore-table.md describes."""
         table, expected = f"{self.database}.dropped", set(self.ledger.acknowledged)
         self._execute(
             member,
@@ -169,14 +180,14 @@ class Steps:
         return f"dropped a table of {len(expected)} rows; restored in {duration(time.monotonic() - begun)}"
 
     def stop_restore(self) -> None:
-        """An agent's job outlives the command, and would create its database after the cleanup."""
+        """Stop the restore job, which would outlive the command and create its database after the cleanup."""
         if not self._is_restoring:
             return
         job = job_name(self.request)
         with agents_of(self.access.outputs) as agents:
             time.sleep(3)  # a job that was just requested may not have started
             for _ in Patience(SETTLE_SECONDS).pauses():
-                if not (busy := [one for one in agents if one.is_running(job)]):
+                if not (busy := [agent for agent in agents if agent.is_running(job)]):
                     return
                 for agent in busy:
                     agent.stop(job)

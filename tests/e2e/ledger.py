@@ -151,4 +151,4 @@ class Ledger(ledger.Ledger):
         """Acknowledged rows that this member does not have."""
         written = set(self.acknowledged)
         with self._through(endpoint, PATIENCE_SECONDS) as connection:
-            return written - ledger.held_by(connection, "entries")
+            return written - ledger.rows_on(connection, "entries")

@@ -57,14 +57,14 @@ def outputs(members: int = 3, managers: int = 3, **changes: Any) -> Outputs:
 )
 def test_what_is_skipped(stack: Outputs, environment: dict[str, str], safe: bool, skipped: list[str]) -> None:
     found = plan(stack, [MEMBER | environment], safe=safe)
-    assert [one.name for one in found] == ALL
-    assert [one.name for one in found if one.skipped] == skipped
+    assert [step.name for step in found] == ALL
+    assert [step.name for step in found if step.skipped] == skipped
     assert ("WILL BE DOWN" in warning("prod", found)) == ("kill-all" not in skipped)
 
 
 def test_all_members_are_not_killed_if_that_may_lose_the_users_data() -> None:
     found = plan(outputs(), [MEMBER], safe=False, logs_commits=False)
-    assert [one.name for one in found if one.skipped] == ["kill-all"]
+    assert [step.name for step in found if step.skipped] == ["kill-all"]
     with pytest.raises(OperationError, match="does not show"):
         plan(outputs(), [{}], safe=False)
 
@@ -75,7 +75,7 @@ def test_all_members_are_not_killed_if_that_may_lose_the_users_data() -> None:
 def test_the_targets_follow_the_members_timeouts(key: str | None, wan: bool, seconds: int) -> None:
     database = Database.model_validate({"failureDetection": key})
     found = plan(outputs(), [MEMBER | galera_environment(database, wan=wan)], safe=False)
-    assert [one.target for one in found] == [seconds, seconds, 45, seconds, None, None]
+    assert [step.target for step in found] == [seconds, seconds, 45, seconds, None, None]
 
 
 @pytest.mark.parametrize(
@@ -176,7 +176,7 @@ def drill(cluster: FakeCluster, *chosen: Step, obstacles: Callable[[], list[str]
 def test_the_writer_is_the_clients_member_and_a_slow_step_still_passes(cluster: FakeCluster) -> None:
     outcomes = drill(cluster, Step("kill-reader", target=30), Step("kill-writer", target=0.01))
     assert cluster.killed == ["c", "b"]
-    assert [(one.result, one.lost) for one in outcomes] == [("passed", 0), ("slow", 0)]
+    assert [(outcome.result, outcome.lost) for outcome in outcomes] == [("passed", 0), ("slow", 0)]
     assert report.exit_status(outcomes) == 0
     assert report.screen(outcomes)[-1].endswith("Steps: 1 passed, 1 slow.")
 
@@ -185,7 +185,7 @@ def test_the_writer_is_the_clients_member_and_a_slow_step_still_passes(cluster: 
 def test_a_row_lost_on_any_member_ends_the_drill(cluster: FakeCluster, member: str) -> None:
     cluster.after_kill = lambda: cluster.members[member].discard(1)
     outcomes = drill(cluster, Step("kill-reader"), Step("kill-all"))
-    assert [(one.result, one.lost) for one in outcomes] == [("failed", 1), ("skipped", None)]
+    assert [(outcome.result, outcome.lost) for outcome in outcomes] == [("failed", 1), ("skipped", None)]
     assert outcomes[0].detail.endswith(f"1 on {member}")
     assert cluster.killed == ["c"]
     assert (report.exit_status(outcomes), report.document("prod", outcomes)["passed"]) == (2, False)
@@ -215,7 +215,7 @@ def test_a_workstation_that_loses_ssh_proves_nothing(cluster: FakeCluster) -> No
         raise SshError(message)
 
     cluster.after_kill = unplug
-    assert [one.result for one in drill(cluster, Step("kill-reader"))] == ["incomplete"]
+    assert [outcome.result for outcome in drill(cluster, Step("kill-reader"))] == ["incomplete"]
 
 
 def test_it_needs_a_silence_that_covers_the_quorums_it_warns_of(
@@ -254,7 +254,9 @@ def test_a_reboot_that_did_not_happen_fails(cluster: FakeCluster, monkeypatch: p
     monkeypatch.setattr(steps, "hosts", lambda _: {"db-1": None})
     monkeypatch.setattr(steps, "Server", lambda _: FakeServer())
     result = run.drill("prod", cast("Any", cluster), [Step("reboot")], lambda: Readiness(virtual_ip="db-1"))
-    assert [(one.result, one.detail) for one in result.outcomes] == [("failed", "it has not shut down")]
+    assert [(outcome.result, outcome.detail) for outcome in result.outcomes] == [
+        ("failed", "it has not shut down")
+    ]
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
