@@ -1,1 +1,4 @@
-"""Code that the agents share. Every agent's bundle carries it, and it uses only the standard library."""
+"""Code that the agents share, and that every agent's bundle carries.
+
+Only `session` needs a library, PyMySQL.
+"""

@@ -19,7 +19,10 @@ _QUOTING_MODES = {"ANSI_QUOTES": 1 << 2, "MSSQL": 1 << 10, "NO_BACKSLASH_ESCAPES
 
 
 class QueryEvent(NamedTuple):
-    """variables: the place of the status variables. start: the place of the statement, maybe compressed."""
+    """A statement's event.
+
+    variables: the place of the status variables. start: the place of the statement, maybe compressed.
+    """
 
     database: bytes
     text: bytes
@@ -29,12 +32,12 @@ class QueryEvent(NamedTuple):
 
 
 def has_checksum(event: bytes) -> bool:
-    """Whether the event ends in its own checksum."""
+    """Return whether the event ends in its own checksum."""
     return zlib.crc32(event[:-4]).to_bytes(4, "little") == event[-4:]
 
 
 def quoting_modes(event: bytes, variables: range) -> str:
-    """The part of a statement's sql_mode that decides how it splits into tokens."""
+    """Return the part of a statement's sql_mode that decides how it splits into tokens."""
     found = _SQL_MODE.match(event, variables.start, variables.stop)
     bits = int.from_bytes(found[1], "little") if found else 0
     return ",".join(name for name, bit in _QUOTING_MODES.items() if bits & bit)

@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterable
 
 #: Runs one statement on the table's server, and returns the first value of each of its results' rows.
-Ask = Callable[[str], list[str]]
+Query = Callable[[str], list[str]]
 
 _DOCUMENT_ID = "FTS_DOC_ID"
 _STRING = r"'(?>[^'\\]|\\.|'')*+'"
@@ -29,7 +29,9 @@ _DOUBTFUL = re.compile(r"[^ ->@-~]")
 
 
 def row_order(columns: Iterable[str]) -> str:
-    """The ORDER BY for loading, if any: a full-text index refuses a document ID below its highest one."""
+    """Return the ORDER BY for loading, if any: a full-text index refuses a document ID below its
+    highest one.
+    """
     return f" ORDER BY {_DOCUMENT_ID}" if _DOCUMENT_ID in columns else ""
 
 
@@ -37,8 +39,8 @@ def _with(column: re.Match[str], value: str) -> str:
     return column.string[column.start() : column.start("value")] + value
 
 
-def exact_defaults(definition: str, table: str, ask: Ask) -> str:
-    """A table's definition with the defaults that it really has. table: its quoted name."""
+def exact_defaults(definition: str, table: str, query: Query) -> str:
+    """Return a table's definition with the defaults that it really has. table: its quoted name."""
 
     def exact(column: re.Match[str]) -> str:
         default = f"DEFAULT({column['name']})"
@@ -49,13 +51,15 @@ def exact_defaults(definition: str, table: str, ask: Ask) -> str:
         else:
             return column[0]
         no_row = f"(SELECT {column['name']} FROM {table} LIMIT 0) AS no_row"
-        return _with(column, ask(f"SELECT {value} FROM (SELECT 1) AS one_row LEFT JOIN {no_row} ON TRUE")[0])
+        return _with(
+            column, query(f"SELECT {value} FROM (SELECT 1) AS one_row LEFT JOIN {no_row} ON TRUE")[0]
+        )
 
     return _DEFAULT.sub(exact, definition)
 
 
-def exact_labels(definition: str, table: str, ask: Ask) -> str:
-    """The same with the real labels of its ENUM and SET columns."""
+def exact_labels(definition: str, table: str, query: Query) -> str:
+    """Return a table's definition with the real labels of its ENUM and SET columns."""
 
     def exact(column: re.Match[str]) -> str:
         if not _DOUBTFUL.search(column["value"]):
@@ -63,24 +67,24 @@ def exact_labels(definition: str, table: str, ask: Ask) -> str:
         count = len(re.findall(_STRING, column["value"]))
         numbers = (index + 1 if column["kind"] == "enum" else 1 << index for index in range(count))
         steps = "".join(f"SET label = {number}; SELECT HEX(label); " for number in numbers)
-        labels = ask(f"BEGIN NOT ATOMIC DECLARE label TYPE OF {table}.{column['name']}; {steps}END")
+        labels = query(f"BEGIN NOT ATOMIC DECLARE label TYPE OF {table}.{column['name']}; {steps}END")
         return _with(column, ",".join(f"X'{label}'" for label in labels))
 
     return _LABELS.sub(exact, definition)
 
 
-def in_cluster_zone(definition: str, ask: Ask, *settings: str) -> str:
-    """The statement that creates a table, which was read in UTC, equally on all members of a cluster.
+def in_cluster_zone(definition: str, query: Query, *settings: str) -> str:
+    """Return the statement that creates a table, which was read in UTC, equally on all members of a cluster.
 
     Galera does not replicate a session's time zone, so the statement has to set it. That must be the
     cluster's own zone, because an applier keeps it for everybody's later DDL.
     """
-    (zone,) = ask("SELECT QUOTE(@@global.time_zone)")
+    (zone,) = query("SELECT QUOTE(@@global.time_zone)")
     local = {}
     for time in _TIME.finditer(definition):
         there = f"CONVERT_TZ({time['value']}, '+00:00', {zone})"
         is_unique = f"CONVERT_TZ({there}, {zone}, '+00:00') = {time['value']}"
-        (local[time["value"]],) = ask(f"SELECT IF({is_unique}, QUOTE({there}), '')")
+        (local[time["value"]],) = query(f"SELECT IF({is_unique}, QUOTE({there}), '')")
     if all(local.values()):
         definition = _TIME.sub(lambda time: _with(time, local[time["value"]]), definition)
     else:  # only UTC can name a time in the hour that repeats when daylight saving time ends

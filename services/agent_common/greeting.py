@@ -8,7 +8,7 @@ _HOST_NOT_ALLOWED = 1130
 
 
 def greeting_fault(packet: bytes) -> str:
-    """Empty if a member invites the client to log in."""
+    """Return why the packet is no member's greeting; empty if it invites the client to log in."""
     kind, code = packet[3:5], int.from_bytes(packet[5:7], "little")
     if kind.endswith(b"\xff"):
         text = packet[7:].decode(errors="replace")

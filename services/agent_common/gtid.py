@@ -35,12 +35,12 @@ def parse_gtid(text: str) -> Gtid | None:
 
 def parse_gtids(text: str) -> tuple[Gtid, ...]:
     """Parses a list such as `1-1-4711,2-1-3`, with any separator."""
-    return tuple(Gtid(*map(int, one)) for one in _GTID.findall(text))
+    return tuple(Gtid(*map(int, numbers)) for numbers in _GTID.findall(text))
 
 
 def position_of(gtids: Iterable[Gtid]) -> dict[int, Gtid]:
-    """The last GTID of each domain. A domain's newest must come last in the input."""
-    return {one.domain: one for one in gtids}
+    """Return the last GTID of each domain. A domain's newest must come last in the input."""
+    return {gtid.domain: gtid for gtid in gtids}
 
 
 def parse_position(text: str) -> dict[int, Gtid]:
@@ -49,10 +49,10 @@ def parse_position(text: str) -> dict[int, Gtid]:
 
 
 def without(gtids: Iterable[Gtid], *domains: int) -> tuple[Gtid, ...]:
-    """The GTIDs outside the given domains."""
-    return tuple(one for one in gtids if one.domain not in domains)
+    """Return the GTIDs outside the given domains."""
+    return tuple(gtid for gtid in gtids if gtid.domain not in domains)
 
 
 def number_in(position: Position, domain: int) -> int:
-    """The last sequence number of a domain; 0 if it has no transaction yet."""
+    """Return the last sequence number of a domain; 0 if it has no transaction yet."""
     return position[domain].number if domain in position else 0

@@ -18,12 +18,17 @@ T = TypeVar("T")
 
 
 def is_from_server(code: object) -> bool:
-    """Whether the server has sent this error. Clients number their own, such as a timeout, from 2000."""
+    """Return whether the server has sent this error.
+
+    Clients number their own, such as a timeout, from 2000.
+    """
     return isinstance(code, int) and code >= 1000 and not 2000 <= code < 3000
 
 
 def log_in(user: str, attempt: Callable[[str], T], is_refusal: Callable[[Exception], object]) -> T:
-    """Root stands in for the agents' account, which `up` creates or changes only after the members."""
+    """Log in as `user`, or as root if the agents' account is refused: `up` creates or changes it only after
+    the members.
+    """
     try:
         return attempt(user)
     except Exception as exc:

@@ -16,15 +16,17 @@ _LOGIN_IN_URL = re.compile(r"""://(?:[^/@\s:]*:(?!\d+/)[^'"\n]*|[^/@\s]+)@""")
 
 
 def without_secrets(text: str) -> str:
-    """The text on one line, up to the first password of an SQL statement, and without logins in URLs."""
+    """Return the text on one line, up to the first password of an SQL statement, and without logins
+    in URLs.
+    """
     return " ".join(_LOGIN_IN_URL.sub("://***@", _CREDENTIAL.sub(r"\1 ***", text)).split())
 
 
 def printable(text: str) -> str:
     """Escapes control characters, so that users' names cannot break a line or control a terminal."""
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
+    return "".join(character if character.isprintable() else ascii(character)[1:-1] for character in text)
 
 
 def presentable(text: str) -> str:
-    """A server's message on one line, without passwords and control characters."""
+    """Return a server's message on one line, without passwords and control characters."""
     return printable(without_secrets(text))

@@ -2,10 +2,10 @@
 
 
 def identifier(name: str) -> str:
-    """A quoted name."""
+    """Return a quoted name."""
     return "`" + name.replace("`", "``") + "`"
 
 
 def literal(text: str) -> str:
-    """A string literal in hex, which means the same in every sql_mode."""
+    """Return a string literal in hex, which means the same in every sql_mode."""
     return f"_utf8mb4 X'{text.encode(errors='replace').hex()}'"

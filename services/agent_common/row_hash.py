@@ -9,7 +9,7 @@ LONG_TYPES = ("text", "blob", "json", "geometry", "point", "linestring", "polygo
 
 
 def hashed_value(column: str, data_type: str) -> str:
-    """An expression that stands for a column's value, and tells NULL from text."""
+    """Return an expression that stands for a column's value, and distinguishes NULL from text."""
     name = identifier(column)
     if data_type.endswith(LONG_TYPES):
         return f"IFNULL(MD5({name}), 'NULL')"
@@ -19,6 +19,8 @@ def hashed_value(column: str, data_type: str) -> str:
 
 
 def sum_of_rows(values: Iterable[str]) -> str:
-    """Adds up the rows' hashes: order does not matter, and duplicates do not cancel out."""
+    """Return an expression that adds up the rows' hashes: order does not matter, and duplicates do not cancel
+    out.
+    """
     row = ", ".join(values) or "''"
     return f"IFNULL(SUM(CAST(CONV(LEFT(MD5(CONCAT_WS(',', {row})), 16), 16, 10) AS UNSIGNED)), 0)"

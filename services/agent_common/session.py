@@ -11,7 +11,8 @@ from services.agent_common.login import SESSION, WRITER_ROLE, is_from_server, lo
 
 
 def forget_tls_errors() -> None:
-    """Python 3.13 leaves a broken socket's error in OpenSSL's queue, and then fails the thread's next read.
+    """Empty OpenSSL's error queue, where Python 3.13 leaves a broken socket's error that then fails the
+    thread's next read.
 
     A refused cipher list empties that queue.
     """
@@ -29,7 +30,7 @@ def open_session(
     settings: str,
     **options: Any,
 ) -> "pymysql.Connection[Any]":
-    """A session with autocommit. Raises MySQLError. seconds: the limit for each answer.
+    """Return a session with autocommit. Raises MySQLError. seconds: the limit for each answer.
 
     authority: a CA in PEM that verifies the option `host`; without it, TLS is used if offered.
     settings: further assignments for SET SESSION.

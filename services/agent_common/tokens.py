@@ -7,7 +7,10 @@ from typing import NamedTuple
 
 
 class Token(NamedTuple):
-    """kind: word, quoted (an identifier), string or other. value: of an identifier, without its quotes."""
+    """One token.
+
+    kind: word, quoted (an identifier), string or other. value: of an identifier, without its quotes.
+    """
 
     kind: str
     value: str
@@ -16,11 +19,11 @@ class Token(NamedTuple):
 
     @property
     def is_name(self) -> bool:
-        """Whether it can be an identifier."""
+        """Return whether it can be an identifier."""
         return self.kind in ("word", "quoted")
 
     def is_one_of(self, *texts: str) -> bool:
-        """Whether it is one of these keywords or signs."""
+        """Return whether it is one of these keywords or signs."""
         return self.kind in ("word", "other") and self.value.upper() in texts
 
 
@@ -44,15 +47,15 @@ def _pattern(sql_mode: str) -> re.Pattern[str]:
 
 
 def tokens(text: str, sql_mode: str = "") -> Iterator[Token]:
-    """The tokens, without comments. The content of an executable comment is code."""
+    """Yield the tokens, without comments. The content of an executable comment is code."""
     pattern, at, is_executable = _pattern(sql_mode), 0, False
-    while one := pattern.match(text, at):
-        value, at = one[0], one.end()
-        if is_executable and text.startswith("*/", one.start()):
+    while match := pattern.match(text, at):
+        value, at = match[0], match.end()
+        if is_executable and text.startswith("*/", match.start()):
             is_executable, at = False, at + 1
-        elif one.lastgroup == "opening":
+        elif match.lastgroup == "opening":
             is_executable = True
-        elif one.lastgroup == "quoted":
-            yield Token("quoted", value[1:-1].replace(value[-1] * 2, value[-1]), *one.span())
-        elif one.lastgroup:
-            yield Token(one.lastgroup, value, *one.span())
+        elif match.lastgroup == "quoted":
+            yield Token("quoted", value[1:-1].replace(value[-1] * 2, value[-1]), *match.span())
+        elif match.lastgroup:
+            yield Token(match.lastgroup, value, *match.span())
