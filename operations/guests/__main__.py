@@ -18,7 +18,7 @@ LEFT = 3
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Run it; returns the exit status."""
+    """Run the command, and return the exit status."""
     options = _parser().parse_args(arguments)
     begins = options.operation == "begin"
     try:
@@ -48,9 +48,9 @@ def _parser() -> argparse.ArgumentParser:
         ("left", "servers of this stack that its state does not know"),
         ("begin", "servers of this stack, while no backend that is asked knows it"),
     ):
-        one = operations.add_parser(name, help=what)
-        one.add_argument("--stack", default="dev")
-        one.add_argument(
+        command = operations.add_parser(name, help=what)
+        command.add_argument("--stack", default="dev")
+        command.add_argument(
             "--config-file", default="", help="the stack's config, where it is not the project's"
         )
     return parser

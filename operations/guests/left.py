@@ -32,18 +32,21 @@ WHAT_TO_DO = (
 
 
 def left(stack: str, config: Sequence[str] = (), environment: Mapping[str, str] = os.environ) -> list[str]:
-    """One line for each such server or order.
+    """Return one line for each such server or order.
 
     config: Pulumi options that locate the stack's configuration. Raises ToolError when Pulumi fails,
     OperationError when the API does.
     """
     deployed = DeployedStack(stack, environment)
-    known = {str(one.get("id")) for one in deployed.resources() if one.get("type") == GUEST_TYPE}
+    known = {
+        str(resource.get("id")) for resource in deployed.resources() if resource.get("type") == GUEST_TYPE
+    }
     return _found(stack, deployed.config(config), known)
 
 
 def before_a_state(stack: str, config: Path) -> list[str]:
-    """`left` for a stack without a state, from its config file. Its secrets cannot be decrypted then.
+    """Return what `left` does for a stack without a state, from its config file. Its secrets cannot be
+    decrypted then.
 
     Raises OperationError when the file names no API endpoint, when the API does not answer, or when the
     credentials are neither in plain text nor in the environment.
@@ -67,17 +70,18 @@ def _found(stack: str, sections: Mapping[str, Mapping[str, Any]], known: Collect
 def _lines(traces: Traces) -> list[str]:
     return [
         *(
-            (f"{fqdn_of(one)} (id {one['id']}): running and billed, with the stack's ownership tag")
-            for one in traces.marked
+            (f"{fqdn_of(guest)} (id {guest['id']}): running and billed, with the stack's ownership tag")
+            for guest in traces.marked
         ),
         *(
-            f"{fqdn_of(one)} (id {one['id']}): being provisioned, and without user data, so its ownership"
+            f"{fqdn_of(guest)} (id {guest['id']}): being provisioned, and without user data, so its ownership"
             " tag is not visible yet"
-            for one in traces.unborn
+            for guest in traces.unborn
         ),
         *(
-            f"{one.fqdn}: pending in order {one.order_id} ({one.status or 'no status'}), and not listed yet"
-            for one in traces.orders
+            f"{order.fqdn}: pending in order {order.order_id} ({order.status or 'no status'}),"
+            " and not listed yet"
+            for order in traces.orders
         ),
     ]
 
