@@ -31,7 +31,10 @@ _SECRET_VARIABLES = ("SL_API_KEY", "SL_USERNAME", "PULUMI_CONFIG_PASSPHRASE", "P
 
 
 def write_report(stack: DeployedStack, file: Path | None, *, lines: int) -> None:
-    """Raises OperationError, or ToolError if the secrets cannot be read and so could not be removed."""
+    """Write the report.
+
+    Raises OperationError, or ToolError if the secrets cannot be read and so could not be removed.
+    """
     name = (
         f"galera-swarm-report-{stack.name.replace('/', '-')}-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
     )
@@ -44,7 +47,7 @@ def write_report(stack: DeployedStack, file: Path | None, *, lines: int) -> None
         config, secrets = masked_config(stack.config(), encrypted_keys(stack_config(stack.name)))
         resources = stack.resources(show_secrets=True)
         secrets |= secrets_of_state(resources, config) | {
-            os.environ.get(one, "") for one in _SECRET_VARIABLES
+            os.environ.get(variable, "") for variable in _SECRET_VARIABLES
         }
         outputs = stack.all_outputs()
     files: dict[str, Any] = {
@@ -52,7 +55,8 @@ def write_report(stack: DeployedStack, file: Path | None, *, lines: int) -> None
         "config.json": config,
         "outputs.json": outputs,
         "resources.json": [
-            {key: one[key] for key in ("urn", "modified", "delete") if key in one} for one in resources
+            {key: resource[key] for key in ("urn", "modified", "delete") if key in resource}
+            for resource in resources
         ],
         **_failed_runs(stack.name),
     }
@@ -99,7 +103,7 @@ def write_archive(file: Path, directory: str, files: Mapping[str, Any], redactor
 
 
 def _versions(stack: DeployedStack) -> str:
-    packages = sorted(f"{one.name} {one.version}" for one in metadata.distributions())
+    packages = sorted(f"{package.name} {package.version}" for package in metadata.distributions())
     lines = [
         f"galera-swarm {_own_version()}",
         f"Pulumi {pulumi(stack.environment, 'version').strip()}",
@@ -109,7 +113,7 @@ def _versions(stack: DeployedStack) -> str:
 
 
 def _own_version() -> str:
-    """Of an installed package, a thin project, a copied one, or a clone."""
+    """Return the version of an installed package, a thin project, a copied one, or a clone."""
     if IS_OWN_PROGRAM:
         return metadata.version("galera-swarm")
     if (pin := SOURCE / ".pin").exists():
@@ -121,7 +125,7 @@ def _own_version() -> str:
 
 
 def _failed_runs(stack: str) -> dict[str, str]:
-    """The messages of the last failed run of each kind (operations/deploy/display.py)."""
+    """Return the messages of the last failed run of each kind (operations/deploy/display.py)."""
     logs = {
         verb: LOGS / f"{verb}-{stack.replace('/', '-')}.log"
         for verb in ("up", "preview", "refresh", "destroy")
@@ -132,7 +136,7 @@ def _failed_runs(stack: str) -> dict[str, str]:
 
 
 def _status(stack: DeployedStack) -> str:
-    """The output of `status`, run as a separate process so that a crash ends up in the report."""
+    """Return the output of `status`, run as a separate process so that a crash ends up in the report."""
     try:
         return subprocess.run(
             python("status", "--stack", stack.name),

@@ -34,7 +34,10 @@ _PATTERNS = (
 
 
 def masked_config(config: Mapping[str, Any], encrypted: Collection[str]) -> tuple[Any, set[str]]:
-    """The decrypted configuration with its secrets masked, and those secrets. encrypted: stack file keys."""
+    """Return the decrypted configuration with its secrets masked, and those secrets.
+
+    encrypted: stack file keys.
+    """
     found: set[str] = set()
 
     def masked(value: Any, path: tuple[str | int, ...]) -> Any:
@@ -55,7 +58,7 @@ def masked_config(config: Mapping[str, Any], encrypted: Collection[str]) -> tupl
 
 
 def secrets_of_state(resources: Iterable[Mapping[str, Any]], config: object) -> set[str]:
-    """The texts that occur only encrypted in resources that were exported with their secrets.
+    """Return the texts that occur only encrypted in resources that were exported with their secrets.
 
     config: as `masked_config` returns it. What it shows is no secret.
     """
@@ -84,7 +87,7 @@ class Redactor:
         self._forms = sorted(forms, key=len, reverse=True)
 
     def text(self, text: str) -> str:
-        """The text with its secrets masked."""
+        """Return the text with its secrets masked."""
         for form in self._forms:
             text = text.replace(form, MASK)
         for pattern in _PATTERNS:
@@ -92,7 +95,7 @@ class Redactor:
         return text
 
     def data(self, value: Any) -> Any:
-        """A JSON value with the secrets in all of its strings masked."""
+        """Return a JSON value with the secrets in all of its strings masked."""
         if isinstance(value, dict):
             return {name: self.data(item) for name, item in value.items()}
         if isinstance(value, list):

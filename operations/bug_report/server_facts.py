@@ -27,12 +27,15 @@ _COMMANDS = {
 
 
 def server_files(host: Host, lines: int) -> dict[str, str]:
-    """Texts by their paths in the archive. An unreachable server is a file that says so."""
+    """Return the server's texts by their paths in the archive.
+
+    An unreachable server gets a file with the error.
+    """
     files: dict[str, str] = {}
     try:
         with connect(host.target(), deadline_seconds=10) as session:
             for name, commands in _COMMANDS.items():
-                files[name] = "\n".join(f"$ {one}\n{_output(session, one)}" for one in commands)
+                files[name] = "\n".join(f"$ {command}\n{_output(session, command)}" for command in commands)
             journal = f"journalctl --no-pager --utc --lines {lines}"
             files["docker.log"] = _output(
                 session, f"{journal} --unit docker 2>/dev/null || tail -n {lines} /var/log/docker.log"
@@ -40,9 +43,9 @@ def server_files(host: Host, lines: int) -> dict[str, str]:
             files["kernel.log"] = _output(session, f"dmesg --ctime --level err,warn | tail -n {lines}")
             for service, containers in _containers(session).items():
                 files[f"logs/{service}.log"] = "".join(
-                    f"--- container {one}\n"
-                    + _output(session, f"docker logs --timestamps --tail {lines} {one}")
-                    for one in reversed(containers[:CONTAINERS])
+                    f"--- container {container}\n"
+                    + _output(session, f"docker logs --timestamps --tail {lines} {container}")
+                    for container in reversed(containers[:CONTAINERS])
                 )
     except (SshError, ToolError) as exc:
         files["unreachable.txt"] = f"{exc}\n"
@@ -50,7 +53,7 @@ def server_files(host: Host, lines: int) -> dict[str, str]:
 
 
 def _containers(session: Session) -> dict[str, list[str]]:
-    """By swarm service, the newest first."""
+    """Return the containers by swarm service, the newest first."""
     form = shlex.quote(f'{{{{.ID}}}} {{{{.Label "{SERVICE_LABEL}"}}}}')
     listing = f"docker ps --all --filter label={SERVICE_LABEL} --format {form}"
     found: dict[str, list[str]] = {}
@@ -60,6 +63,6 @@ def _containers(session: Session) -> dict[str, list[str]]:
 
 
 def _output(session: Session, command: str) -> str:
-    """A command's output, even if it fails or hangs, which may be what the report is about."""
+    """Return a command's output, even if it fails or hangs, which may be what the report is about."""
     done = session.run(f"timeout {_SECONDS} sh -c {shlex.quote(command)} 2>&1", timeout_seconds=_SECONDS + 15)
     return done.stdout + (CUT_OFF if done.exit_status == _TIMED_OUT else "")

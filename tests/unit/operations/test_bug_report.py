@@ -19,7 +19,7 @@ PASSWORD = 'it\'s "für" a\\b'
 
 
 @pytest.mark.parametrize(
-    "key", [one for one in schema.all_keys() if one.secret], ids=lambda one: ".".join(one.path)
+    "key", [key for key in schema.all_keys() if key.secret], ids=lambda key: ".".join(key.path)
 )
 def test_every_secret_key_is_masked_even_if_it_is_not_encrypted(key: schema.Key) -> None:
     config: Any = "hush"
@@ -105,7 +105,7 @@ def test_the_archive_is_redacted_private_and_never_overwrites(tmp_path: Path) ->
     with pytest.raises(OperationError, match="cannot be written"):
         write_archive(file, "report", {}, Redactor([]))
     with tarfile.open(file) as archive:
-        log, config = (archive.extractfile(one).read().decode() for one in archive)
+        log, config = (archive.extractfile(member).read().decode() for member in archive)
     assert (log, json.loads(config)) == (f"logged {MASK}", {"myCnf": f"x\npassword={MASK}\ny"})
     assert file.stat().st_mode & 0o777 == 0o600
 
