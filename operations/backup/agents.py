@@ -21,7 +21,7 @@ from services.backup.backup_agent.errors import OMITTED
 
 _SSH_SECONDS = 20.0
 #: The notes and warnings that a database server logs when it starts on restored data.
-_CHATTER = re.compile(r"\d{4}-\d\d-\d\d +\d+:\d\d:\d\d \d+ \[(Note|Warning)\]")
+_STARTUP_NOISE = re.compile(r"\d{4}-\d\d-\d\d +\d+:\d\d:\d\d \d+ \[(Note|Warning)\]")
 #: How long a job's server may be unreachable before the wait ends.
 _LOST_SECONDS = 300.0
 #: The jobs and queries that can read the repository of `backup.restoreFrom`.
@@ -53,7 +53,7 @@ class Agent:
 
     @property
     def session(self) -> Session:
-        """The session to its server. Raises SshError."""
+        """Return the session to its server. Raises SshError."""
         if not self._opened:
             link = connect(self.target, deadline_seconds=_SSH_SECONDS)
             self._opened = [link, link.__enter__()]
@@ -78,7 +78,7 @@ class Agent:
 
         Returns the parts of its work that the job has left out.
         """
-        self.ask_started(job, *args)
+        self.start(job, *args)
         offset, last, missing = 1, "", []
         patience = Patience(_LOST_SECONDS)
         for number, _ in enumerate(patience.pauses()):
@@ -92,7 +92,7 @@ class Agent:
             complete = text if state != "running" else text[: text.rfind("\n") + 1]
             offset += len(complete.encode())
             for line in complete.split("\n"):
-                if not line.strip() or _CHATTER.match(line):
+                if not line.strip() or _STARTUP_NOISE.match(line):
                     continue
                 last = line.removeprefix("galera-swarm: ").strip()
                 tell(f"{self.member}: {last}")
@@ -109,7 +109,7 @@ class Agent:
         )
         raise OperationError(message)
 
-    def ask_started(self, job: str, *args: str) -> None:
+    def start(self, job: str, *args: str) -> None:
         """Start the job. Raises OperationError unless it is then running."""
         done = self._do("start", job, *args)
         if not done.ok:
@@ -122,7 +122,7 @@ class Agent:
             self._do("stop", job)
 
     def is_running(self, job: str) -> bool:
-        """False if its server does not answer."""
+        """Return whether the job runs; False if its server does not answer."""
         try:
             return self._do("look", job, "1").stdout.startswith("running")
         except SshError:
@@ -139,14 +139,14 @@ class Agent:
 
 @contextmanager
 def agents_of(outputs: Outputs, *, reads_source: bool = False) -> Iterator[list[Agent]]:
-    """All agents, in the order of the members. Raises OperationError if the stack has none."""
+    """Yield all agents, in the order of the members. Raises OperationError if the stack has none."""
     if not outputs.get("backup", {}).get("agents"):
         message = "backups are off; set backup.enabled: true and run `galera-swarm up`"
         raise OperationError(message)
     ssh_targets = targets(outputs)
     agents = [
-        Agent(**one, target=ssh_targets[one["server"]], reads_source=reads_source)
-        for one in outputs["backup"]["agents"]
+        Agent(**entry, target=ssh_targets[entry["server"]], reads_source=reads_source)
+        for entry in outputs["backup"]["agents"]
     ]
     try:
         yield agents
@@ -156,7 +156,7 @@ def agents_of(outputs: Outputs, *, reads_source: bool = False) -> Iterator[list[
 
 
 def ask_any(agents: list[Agent], question: str, *args: str) -> str:
-    """The first answer of any agent. Raises OperationError with every agent's reason."""
+    """Return the first answer of any agent. Raises OperationError with every agent's reason."""
     reasons = []
     for agent in agents:
         try:
@@ -168,7 +168,7 @@ def ask_any(agents: list[Agent], question: str, *args: str) -> str:
 
 
 def whose_turn(agents: list[Agent]) -> Agent:
-    """The agent that would back up its member next. Raises OperationError as `ask_any`."""
+    """Return the agent that would back up its member next. Raises OperationError as `ask_any`."""
     turn = ask_any(agents, "turn")
     if found := [agent for agent in agents if agent.member == turn]:
         return found[0]

@@ -20,7 +20,10 @@ _ATTEMPTS, _PAUSE_SECONDS = 3, 3.0
 
 
 def request_archiving(agents: list[Agent]) -> str:
-    """Returns the error, if one is known. A cluster that is down archives nothing, and must be restorable."""
+    """Request archiving, and return the error if one is known.
+
+    A cluster that is down archives nothing, and must be restorable.
+    """
     try:
         return "" if agents[0].reads_source else _archiver(agents).ask("archive")
     except (OperationError, SshError) as exc:
@@ -28,7 +31,7 @@ def request_archiving(agents: list[Agent]) -> str:
 
 
 def _archiver(agents: list[Agent]) -> Agent:
-    """The agent that archives, whose member need not be Synced. Raises OperationError."""
+    """Return the agent that archives, whose member need not be Synced. Raises OperationError."""
     name = ""
     with suppress(OperationError):  # agents of earlier releases do not know the question
         name = ask_any(agents, "archiver")
@@ -36,26 +39,27 @@ def _archiver(agents: list[Agent]) -> Agent:
 
 
 def _end_of_archive(agents: list[Agent]) -> int:
-    ends = (int(one.archived.timestamp()) for one in stored(listed(agents), ""))
+    ends = (int(window.archived.timestamp()) for window in stored(listed(agents), ""))
     return max((end for end in ends if end < time.time() + 3600), default=0)  # later ones are misdated
 
 
 def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _end_of_archive) -> str:
-    """Says which writes the archive may lack; empty if it has all up to this call. Raises OperationError.
+    """Archive now, and return which writes the archive may lack; empty if it has all up to this call. Raises
+    OperationError.
 
     read_end: the time up to which the archive is complete.
     """
     if agents[0].reads_source:  # another stack writes that archive
         return ""
-    asked, began = _now(agents), time.monotonic()
+    requested_at, began = _now(agents), time.monotonic()
     for attempt in range(_ATTEMPTS):
         if attempt:
             say("waiting for the newest writes to be archived")
             time.sleep(_PAUSE_SECONDS)
         error = request_archiving(agents)
         end = read_end(agents)
-        is_misdated = is_future(end, asked + int(time.monotonic() - began))
-        if end >= asked and not is_misdated:
+        is_misdated = is_future(end, requested_at + int(time.monotonic() - began))
+        if end >= requested_at and not is_misdated:
             return ""
     if not end:
         return "there is no backup yet, so the archive may lack any write"
@@ -66,7 +70,10 @@ def archive_now(agents: list[Agent], read_end: Callable[[list[Agent]], int] = _e
 
 
 def _now(agents: list[Agent]) -> int:
-    """By the clock that dates the archive. The workstation's and other servers' clocks may differ."""
+    """Return the time by the clock that dates the archive.
+
+    The workstation's and other servers' clocks may differ.
+    """
     with suppress(OperationError, SshError):
         return server_time(_archiver(agents).session)
     for agent in agents:

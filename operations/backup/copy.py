@@ -46,7 +46,7 @@ _IDS_AT_ONCE, _ROUNDS = 500, 3
 
 
 class ResticError(OperationError):
-    """status: restic's exit status."""
+    """restic has failed with the exit status `status`."""
 
     def __init__(self, message: str, status: int) -> None:
         super().__init__(message)
@@ -69,7 +69,10 @@ class Copier:
         }
 
     def _run(self, repository: str, *args: str, joint: bool = False, is_shown: bool = False) -> str:
-        """joint: it also opens the source. is_shown: its progress goes to the terminal."""
+        """Run restic, and return its output.
+
+        joint: it also opens the source. is_shown: its progress goes to the terminal.
+        """
         private, environment = self._private, dict(self._environment)
         command = [self._restic, f"--repository-file={private / repository}", "--retry-lock=30m", *args]
         if joint:
@@ -132,7 +135,10 @@ class Copier:
         return self._snapshots("target")
 
     def copy(self, cluster: str, keep: Keep, *, may_create: bool = True) -> int:
-        """Returns the time up to which the copy can be restored. Raises OperationError."""
+        """Copy the snapshots, and return the time up to which the copy can be restored.
+
+        Raises OperationError.
+        """
         begun, source = int(time.time()), self._snapshots("source")
         if not catalogue_of(source, cluster).backups:
             message = "the stack's repository has no backup; the copy was not changed"
@@ -156,8 +162,8 @@ class Copier:
             for ids in _portions(gone):
                 self._run("target", "forget", *ids)
             self._run("target", "prune")
-        catalogue = catalogue_of([one for one in copy if one["id"] not in gone], cluster)
-        if until := max((one.restorable for one in reaches(catalogue).values()), default=0):
+        catalogue = catalogue_of([snapshot for snapshot in copy if snapshot["id"] not in gone], cluster)
+        if until := max((reach.restorable for reach in reaches(catalogue).values()), default=0):
             return until
         message = "the copy has no backup that can be restored; see `galera-swarm backups`"
         raise OperationError(message)
@@ -165,14 +171,17 @@ class Copier:
     def _transfer(
         self, source: Sequence[Snapshot], copy: list[Snapshot], cluster: str, keep: Keep
     ) -> list[Snapshot]:
-        """The target's snapshots afterwards. The newest log may be replaced before restic gets to it."""
+        """Return the target's snapshots afterwards.
+
+        The newest log may be replaced before restic gets to it.
+        """
         for _ in range(_ROUNDS):
             wanted, self.refused = to_copy(source, copy, cluster, keep, int(time.time()))
             say(f"copying {len(wanted)} new snapshots")
             for ids in _portions(wanted):
                 self._run("target", "copy", *ids, joint=True, is_shown=True)
             copy = self._snapshots("target")
-            if not any(one["id"] in wanted for one in missing(source, copy, cluster)):
+            if not any(snapshot["id"] in wanted for snapshot in missing(source, copy, cluster)):
                 return copy
             source = self._snapshots("source")
         message = "some snapshots did not arrive in the copy, and nothing was removed there; run it again"
@@ -184,7 +193,7 @@ def _portions(ids: Sequence[str]) -> Iterator[Sequence[str]]:
 
 
 def find_restic(image: str, private: Path) -> str:
-    """This machine's, or else the one in restic's image. Raises OperationError."""
+    """Return this machine's restic, or else the one in restic's image. Raises OperationError."""
     if found := shutil.which("restic"):
         return found
     if sys.platform == "linux" and shutil.which("docker"):
@@ -206,7 +215,7 @@ def _source(
         yield copy_source.bucket(section.to, target, private)
         return
     server = outputs["backup"]["place"].partition(":")[0]
-    agent = next((one for one in agents if one.server == server), agents[0])
+    agent = next((agent for agent in agents if agent.server == server), agents[0])
     with (
         connect(targets(outputs)[server], deadline_seconds=20) as session,
         copy_source.directory(session, agent.session, agent.service) as source,
@@ -223,7 +232,10 @@ def copy_backups(
     *,
     may_create: bool = False,
 ) -> None:
-    """section: of the stack's configuration. password: of its repository. Raises OperationError."""
+    """Copy the stack's backups to `target`.
+
+    section: of the stack's configuration. password: of its repository. Raises OperationError.
+    """
     if not any(map(os.environ.get, _PASSWORDS)):
         message = (
             "the copy needs a password of its own, which no server knows: name a file with it in"
@@ -258,7 +270,7 @@ def _conclude(agents: list[Agent], until: int, unarchived: str, refused: Sequenc
     if refused:
         lacking.append(
             "these snapshots are not copied, because they claim to predate the last copy or to be from the"
-            f" future, as forged ones do: {' '.join(one[:8] for one in refused)}"
+            f" future, as forged ones do: {' '.join(snapshot_id[:8] for snapshot_id in refused)}"
         )
     try:
         ask_any(agents, "copied", str(until))

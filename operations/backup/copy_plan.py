@@ -33,27 +33,28 @@ def _time(snapshot: Snapshot) -> float:
 
 
 def catalogue_of(snapshots: Sequence[Snapshot], cluster: str) -> Catalogue:
-    """One cluster's backups and logs."""
-    return read_catalogue(json.dumps([one for one in snapshots if one["hostname"] == cluster]))
+    """Return one cluster's backups and logs."""
+    return read_catalogue(json.dumps([snapshot for snapshot in snapshots if snapshot["hostname"] == cluster]))
 
 
 def missing(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str) -> list[Snapshot]:
-    """The cluster's snapshots, and those of Pulumi's state, that the copy lacks."""
-    there = {(one.get("original") or one["id"], one["tree"]) for one in copy}
+    """Return the cluster's snapshots, and those of Pulumi's state, that the copy lacks."""
+    there = {(snapshot.get("original") or snapshot["id"], snapshot["tree"]) for snapshot in copy}
     return [
-        one
-        for one in source
-        if (one["hostname"] == cluster or "state" in _tags(one)) and RECEIPT not in _tags(one)
-        if (one.get("original") or one["id"], one["tree"]) not in there
+        snapshot
+        for snapshot in source
+        if (snapshot["hostname"] == cluster or "state" in _tags(snapshot)) and RECEIPT not in _tags(snapshot)
+        if (snapshot.get("original") or snapshot["id"], snapshot["tree"]) not in there
     ]
 
 
 def is_foreign(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str, origin: str) -> bool:
-    """Whether the copy has another repository's backups under this cluster's name. origin: the source's ID.
+    """Return whether the copy has another repository's backups under this cluster's name. origin: the
+    source's ID.
 
     There is no receipt until a run has finished; until then, the two must have a snapshot in common.
     """
-    own = [one for one in copy if one["hostname"] == cluster]
+    own = [snapshot for snapshot in copy if snapshot["hostname"] == cluster]
     if origins := {tags[ORIGIN] for tags in map(_tags, own) if RECEIPT in tags and ORIGIN in tags}:
         return origins != {origin}
     return bool(own) and missing(source, own, cluster) == missing(source, [], cluster)
@@ -62,45 +63,52 @@ def is_foreign(source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: st
 def to_copy(
     source: Sequence[Snapshot], copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int
 ) -> tuple[list[str], list[str]]:
-    """The IDs of what is new and not expired yet, and of what is refused for its date."""
+    """Return the IDs of what is new and not expired yet, and of what is refused for its date."""
     receipts = [
-        int(_tags(one)[RECEIPT]) for one in copy if RECEIPT in _tags(one) and one["hostname"] == cluster
+        int(_tags(snapshot)[RECEIPT])
+        for snapshot in copy
+        if RECEIPT in _tags(snapshot) and snapshot["hostname"] == cluster
     ]
-    complete = {one.name for one in catalogue_of(copy, cluster).backups}
+    complete = {backup.name for backup in catalogue_of(copy, cluster).backups}
     new = missing(source, copy, cluster)
     gone = to_forget([*copy, *new], cluster, keep, now)
     refused, names = set[str](), set[str]()
-    for one in new:
-        tags = _tags(one)
+    for snapshot in new:
+        tags = _tags(snapshot)
         earliest = 0 if "logs" in tags else max(receipts, default=0) - _SLACK
         name = tags.get("of") or tags.get("name", "")
         is_second = name in complete and ("end" in tags or "full" in tags)
-        dates = [int(tags.get("at", now)), *([files.at] if (files := read_uploads(one, tags)) else [])]
+        dates = [int(tags.get("at", now)), *([files.at] if (files := read_uploads(snapshot, tags)) else [])]
         if is_second or not all(earliest <= at <= now + _SLACK for at in dates):
-            refused.add(one["id"])
+            refused.add(snapshot["id"])
             names |= {name} - complete - {""}
-    new = [one for one in new if one["id"] not in refused and names.isdisjoint(_tags(one).values())]
+    new = [
+        snapshot
+        for snapshot in new
+        if snapshot["id"] not in refused and names.isdisjoint(_tags(snapshot).values())
+    ]
     unwanted = to_forget([*copy, *new], cluster, keep, now)
-    return [one["id"] for one in new if one["id"] not in unwanted], sorted(refused - gone)
+    return [snapshot["id"] for snapshot in new if snapshot["id"] not in unwanted], sorted(refused - gone)
 
 
 def to_forget(copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int) -> set[str]:
-    """By the retention policy. Its window ends with the newest snapshot, so a copy never ages away.
+    """Return the IDs that the retention policy expires. Its window ends with the newest snapshot, so a copy
+    never ages away.
 
     Backups that were taken under another policy, as by a stack that was taken over, stay as long as it says.
     """
     catalogue = seen_by(catalogue_of(copy, cluster), "")  # another stack's stay, and displace none of ours
-    now = min(now, max((one.at for one in [*catalogue.backups, *catalogue.logs]), default=0))
+    now = min(now, max((item.at for item in [*catalogue.backups, *catalogue.logs]), default=0))
     cutoff = now - max(keep.daily, 1) * _DAY
-    since = max((one.at + 1 for one in catalogue.backups if one.keep not in (None, keep)), default=0)
-    since = max([since, *(one.at + 1 for one in catalogue.uploads if one.keep != str(keep))])
+    since = max((backup.at + 1 for backup in catalogue.backups if backup.keep not in (None, keep)), default=0)
+    since = max([since, *(uploads.at + 1 for uploads in catalogue.uploads if uploads.keep != str(keep))])
     gone = expired(catalogue, keep, now=now, since=since, running_from=now - _DAY)
     gone -= {log.id for log in catalogue.logs if log.at >= cutoff - _DAY}
     latest: dict[tuple[str, ...], Snapshot] = {}
-    for one in sorted(copy, key=_time):
-        if kind := next((kind for kind in ("state", RECEIPT) if kind in _tags(one)), None):
-            key = (kind, one["hostname"], *one["paths"])
+    for snapshot in sorted(copy, key=_time):
+        if kind := next((kind for kind in ("state", RECEIPT) if kind in _tags(snapshot)), None):
+            key = (kind, snapshot["hostname"], *snapshot["paths"])
             if (before := latest.get(key)) and (kind == RECEIPT or _time(before) < cutoff):
                 gone.add(before["id"])
-            latest[key] = one
+            latest[key] = snapshot
     return gone

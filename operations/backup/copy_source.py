@@ -21,7 +21,10 @@ _PORT, _CHUNK = 8000, 1 << 18
 
 @dataclass(frozen=True, kw_only=True)
 class Source:
-    """repository: may contain a password. options, environment: what restic needs to open it."""
+    """A repository to read.
+
+    repository: may contain a password. options, environment: what restic needs to open it.
+    """
 
     repository: str = field(repr=False)
     options: tuple[str, ...] = ()
@@ -29,14 +32,17 @@ class Source:
 
 
 def bucket(store: BackupStore, target: str, private: Path) -> Source:
-    """Raises OperationError for a target on S3: restic has one set of S3 keys for both repositories."""
+    """Return the source for a bucket.
+
+    Raises OperationError for a target on S3: restic has one set of S3 keys for both repositories.
+    """
     if target.startswith("s3:"):
         message = (
             "restic cannot copy between two S3 repositories with different keys; define the target as a"
             " remote of rclone, and use --to rclone:REMOTE:BUCKET/PREFIX"
         )
         raise OperationError(message)
-    access, secret = (one.get_secret_value() if one else "" for one in (store.access_key, store.secret_key))
+    access, secret = (key.get_secret_value() if key else "" for key in (store.access_key, store.secret_key))
     (private / "s3").write_text(
         f"[default]\naws_access_key_id = {access}\naws_secret_access_key = {secret}\n"
     )
@@ -57,7 +63,8 @@ def bucket(store: BackupStore, target: str, private: Path) -> Source:
 
 @contextmanager
 def directory(server: Session, agent: Session, service: str) -> Iterator[Source]:
-    """Through SSH to restic's REST server, which its own server reaches on the bridge `docker_gwbridge`.
+    """Yield a source that leads through SSH to restic's REST server, which its own server reaches on the
+    bridge `docker_gwbridge`.
 
     agent, service: an agent, which has the login.
     """
@@ -80,7 +87,7 @@ def directory(server: Session, agent: Session, service: str) -> Iterator[Source]
 
 @contextmanager
 def _forwarded(server: Session, address: str) -> Iterator[int]:
-    """A port of this machine's loopback that leads to the REST server."""
+    """Yield a port of this machine's loopback that leads to the REST server."""
 
     class Forward(socketserver.BaseRequestHandler):
         def handle(self) -> None:

@@ -53,19 +53,19 @@ def recreate_declared(stack: str) -> None:
 
 
 def declared(resources: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The kind and the properties of each database and user, databases first."""
+    """Yield the kind and the properties of each database and user, databases first."""
     found = [
-        (resource["type"].rpartition(":")[2], opened(resource["outputs"]))
+        (resource["type"].rpartition(":")[2], unwrap_secrets(resource["outputs"]))
         for resource in resources
         if resource["type"] in {f"pulumi-python:dynamic/galera:{kind}" for kind in _CREATORS}
     ]
-    yield from sorted(found, key=lambda one: one[0])
+    yield from sorted(found, key=lambda pair: pair[0])
 
 
-def opened(value: Any) -> Any:
-    """The value with Pulumi's secrets unwrapped."""
+def unwrap_secrets(value: Any) -> Any:
+    """Return the value with Pulumi's secrets unwrapped."""
     if isinstance(value, Mapping):
         if _MARK in value:
             return json.loads(value["plaintext"])
-        return {key: opened(item) for key, item in value.items()}
-    return [opened(item) for item in value] if isinstance(value, list) else value
+        return {key: unwrap_secrets(item) for key, item in value.items()}
+    return [unwrap_secrets(item) for item in value] if isinstance(value, list) else value

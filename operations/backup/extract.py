@@ -27,14 +27,14 @@ class Request:
 
 
 def read_request(tables: Sequence[str], databases: Sequence[str], into: str | None) -> Request:
-    """From the options of `restore`. Raises OperationError."""
+    """Build the request from the options of `restore`. Raises OperationError."""
     if bool(tables) + len(databases) != 1 or into is None:
         message = "a partial restore needs --into, and either one --database or any number of --table"
         raise OperationError(message)
     return Request(
         into=_name("--into", into),
         database=_name("--database", databases[0]) if databases else "",
-        tables=sorted({_table(one) for one in tables}),
+        tables=sorted({_table(table) for table in tables}),
     )
 
 
@@ -57,19 +57,22 @@ def _name(option: str, text: str) -> str:
 
 
 def job_name(request: Request) -> str:
-    """Of the agent's job, by which a later command finds it."""
+    """Return the name of the agent's job, by which a later command finds it."""
     return f"extract-{hashlib.sha256(request.into.encode()).hexdigest()[:12]}"
 
 
 def extract(agents: list[Agent], request: Request, *, to: str, backup: str) -> list[str]:
-    """Returns what the copy lacks. to, backup: as for a whole restore. Raises OperationError."""
+    """Run the partial restore, and return what the copy lacks.
+
+    to, backup: as for a whole restore. Raises OperationError.
+    """
     wanted = target(to, backup)
     plan = planned(agents, backup or "-", wanted)
     say(f"restoring into {request.into}, as of {plan.text}{plan.unarchived and f'; {plan.unarchived}'}")
-    for one in agents:
+    for candidate in agents:
         with suppress(OperationError, SshError):  # a member that is down receives no copy
-            one.ask("space")
+            candidate.ask("space")
     job = job_name(request)
-    agent = next((one for one in agents if one.is_running(job)), None) or whose_turn(agents)
+    agent = next((agent for agent in agents if agent.is_running(job)), None) or whose_turn(agents)
     left_out = agent.run(job, backup or "-", wanted, json.dumps(asdict(request)))
-    return [*filter(None, [plan.unarchived]), *(f"left out: {one}" for one in left_out)]
+    return [*filter(None, [plan.unarchived]), *(f"left out: {part}" for part in left_out)]

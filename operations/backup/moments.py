@@ -20,7 +20,10 @@ _ZONED = re.compile(r"(.*[\dZ])(?: ?\[(.+)\]| ([A-Za-z][\w/+-]{2,}))")
 
 
 def read_moment(text: str, now: datetime | None = None) -> datetime:
-    """ISO 8601, in UTC unless an offset or a zone follows; or `10 minutes ago`. Raises OperationError."""
+    """Parse ISO 8601, in UTC unless an offset or a zone follows, or a text like `10 minutes ago`.
+
+    Raises OperationError.
+    """
     plain = " ".join(text.split())
     try:
         if _AGO.fullmatch(plain.lower()):
@@ -46,7 +49,10 @@ def _iso(text: str) -> datetime:
 
 
 def _in_zone(text: str, time: datetime, name: str) -> datetime:
-    """Abbreviations are refused: CST and IST each stand for several zones."""
+    """Return the time in the named zone.
+
+    Abbreviations are refused, because CST and IST each stand for several zones.
+    """
     try:
         zone = UTC if name.upper() in ("UTC", "GMT") else ZoneInfo(name if "/" in name else "")
     except (ZoneInfoNotFoundError, ValueError, OSError) as exc:

@@ -72,7 +72,7 @@ def restore(
         if unarchived := plan.unarchived:
             _refuse_to_drop_writes(agents, states, plan)
         first, behind = _unpacker(agents, states, plan), True
-        _ask(confirm, cluster, plan, unreplicated(list(agents)))
+        _confirm_restore(confirm, cluster, plan, unreplicated(list(agents)))
         _settle([agent for agent in agents if states[agent.member]["swapped"]])  # this one takes its place
         first.run("fetch", uuid, plan.backup, wanted, *(["no-events"] if disables_events else []))
         states = _states(agents)
@@ -100,7 +100,7 @@ def restore(
 
 
 def _refuse_to_drop_writes(agents: Sequence[Agent], states: States, plan: Plan) -> None:
-    """A running cluster has writes that its archive lacks, and `--yes` would skip a mere warning.
+    """Refuse if a running cluster has writes that its archive lacks, since `--yes` would skip a mere warning.
 
     Disaster recovery goes ahead: no member serves, or the whole archive is older than this cluster's backups.
     """
@@ -119,14 +119,14 @@ def _refuse_to_drop_writes(agents: Sequence[Agent], states: States, plan: Plan) 
 
 
 def _is_repeated(states: States, first: str, wanted: str, backup: str) -> bool:
-    """Whether the interrupted restore had this target, and no member has started on its data."""
+    """Return whether the interrupted restore had this target, and no member has started on its data."""
     _, its_backup, its_target = [*states[first]["from"].split(), "", "", ""][:3]
     is_same = wanted == (states[first].get("asked") or its_target) and its_backup.startswith(backup[:8])
     return is_same and bool(states[first].get("untouched"))
 
 
 def _behind(states: States, confirm: Confirm, cluster: str) -> bool:
-    """Whether members still have to move their old data aside, for which all of them stop."""
+    """Return whether members still have to move their old data aside, for which all of them stop."""
     behind = [name for name, state in states.items() if state["swapped"] not in ("first", "other")]
     if any(state["swapped"] == "first" and state.get("serves") for state in states.values()):
         behind = [name for name in behind if not states[name].get("serves")]  # else it has joined since
@@ -138,20 +138,28 @@ def _behind(states: States, confirm: Confirm, cluster: str) -> bool:
 
 
 def _unpacker(agents: Sequence[Agent], states: States, plan: Plan) -> Agent:
-    """The agent to unpack the backup, preferably not the one that archives. Checks every member's space."""
+    """Return the agent to unpack the backup, preferably not the one that archives.
+
+    Checks every member's space.
+    """
     archiver = None
     with suppress(OperationError):
         archiver = whose_turn(list(agents))
 
-    def room(agent: Agent) -> int:
+    def free_space(agent: Agent) -> int:
         state = states[agent.member]
         return int(state.get("free", plan.space)) + (0 if state["swapped"] else int(state.get("bytes") or 0))
 
     first = min(
-        agents, key=lambda one: (room(one) < plan.space, not states[one.member]["from"], one is archiver)
+        agents,
+        key=lambda agent: (
+            free_space(agent) < plan.space,
+            not states[agent.member]["from"],
+            agent is archiver,
+        ),
     )
     _check_space(states, first.member, plan.size)
-    _require(first.member, room(first), plan.space)
+    _require(first.member, free_space(first), plan.space)
     return first
 
 
@@ -176,7 +184,7 @@ def _require(member: str, free: int, needed: int) -> None:
         raise OperationError(message)
 
 
-def _ask(confirm: Confirm, cluster: str, plan: Plan, tables: Sequence[Unreplicated]) -> None:
+def _confirm_restore(confirm: Confirm, cluster: str, plan: Plan, tables: Sequence[Unreplicated]) -> None:
     question = (
         f"All members stop, and {cluster} goes back to {plan.text}: every later write is lost. The present"
         " data stays in the volumes for a day, and then until a backup has succeeded."
@@ -204,7 +212,7 @@ def _present(agents: Sequence[Agent], absent: Collection[str]) -> list[Agent]:
 
 
 def _states(agents: Sequence[Agent]) -> dict[str, dict[str, str]]:
-    """Each member's restore state, such as an interrupted restore leaves. Every server must answer."""
+    """Return each member's restore state, such as an interrupted restore leaves. Every server must answer."""
     found = {}
     for agent in agents:
         try:
@@ -225,7 +233,7 @@ def _swap(outputs: Outputs, agents: Sequence[Agent], first: Agent, uuid: str) ->
     scale(_manager(outputs, agents).session, [agent.member for agent in agents], 0)
     try:
         _await_stopped(agents)
-        for agent in [first, *(one for one in agents if one is not first)]:
+        for agent in [first, *(agent for agent in agents if agent is not first)]:
             agent.ask("swap", "first" if agent is first else "other", uuid)
     except (SshError, OperationError) as exc:
         message = (
@@ -236,7 +244,7 @@ def _swap(outputs: Outputs, agents: Sequence[Agent], first: Agent, uuid: str) ->
 
 
 def _manager(outputs: Outputs, agents: Sequence[Agent]) -> Agent:
-    """An agent whose server is a swarm manager."""
+    """Return an agent whose server is a swarm manager."""
     return next(agent for agent in agents if agent.server in outputs["swarm"]["managers"])
 
 
@@ -254,8 +262,8 @@ def _await_synced(outputs: Outputs, agents: Sequence[Agent]) -> None:
 
     def poll() -> bool | NotYet:
         seen = ask_all(members)
-        missing = [one for one in seen if one.phase != "primary"]
-        return NotYet("; ".join(_progress(one, agents) for one in missing)) if missing else True
+        missing = [state for state in seen if state.phase != "primary"]
+        return NotYet("; ".join(_progress(state, agents) for state in missing)) if missing else True
 
     def give_up(reason: str) -> bool:
         message = (
@@ -268,11 +276,11 @@ def _await_synced(outputs: Outputs, agents: Sequence[Agent]) -> None:
     patience.until(poll, who="members", gives_up=give_up, by_reason=True)
 
 
-def _progress(one: Evidence, agents: Sequence[Agent]) -> str:
-    agent = next(agent for agent in agents if agent.member == one.member)
+def _progress(state: Evidence, agents: Sequence[Agent]) -> str:
+    agent = next(agent for agent in agents if agent.member == state.member)
     try:
-        lines = last_words(agent.session, one.member)
+        lines = last_words(agent.session, state.member)
     except SshError as exc:
         agent.close()
         lines = [str(exc)]
-    return f"{one.member} is {one.phase} ({lines[0].strip() if lines else 'no log output'})"
+    return f"{state.member} is {state.phase} ({lines[0].strip() if lines else 'no log output'})"

@@ -15,7 +15,9 @@ _GTID = re.compile(r"\d+-\d+-\d+")
 
 @dataclass(frozen=True, kw_only=True)
 class Plan:
-    """backup: the ID of the backup to start from. text: the restore point, for messages.
+    """The plan of a restore.
+
+    backup: the ID of the backup to start from. text: the restore point, for messages.
 
     size: of the backup. space: what the member that unpacks it needs. Both 0 if the agent reports none.
     until, gtid: the time and the transaction at which the plan's logs end.
@@ -32,7 +34,10 @@ class Plan:
 
 
 def target(to: str, backup: str) -> str:
-    """The target in the agents' notation (services/backup/backup_agent/plan.py). Raises OperationError."""
+    """Return the target in the agents' notation (services/backup/backup_agent/plan.py).
+
+    Raises OperationError.
+    """
     if not to:
         return "backup" if backup else "-"
     if _GTID.fullmatch(to.strip()):
@@ -41,7 +46,10 @@ def target(to: str, backup: str) -> str:
 
 
 def planned(agents: list[Agent], backup: str, wanted: str) -> Plan:
-    """The plan for a target, after archiving the last seconds if it needs them. Raises OperationError."""
+    """Return the plan for a target, after archiving the last seconds if it needs them.
+
+    Raises OperationError.
+    """
     if wanted == "-" and not agents[0].reads_source:
         return _to_the_present(agents, backup)
     answer = ask_any(agents, "plan", backup, wanted)

@@ -44,7 +44,9 @@ def day(n: int) -> list[Snapshot]:
 
 
 def copied(*snapshots: Snapshot) -> list[Snapshot]:
-    return [{**one, "id": f"copy-{one['id']}", "original": one["id"]} for one in snapshots]
+    return [
+        {**original, "id": f"copy-{original['id']}", "original": original["id"]} for original in snapshots
+    ]
 
 
 COPY = [*copied(*day(8), *day(9), *day(10)), snapshot("receipt", f"copied={NOW - 60}")]
@@ -83,7 +85,7 @@ def test_the_copy_follows_the_policy_but_never_ages_away() -> None:
 
 
 def test_backups_of_a_longer_policy_outlast_a_shorter_one() -> None:
-    old = [{**one, "tags": [*one["tags"], "keep=1.30.0.0"]} for one in day(2)]
+    old = [{**entry, "tags": [*entry["tags"], "keep=1.30.0.0"]} for entry in day(2)]
     assert to_forget([*old, *COPY], "galera", KEEP, NOW) == set()
 
 
@@ -118,14 +120,14 @@ def test_the_copy_of_another_repository_is_left_alone(tmp_path: Path) -> None:
     copier = FakeCopier(tmp_path, [*day(2), *COPY, snapshot("theirs", "copied=1 origin=other")])
     with pytest.raises(OperationError, match="choose a new --to"):
         copier.copy("galera", KEEP)
-    assert {one.split()[0] for one in copier.commands} == {"snapshots", "cat", "unlock"}
+    assert {command.split()[0] for command in copier.commands} == {"snapshots", "cat", "unlock"}
 
 
 def test_the_copy_is_restorable_only_as_far_as_a_failed_test_got(tmp_path: Path) -> None:
     failed = snapshot("proof", f"proof of=b9 until={9 * DAY + 5} failed=differs")
     copier = FakeCopier(tmp_path, [*day(9), day(10)[-1], failed])
     assert copier.copy("galera", KEEP) == 9 * DAY + 5
-    assert any(",origin=ours" in one for one in copier.commands)
+    assert any(",origin=ours" in command for command in copier.commands)
     with pytest.raises(OperationError, match="no backup that can be restored"):
         FakeCopier(tmp_path, [*day(9), snapshot("proof", "proof of=b9 failed=x")]).copy("galera", KEEP)
 

@@ -268,13 +268,13 @@ def test_no_member_stops_unless_all_have_space_for_the_restored_data(
 
 
 def test_the_confirmation_names_tables_that_are_in_no_backup(monkeypatch: pytest.MonkeyPatch) -> None:
-    world, asked = World(monkeypatch), list[str]()
+    world, queries = World(monkeypatch), list[str]()
     world.answers["unreplicated"] = '[["shop", "visits", "MyISAM"]]'
     with pytest.raises(OperationError, match="nothing was changed"):
         restore(
-            OUTPUTS, world.agents, "dev", to="", backup="", confirm=lambda text, _: bool(asked.append(text))
+            OUTPUTS, world.agents, "dev", to="", backup="", confirm=lambda text, _: bool(queries.append(text))
         )
-    assert "shop.visits (MyISAM)" in asked[0]
+    assert "shop.visits (MyISAM)" in queries[0]
 
 
 def behind(monkeypatch: pytest.MonkeyPatch, *, serves: str, began: int) -> World:
