@@ -10,13 +10,17 @@ from .sql import on_each
 
 
 def failing_addresses(listed: str, own_node: str, answered: set[str]) -> list[Mapping[str, str]]:
-    """listed: words of HOST:PORT,SERVER,SWARM_NODE; the virtual IP has neither server nor node.
+    """Return the addresses that fail.
+
+    listed: words of HOST:PORT,SERVER,SWARM_NODE; the virtual IP has neither server nor node.
 
     A host's firewall may keep its own containers from its addresses. So those do not count, and if they fail,
     neither does the virtual IP, which that host may hold, until they have `answered`; this updates that set.
     """
     entries = {address: rest for address, *rest in (word.split(",") for word in listed.split())}
-    failed = {address: why for address, why in on_each(entries, lambda one, _: _probe(one)).items() if why}
+    failed = {
+        address: why for address, why in on_each(entries, lambda address, _: _probe(address)).items() if why
+    }
     answered.update(entries.keys() - failed.keys())
     unsure = (
         {own_node, ""}

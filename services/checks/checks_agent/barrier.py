@@ -44,13 +44,13 @@ def open_snapshots(members: Mapping[str, Sessions], sender: Connection) -> int:
     gate = f"mysql.galera_swarm_check_{secrets.token_hex(8)}"
     marker = f"DROP TABLE IF EXISTS {gate}"
     is_held = _in_processlist(f"state = 'Waiting for table metadata lock' AND info = '{marker}'")
-    for one in members.values():  # else a rollback to a savepoint keeps the metadata locks of tables
-        rows(one.reader, "SET SESSION sql_log_bin = 0")
+    for member in members.values():  # else a rollback to a savepoint keeps the metadata locks of tables
+        rows(member.reader, "SET SESSION sql_log_bin = 0")
     with ThreadPoolExecutor(max_workers=3 * len(members)) as pool:
-        snapshots = {name: pool.submit(_snapshot, one.reader, is_held) for name, one in members.items()}
-        releases = [pool.submit(_release, one, is_held) for one in members.values()]
+        snapshots = {name: pool.submit(_snapshot, member.reader, is_held) for name, member in members.items()}
+        releases = [pool.submit(_release, member, is_held) for member in members.values()]
         try:
-            if all(list(pool.map(lambda one: _lock(one, gate), members.values()))):
+            if all(list(pool.map(lambda member: _lock(member, gate), members.values()))):
                 rows(sender, marker)
             positions = {name: snapshot.result() for name, snapshot in snapshots.items()}
             for release in releases:
@@ -60,7 +60,7 @@ def open_snapshots(members: Mapping[str, Sessions], sender: Connection) -> int:
             raise BarrierError(message) from exc
     position, *others = set(positions.values())
     if position is None or others:
-        late = ", ".join(name for name, one in positions.items() if one is None) or "a member"
+        late = ", ".join(name for name, seqno in positions.items() if seqno is None) or "a member"
         message = f"{late} did not open its snapshot in time"
         raise BarrierError(message)
     return position

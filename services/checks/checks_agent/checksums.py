@@ -58,7 +58,10 @@ ABSENT = Reading(checksum="absent")
 
 @dataclass(frozen=True, kw_only=True)
 class Table:
-    """has_snapshot: its rows can be read as of a position. is_replicated: Galera replicates its rows."""
+    """A table whose rows can be compared.
+
+    has_snapshot: its rows can be read as of a position. is_replicated: Galera replicates its rows.
+    """
 
     name: str
     query: str
@@ -87,12 +90,12 @@ def _despite_ddl(connection: Connection, statement: str) -> PackedRows:
 
 
 def catalog(connection: Connection) -> PackedRows:
-    """Kind, name in bytes and checksum of every schema object and account, sorted."""
+    """Return the kind, the name in bytes and the checksum of every schema object and account, sorted."""
     return _despite_ddl(connection, _CATALOG.read_text())
 
 
 def definitions(connection: Connection) -> dict[Item, Reading]:
-    """The catalog by item."""
+    """Return the catalog by item."""
     return {
         Item(kind, name.decode(errors="replace")): Reading(checksum=str(checksum))
         for kind, name, checksum in catalog(connection)
@@ -100,14 +103,14 @@ def definitions(connection: Connection) -> dict[Item, Reading]:
 
 
 def replicated_tables(connection: Connection) -> list[str]:
-    """The quoted names of the tables whose rows Galera replicates, sorted."""
+    """Return the quoted names of the tables whose rows Galera replicates, sorted."""
     listed = _despite_ddl(connection, f"{_TABLES} AND {_USER_DATABASES}")
     return sorted(f"{identifier(db)}.{identifier(table)}" for db, table, *_, is_so in listed if is_so)
 
 
 def tables(connection: Connection, only: str = "") -> dict[str, Table]:
-    """Every table and sequence, or only one, by its quoted name."""
-    parts = [literal(one.replace("``", "`")) for one in re.findall("`((?:[^`]|``)+)`", only)]
+    """Return every table and sequence, or only one, by its quoted name."""
+    parts = [literal(part.replace("``", "`")) for part in re.findall("`((?:[^`]|``)+)`", only)]
     condition = "table_schema = {} AND table_name = {}".format(*parts) if only else _USER_DATABASES
     listed = _despite_ddl(connection, f"{_TABLES} AND {condition}")
     columns: dict[tuple[str, str], list[Column]] = defaultdict(list)
@@ -148,7 +151,10 @@ def _values(kind: str, columns: Sequence[Column]) -> Iterator[str]:
 
 
 def read_rows(reader: Connection, wanted: Sequence[Table]) -> Iterator[Reading]:
-    """The tables in the reader's snapshot. Ends early if that is lost, as when DDL aborts the transaction."""
+    """Yield the tables in the reader's snapshot.
+
+    Ends early if that is lost, as when DDL aborts the transaction.
+    """
     try:
         rows(reader, "SAVEPOINT unlocked")
         for table in wanted:

@@ -49,16 +49,16 @@ class Comparer:
 
     @property
     def failure(self) -> str:
-        """Why the members are not being compared."""
+        """Return why the members are not being compared."""
         return _MIXED if self._is_mixed else self._error
 
     @property
     def roles(self) -> list[str]:
-        """The SQL roles that the last comparison of schemas saw."""
+        """Return the SQL roles that the last comparison of schemas saw."""
         return self._schemas.roles
 
     def resume(self, samples: Mapping[str, Sample]) -> None:
-        """Learns, before the first turn, how many agents in a row have not survived theirs."""
+        """Finds out, before the first turn, how many agents in a row have not survived theirs."""
         if self._starts is not None or len(samples) < 2:
             return
         address = next(iter(samples.values())).address
@@ -76,7 +76,7 @@ class Comparer:
 
     def turn(self, samples: Mapping[str, Sample]) -> float:
         """Does what is due. Returns the seconds until the next turn."""
-        seen, now = {name: (one.address, one.ddl) for name, one in samples.items()}, time.monotonic()
+        seen, now = {name: (sample.address, sample.ddl) for name, sample in samples.items()}, time.monotonic()
         # Rows are read by the list of tables that the comparison of schemas makes.
         with_schemas = seen != self._seen or now >= self._schemas_due
         is_due = now >= self._schemas_rested if with_schemas else self._has_work and now >= self._rows_rested
@@ -93,10 +93,12 @@ class Comparer:
         return _LEAST_REST_SECONDS
 
     def _can_compare(self, samples: Mapping[str, Sample]) -> bool:
-        """False during an SST or a backup, and with mixed releases, which describe objects differently."""
+        """Return False during an SST or a backup, and with mixed releases, which describe objects
+        differently.
+        """
         members = samples.values()
-        self._is_mixed = len({one.version for one in members}) > 1
-        are_synced = all(one.is_synced and one.cluster_size == len(members) for one in members)
+        self._is_mixed = len({sample.version for sample in members}) > 1
+        are_synced = all(sample.is_synced and sample.cluster_size == len(members) for sample in members)
         return len(members) > 1 and are_synced and not self._is_mixed
 
     def _compare(self, sessions: ExitStack, samples: Mapping[str, Sample], with_schemas: bool) -> int:
@@ -125,7 +127,7 @@ class Comparer:
                 for name in samples
             }
             open_snapshots(members, first)
-            begun, readers = time.monotonic(), {name: one.reader for name, one in members.items()}
+            begun, readers = time.monotonic(), {name: member.reader for name, member in members.items()}
             self._rows.read(readers, _READ_SECONDS)
             back_off = _LEAST_REST_SECONDS * (self._rows.failures - 1)
             self._rows_rested = time.monotonic() + max(REST_FACTOR * (time.monotonic() - begun), back_off)
@@ -151,7 +153,10 @@ class Comparer:
 
 
 def _most_work(objects: int) -> float:
-    """A comparison of schemas that takes more seconds has waited, as for an ALTER, which costs nothing."""
+    """Return the most seconds that a comparison of schemas works.
+
+    A longer one has waited, as for an ALTER, which costs nothing.
+    """
     return min(2 + objects / 500, 30)
 
 

@@ -36,7 +36,7 @@ class Agent:
         self._addresses_down: list[Mapping[str, str]] = []
         self.report = Report(started=time.time())
 
-    def keep_sampling(self) -> None:
+    def sample_forever(self) -> None:
         """Samples the members forever, and writes the report after each sample."""
         sampler, writes, reached = Sampler(self._login), WriteCheck(self._probe), time.monotonic()
         worked = reached
@@ -44,7 +44,7 @@ class Agent:
             self._comparer.resume(samples := sampler.sample())
             self.samples = samples
             reached = time.monotonic() if self.samples else reached
-            size = max((one.cluster_size for one in self.samples.values()), default=0)
+            size = max((sample.cluster_size for sample in self.samples.values()), default=0)
             unseen = f"only {', '.join(self.samples)} can be read" if len(self.samples) < size else ""
             worked = worked if unseen or self._comparer.failure else time.monotonic()
             is_failing = self._comparer.has_died or time.monotonic() - worked > _FAILING_SECONDS
@@ -61,16 +61,16 @@ class Agent:
                 failures=self._comparer.failures,
                 addresses_down=self._addresses_down,
                 roles=self._comparer.roles,
-                used_up=[full for one in samples.values() for full in one.used_up],
+                used_up=[full for sample in samples.values() for full in sample.used_up],
             )
-            for line in sorted(_news(report) - _news(self.report)):
+            for line in sorted(_findings(report) - _findings(self.report)):
                 print(line, flush=True)
             self.report = report
             Path(f"{FILE}.new").write_text(report.as_json())
             os.replace(f"{FILE}.new", FILE)
             time.sleep(_SAMPLE_SECONDS if self.samples else 0.5)
 
-    def keep_comparing(self) -> None:
+    def compare_forever(self) -> None:
         """Compares forever, except while writes are blocked. Unexpected errors are only reported."""
         while True:
             try:
@@ -80,7 +80,7 @@ class Agent:
                 rest = self._comparer.fail(f"internal error: {type(exc).__name__}")
             time.sleep(rest)
 
-    def keep_connecting(self) -> None:
+    def probe_addresses_forever(self) -> None:
         """Tries the clients' addresses forever, and more often while one fails."""
         answered: set[str] = set()
         while listed := os.environ.get("CHECKS_ADDRESSES"):
@@ -92,8 +92,8 @@ class Agent:
             store(session, f"probe {member.name}", str(time.time()))
 
 
-def _news(report: Report) -> set[str]:
-    """What is worth a line in the log when it first appears."""
+def _findings(report: Report) -> set[str]:
+    """Return the findings that deserve a line in the log when they first appear."""
     differences = {**report.schemas.differences, **report.rows.differences}
     lines = {f"The members differ: {name!r} on {', '.join(odd)}" for name, odd in differences.items()}
     if blocked := report.blockage:
@@ -119,9 +119,9 @@ def main() -> None:
             """Scrapes are not logged."""
 
     server = ThreadingHTTPServer(("", METRICS_PORT), Metrics)
-    for work in (server.serve_forever, agent.keep_comparing, agent.keep_connecting):
+    for work in (server.serve_forever, agent.compare_forever, agent.probe_addresses_forever):
         threading.Thread(target=work, daemon=True).start()
-    agent.keep_sampling()
+    agent.sample_forever()
 
 
 if __name__ == "__main__":

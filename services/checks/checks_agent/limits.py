@@ -23,7 +23,10 @@ _LARGEST = f"""SELECT user FROM information_schema.processlist
 def used_up(
     session: Connection, member: str, status: Mapping[str, str], values: list[int]
 ) -> Iterator[UsedUp]:
-    """values: of VARIABLES. A limit of 0 switches a feature off on purpose."""
+    """Yield the limits that are used up.
+
+    `values` are those of VARIABLES. A limit of 0 switches a feature off on purpose.
+    """
     for (limit, (counter, share)), value in zip(_LIMITS.items(), values, strict=True):
         if 0 < value <= int(status[counter]):
             account = next((user for (user,) in rows(session, _LARGEST.format(share))), "unknown")

@@ -57,7 +57,9 @@ class Compared:
 
 @dataclass(frozen=True, kw_only=True)
 class Report:
-    """time: of the last sample. blind: why it reached no member. failure: why the last comparison failed.
+    """The agent's findings.
+
+    time: of the last sample. blind: why it reached no member. failure: why the last comparison failed.
 
     started: since when the agent has had members to compare. size: the members in the cluster.
     is_failing: `failure` has lasted too long to be a busy moment. failures: how many came in a row.
@@ -80,40 +82,40 @@ class Report:
 
     @property
     def overdue(self) -> list[str]:
-        """The comparisons that have not completed for too long."""
+        """Return the comparisons that have not completed for too long."""
         last = {"schemas": self.schemas.time, "rows": self.rows.whole or self.rows.first}
         late = [what for what in last if self.time - (last[what] or self.started) > _LIMITS[what]]
         return late if self.size > 1 else []
 
     def as_json(self) -> str:
-        """The content of FILE."""
+        """Return the content of FILE."""
         return json.dumps(asdict(self))
 
 
-def known(kind: type[T], values: Mapping[str, Any]) -> T:
-    """The dataclass from JSON, without the keys of later releases."""
-    names = {one.name for one in fields(kind)}  # type: ignore[arg-type]
+def from_known_keys(kind: type[T], values: Mapping[str, Any]) -> T:
+    """Return the dataclass from JSON, without the keys of later releases."""
+    names = {item.name for item in fields(kind)}  # type: ignore[arg-type]
     return kind(**{name: value for name, value in values.items() if name in names})
 
 
 def parse_report(text: str) -> Report:
-    """The inverse of `as_json`."""
+    """Parse the output of `as_json`."""
     found = json.loads(text)
-    parts = {what: known(Compared, found[what]) for what in _LIMITS}
-    blockage = found["blockage"] and known(Blockage, found["blockage"])
-    used_up = [known(UsedUp, one) for one in found.get("used_up", ())]
-    return known(Report, {**found, **parts, "blockage": blockage, "used_up": used_up})
+    parts = {what: from_known_keys(Compared, found[what]) for what in _LIMITS}
+    blockage = found["blockage"] and from_known_keys(Blockage, found["blockage"])
+    used_up = [from_known_keys(UsedUp, entry) for entry in found.get("used_up", ())]
+    return from_known_keys(Report, {**found, **parts, "blockage": blockage, "used_up": used_up})
 
 
 def metrics(report: Report) -> Iterator[str]:
-    """Lines in Prometheus' text format."""
+    """Yield the lines in Prometheus' text format."""
     if blocked := report.blockage:
         labels = {"member": blocked.member or blocked.members[0], "cause": blocked.cause}
         yield _metric("writes_blocked_seconds", blocked.seconds, **labels, statement=blocked.statement)
-    for prefix, one in (("schema", report.schemas), ("rows", report.rows)):
-        if one.time:
-            yield _metric(f"{prefix}_compared_seconds", int(one.time))
-        for name, members in list(one.differences.items())[:_NAMED]:
+    for prefix, comparison in (("schema", report.schemas), ("rows", report.rows)):
+        if comparison.time:
+            yield _metric(f"{prefix}_compared_seconds", int(comparison.time))
+        for name, members in list(comparison.differences.items())[:_NAMED]:
             yield _metric("schema_differs", 1, object=name, members=",".join(members))
     for full in report.used_up:
         yield _metric("limit_used_up", full.value, member=full.member, limit=full.limit, account=full.account)

@@ -17,7 +17,7 @@ from services.agent_common.quoting import identifier
 
 from . import checksums
 from .checksums import Item, Reading, Table
-from .report import REPORTED_FAILURES, Compared, known
+from .report import REPORTED_FAILURES, Compared, from_known_keys
 from .schemas import has, minority
 from .sql import Connection, on_each, rows
 from .verdict import Observation, Verdict
@@ -71,25 +71,35 @@ class RowCheck:
 
     def __init__(self, stored: str | None) -> None:
         found = json.loads(stored or "{}")
-        self._progress = known(Progress, {**found, "last": known(Compared, found.get("last", {}))})
+        self._progress = from_known_keys(
+            Progress, {**found, "last": from_known_keys(Compared, found.get("last", {}))}
+        )
         self._tables: Sequence[str] = ()
         self._pass: deque[Job] = deque()  # holds only the table that the pass has reached
         self._extra: deque[Job] = deque()
         self._members: set[str] = set()
 
     def as_json(self) -> str:
-        """The progress, as JSON."""
+        """Return the progress, as JSON."""
         return json.dumps(asdict(self._progress))
 
     @property
     def _differences(self) -> dict[str, tuple[list[str], str]]:
-        """The differences of present members. An absent member's are kept for its return."""
-        return {name: one for name, one in self._progress.differences.items() if self._members & {*one[0]}}
+        """Return the differences of present members. An absent member's are kept for its return."""
+        return {
+            name: difference
+            for name, difference in self._progress.differences.items()
+            if self._members & {*difference[0]}
+        }
 
     @property
     def result(self) -> Compared:
-        """The last pass that found no difference, and the differences and unreadable tables known now."""
-        found = {f"rows of table {name}": one[0] for name, one in sorted(self._differences.items())}
+        """Return the last pass that found no difference, and the differences and unreadable tables
+        known now.
+        """
+        found = {
+            f"rows of table {name}": difference[0] for name, difference in sorted(self._differences.items())
+        }
         skipped = self._progress.last.skipped | self._progress.skipped
         for job in (queue[0] for queue in (self._pass, self._extra) if queue):
             if job.verdict and job.failures >= REPORTED_FAILURES:
@@ -99,7 +109,7 @@ class RowCheck:
 
     @property
     def failures(self) -> int:
-        """How often in a row the next range has failed."""
+        """Return how often in a row the next range has failed."""
         return max((queue[0].failures for queue in (self._pass, self._extra) if queue), default=0)
 
     def plan(self, tables: Sequence[str], members: Collection[str], touched: Sequence[str]) -> bool:
@@ -110,7 +120,9 @@ class RowCheck:
             progress = self._progress = Progress(
                 begun=time.time(), members=list(members), differences=progress.differences, last=progress.last
             )
-        progress.differences = {name: one for name, one in progress.differences.items() if has(tables, name)}
+        progress.differences = {
+            name: difference for name, difference in progress.differences.items() if has(tables, name)
+        }
         progress.last = replace(progress.last, first=progress.last.first or progress.begun)
         if progress.begun and not self._pass:
             self._pass.append(Job(progress.table, progress.after))
@@ -123,7 +135,7 @@ class RowCheck:
 
     def recheck_differences(self) -> None:
         """Queues the differing tables again, so that a repair is noticed."""
-        queued = {one.name for one in self._extra if one.name in self._progress.differences}
+        queued = {job.name for job in self._extra if job.name in self._progress.differences}
         differences = self._differences
         self._extra.extend(Job(name, after) for name, (_, after) in differences.items() if name not in queued)
 
@@ -195,7 +207,7 @@ def _read(reader: Connection, table: Table) -> Reading:
 
 
 def _next_range(reader: Connection, job: Job) -> tuple[Table, str]:
-    """The job's next rows, and the key that ends them; empty at the end of the table."""
+    """Return the job's next rows, and the key that ends them; empty at the end of the table."""
     rows(reader, "SAVEPOINT ranged")
     table = checksums.tables(reader, job.name).get(job.name)
     if not table or not table.columns:
@@ -203,10 +215,10 @@ def _next_range(reader: Connection, job: Job) -> tuple[Table, str]:
     condition, last = "TRUE", ""
     if table.has_snapshot and (key := list(_key(reader, table))):
         condition = _bound(key, job.after, is_end=False) if job.after else condition
-        order = ", ".join(one.name + " DESC" * one.is_reversed for one in key)
-        literals = ", ".join(f"CAST({one.literal} AS CHAR)" for one in key)
+        order = ", ".join(part.name + " DESC" * part.is_reversed for part in key)
+        literals = ", ".join(f"CAST({part.literal} AS CHAR)" for part in key)
         ordered = f"SELECT {literals} FROM {table.name} WHERE {condition} ORDER BY {order}"
-        last = "".join(", ".join(one) for one in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"))
+        last = "".join(", ".join(row) for row in rows(reader, f"{ordered} LIMIT 1 OFFSET {job.range_rows}"))
         last = "" if last == job.after else last
         condition += f" AND {_bound(key, last, is_end=True)}" if last else ""
     rows(reader, "ROLLBACK TO SAVEPOINT ranged")  # releases the table for DDL; fails if the snapshot is lost
@@ -220,8 +232,8 @@ class _KeyPart(NamedTuple):
 
 
 def _key(reader: Connection, table: Table) -> Iterator[_KeyPart]:
-    """The primary key's columns, up to the first that cannot bound a range. No literal has a comma."""
-    types = {one.name: one.type for one in table.columns}
+    """Yield the primary key's columns, up to the first that cannot bound a range. No literal has a comma."""
+    types = {column.name: column.type for column in table.columns}
     index = rows(reader, f"SHOW INDEX FROM {table.name} WHERE Key_name = 'PRIMARY'")
     for column, direction, _, prefix in (row[4:8] for row in index):
         name, kind = identifier(column), types.get(column, "")
@@ -233,7 +245,7 @@ def _key(reader: Connection, table: Table) -> Iterator[_KeyPart]:
 
 
 def _bound(key: Sequence[_KeyPart], literals: str, *, is_end: bool) -> str:
-    """The rows after a key, or up to and including it. MariaDB uses no index for (a, b) > (1, 2)."""
+    """Return the rows after a key, or up to and including it. MariaDB uses no index for (a, b) > (1, 2)."""
     pairs, condition = list(zip(key, literals.split(", "), strict=False)), ""
     for part, value in reversed(pairs):
         compared = f"{part.name} {'>' if part.is_reversed == is_end else '<'}"

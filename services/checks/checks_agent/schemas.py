@@ -58,7 +58,7 @@ class SchemaCheck:
         touched = [name for at, name in enumerate(tables) if not all(has(old, new[at]) for old, new in pairs)]
         differences = {" ".join(item): minority(seen) for item, seen in sorted(self._different.items())}
         self.result = Compared(time=begun, members=list(members), differences=differences)
-        self._versions = {name: array("q", sorted(one)) for name, one in versions.items()}
+        self._versions = {name: array("q", sorted(values)) for name, values in versions.items()}
         return touched
 
     def _confirmed(
@@ -76,12 +76,12 @@ class SchemaCheck:
 
 
 def minority(seen: Observation) -> list[str]:
-    """The members that differ from the majority; in a tie, from the first."""
+    """Return the members that differ from the majority; in a tie, from the first."""
     return sorted(name for group in seen.groups[1:] for name in group)
 
 
 def has(ordered: Sequence[Any], value: Any) -> bool:
-    """`in` for a sorted sequence, which needs a fraction of a set's memory."""
+    """Return whether a sorted sequence has the value. It needs a fraction of a set's memory."""
     at = bisect_left(ordered, value)
     return at < len(ordered) and ordered[at] == value
 
@@ -93,7 +93,7 @@ def _catalogs(members: Mapping[str, Connection]) -> dict[str, PackedRows]:
 def _differences(catalogs: Mapping[str, PackedRows]) -> dict[Item, Observation]:
     found = {}
     merged = heapq.merge(*(zip(catalog, repeat(member)) for member, catalog in catalogs.items()))
-    for (kind, name), group in groupby(merged, key=lambda one: one[0][:2]):
+    for (kind, name), group in groupby(merged, key=lambda entry: entry[0][:2]):
         present = {member: Reading(checksum=str(checksum)) for (*_, checksum), member in group}
         seen = Observation(readings=dict.fromkeys(catalogs, ABSENT) | present)
         if len(seen.groups) > 1:
@@ -102,9 +102,12 @@ def _differences(catalogs: Mapping[str, PackedRows]) -> dict[Item, Observation]:
 
 
 def _versions(session: Connection, catalog: PackedRows, tables: Sequence[str]) -> Sequence[int]:
-    """For each table, a hash of its name, its definition and its InnoDB ids."""
+    """Return for each table a hash of its name, its definition and its InnoDB ids."""
     defined = ((name.decode(errors="replace"), value) for kind, name, value in catalog if kind == "table")
-    ids = ((f"{identifier(db)}.{identifier(table)}", one) for db, table, one in PackedRows(session, _IDS))
+    ids = (
+        (f"{identifier(db)}.{identifier(table)}", table_id)
+        for db, table, table_id in PackedRows(session, _IDS)
+    )
     found = array("q", [0]) * len(tables)
     for name, value in chain(defined, ids):
         if has(tables, name):

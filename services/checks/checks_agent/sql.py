@@ -24,14 +24,17 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, kw_only=True)
 class Login:
-    """name: resolves to every member. authority: the CA that verifies them under that name, if any."""
+    """How to log in to the members.
+
+    name: resolves to every member. authority: the CA that verifies them under that name, if any.
+    """
 
     name: str
     password: str = field(repr=False)
     authority: str = ""
 
     def connect(self, address: str, seconds: float) -> Connection:
-        """seconds: the limit for each answer. Raises MySQLError."""
+        """Open a session. `seconds` is the limit for each answer. Raises MySQLError."""
         return open_session(
             (address, EXTRA_PORT),
             AGENT_USER,
@@ -45,7 +48,7 @@ class Login:
 
 
 def rows(connection: Connection, statement: str, *values: object) -> list[tuple[Any, ...]]:
-    """All rows of a statement. Without values, it is sent as it is."""
+    """Return all rows of a statement. Without values, it is sent as it is."""
     with connection.cursor() as cursor:
         cursor.execute(statement, values or None)
         return list(cursor.fetchall())
@@ -76,7 +79,7 @@ def on_each(members: Mapping[str, S], work: Callable[[str, S], T]) -> dict[str, 
 
 
 def load(connection: Connection, name: str) -> str | None:
-    """What `store` has stored under that name."""
+    """Return what `store` has stored under that name."""
     found = _has_table(connection) and rows(connection, f"SELECT value FROM {TABLE} WHERE name = %s", name)
     return str(found[0][0]) if found else None
 

@@ -27,22 +27,29 @@ class Observation:
 
     @property
     def failure(self) -> str:
-        """Why the observation is inconclusive; empty if it is not. Differing row counts are conclusive."""
-        counts = {one.rows for one in self.readings.values()}
+        """Return why the observation is inconclusive; empty if it is not.
+
+        Differing row counts are conclusive.
+        """
+        counts = {reading.rows for reading in self.readings.values()}
         if None not in counts and len(counts) > 1:
             return ""
-        return next((f"{name}: {one.failure}" for name, one in self.readings.items() if one.failure), "")
+        return next(
+            (f"{name}: {reading.failure}" for name, reading in self.readings.items() if reading.failure), ""
+        )
 
     @property
     def groups(self) -> list[list[str]]:
-        """Members with the same value; the largest group first, and in a tie that of the first member."""
+        """Return the groups of members with the same value: the largest first, and in a tie that of the first
+        member.
+        """
         found: dict[Reading, list[str]] = {}
         for name, reading in self.readings.items():
             found.setdefault(reading, []).append(name)
         return sorted(found.values(), key=len, reverse=True)
 
     def repeats(self, other: "Observation") -> bool:
-        """Whether it shows the same difference."""
+        """Return whether it shows the same difference."""
         return self.groups == other.groups if self.may_change else self.readings == other.readings
 
 

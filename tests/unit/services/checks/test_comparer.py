@@ -12,14 +12,14 @@ from services.checks.checks_agent.samples import Sample
 from status import checks
 from tests.unit.services.checks.fakes import FakeMember, name
 
-SAMPLES = {one: Sample(name=one, address=one, cluster_size=2) for one in "ab"}
+SAMPLES = {member: Sample(name=member, address=member, cluster_size=2) for member in "ab"}
 
 
 class FakeCluster:
     """Members, their login and their clock."""
 
     def __init__(self):
-        self.members = {one: FakeMember([1, 2]) for one in SAMPLES}
+        self.members = {member: FakeMember([1, 2]) for member in SAMPLES}
         self.now, self.barrier = 1.0, Mock()
 
     def connect(self, address, _seconds):
@@ -92,7 +92,7 @@ def test_an_agent_that_keeps_dying_waits_longer_and_is_reported(cluster):
 
 @pytest.mark.parametrize(("tables", "least", "most"), [(2, 0, 120), (15_000, 1200, 1210)])
 def test_only_a_large_schema_earns_a_long_rest(cluster, monkeypatch, tables, least, most):
-    cluster.members = {one: FakeMember(range(tables)) for one in SAMPLES}
+    cluster.members = {member: FakeMember(range(tables)) for member in SAMPLES}
     compare, times = comparer.SchemaCheck.compare, []
 
     def behind_an_alter(check, members):

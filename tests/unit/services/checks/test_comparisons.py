@@ -10,7 +10,11 @@ from tests.unit.services.checks.fakes import FakeMember, name
 
 
 def peak_bytes(tables):
-    members, schemas, rows = {one: FakeMember(range(tables)) for one in "abc"}, SchemaCheck(), RowCheck(None)
+    members, schemas, rows = (
+        {member: FakeMember(range(tables)) for member in "abc"},
+        SchemaCheck(),
+        RowCheck(None),
+    )
     tracemalloc.start()
     try:
         for _ in range(2):
@@ -37,16 +41,16 @@ def test_missing_further_and_altered_tables_are_named(monkeypatch):
 
 def test_only_tables_that_ddl_has_touched_are_read_again():
     check = SchemaCheck()
-    assert not check.compare({one: FakeMember([1, 2, 3, 4]) for one in "ab"})
+    assert not check.compare({member: FakeMember([1, 2, 3, 4]) for member in "ab"})
     rebuilt = {"a": (), "b": (3,), "new": (1,)}
-    later = {one: FakeMember([0, 1, 2, 3], altered=(2,), rebuilt=ids) for one, ids in rebuilt.items()}
+    later = {member: FakeMember([0, 1, 2, 3], altered=(2,), rebuilt=ids) for member, ids in rebuilt.items()}
     assert check.compare(later) == [name(0), name(2), name(3)]
     assert not check.compare(later)
 
 
 def test_a_stored_pass_continues_even_if_its_table_was_dropped():
     for numbers in ([1, 2, 3, 4], [1, 3, 4], [1]):
-        members = {one: FakeMember(numbers) for one in "ab"}
+        members = {member: FakeMember(numbers) for member in "ab"}
         check = RowCheck(json.dumps({"begun": 5, "table": name(2), "members": ["a", "b"]}))
         check.plan([*map(name, numbers)], members, [])
         check.read(members, 600)

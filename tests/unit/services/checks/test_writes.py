@@ -29,7 +29,7 @@ def judged(member, probe="commits", others=None):
     check = WriteCheck(write)
     for at in range(0, 32, 2):
         samples = [Sample(name="a", at=at, **member(at)), Sample(name="b", at=at, **(others or member)(at))]
-        found = check.judge({one.name: one for one in samples})
+        found = check.judge({sample.name: sample for sample in samples})
         for thread in threading.enumerate():
             if probe != "hangs" and "_attempt" in thread.name:
                 thread.join(0.05)
