@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Any
 
 from services.backup.backup_agent.catalogue import Catalogue, Keep, read_catalogue
-from services.backup.backup_agent.owner import seen_by
+from services.backup.backup_agent.owner import without_other_stacks
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.upload_catalogue import read_uploads
 
@@ -97,7 +97,9 @@ def to_forget(copy: Sequence[Snapshot], cluster: str, keep: Keep, now: int) -> s
 
     Backups that were taken under another policy, as by a stack that was taken over, stay as long as it says.
     """
-    catalogue = seen_by(catalogue_of(copy, cluster), "")  # another stack's stay, and displace none of ours
+    catalogue = without_other_stacks(
+        catalogue_of(copy, cluster), ""
+    )  # another stack's stay, and displace none of ours
     now = min(now, max((item.at for item in [*catalogue.backups, *catalogue.logs]), default=0))
     cutoff = now - max(keep.daily, 1) * _DAY
     since = max((backup.at + 1 for backup in catalogue.backups if backup.keep not in (None, keep)), default=0)

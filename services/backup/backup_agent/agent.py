@@ -17,7 +17,10 @@ from .sql import Cluster, SqlError
 
 @dataclass(frozen=True, kw_only=True)
 class Agent:
-    """Runs in its member's image, since mariadb-backup must match the server, and shares its volume."""
+    """The backup agent of one member.
+
+    It runs in its member's image, since mariadb-backup must match the server, and shares its volume.
+    """
 
     config: Config
     cluster: Cluster
@@ -39,8 +42,8 @@ class Agent:
         """
         return disagreement(clock_offsets(self.cluster.standings()), self.config.member)
 
-    def whose_turn(self, failures: int = 0) -> str:
-        """The member to back up; each failure selects the next one. Empty if none is Synced."""
+    def member_to_back_up(self, failures: int = 0) -> str:
+        """Return the member to back up; each failure selects the next one. Empty if none is Synced."""
         names = candidates(self.cluster.standings())
         return names[failures % len(names)] if names else ""
 

@@ -18,14 +18,14 @@ from .catalogue import Catalogue, Marker
 from .ddl_count import DdlCount
 from .errors import BackupError
 from .gaps import Gap, LogFile, files_after, gaps, needs_backup
-from .health import room_left
+from .health import free_space
 from .member_log import Checks, MemberLog
 from .notebook import is_claimed
 from .plan import walk
 from .restic import LOCKED, ResticError
 from .schedule import Note, Notes, Standing, archivers, candidates
 from .sql import SqlError
-from .system import note, now, remove, say, text_of
+from .system import log_line, note, now, remove, text_of
 from .timeline import Timeline
 
 #: Files in the spool: the time archived so far, with any error; a request to archive now.
@@ -43,7 +43,7 @@ _FREE_PERCENT = 5
 
 
 def archiving_member(notes: Notes, members: list[Standing]) -> str:
-    """The member whose turn it is; empty if none takes writes."""
+    """Return the member that archives now; empty if none takes writes."""
     names = archivers(members)
     excused = notes["nologs"].member if notes["nologs"].at > now() - _EXCUSED_SECONDS else ""
     return next((name for name in names if name != excused), names[0] if names else "")
@@ -81,7 +81,7 @@ class Archiver:
         if archiving_member(notes, members) != agent.config.member:
             self._files, self._ddl = [], DdlCount()
             remove(self._checks.directory)
-            self._help_out(notes)
+            self._fill_for_others(notes)
             return
         try:
             self._archive(notes, members)
@@ -90,7 +90,7 @@ class Archiver:
             self._files, self._faults = [], self._faults + 1
             note(state, f"{(text_of(state).split() or ['0'])[0]}\t{exc}")
             if str(exc) != self._last_error:
-                say(f"the binary log is not archived: {exc}")
+                log_line(f"the binary log is not archived: {exc}")
             self._last_error = str(exc)
             if self._faults % (2 if isinstance(exc, skips.UndecidedError) else 3) == 0:
                 agent.notebook.write("nologs", str(exc))
@@ -101,7 +101,7 @@ class Archiver:
 
     def _archive(self, notes: Notes, members: list[Standing]) -> None:
         agent, at = self._agent, now() - 1
-        occasion = ([(one.id, one.state) for one in members], now() // _CHECK_SECONDS)
+        occasion = ([(member.id, member.state) for member in members], now() // _CHECK_SECONDS)
         is_idle = int(agent.cluster.own.status("wsrep_last_committed")) == self._seqno
         is_idle &= bool(candidates(members))  # a desynced member may just have stopped applying
         compares = not is_idle and (not self._files or occasion != self._compared)
@@ -111,11 +111,11 @@ class Archiver:
             self._line, self._line_since, self._files, is_idle = line.name, now(), [], False
         if self._files and is_idle and abs(now() - self._at) < _IDLE_SECONDS:
             return
-        percent, advice = room_left(notes, now())
+        percent, advice = free_space(notes, now())
         if percent < _FREE_PERCENT:
             raise BackupError(advice)
         catalogue = None if self._files else agent.repository.open()
-        alone = [agent.cluster.own] if sum(one.serves for one in members) == 1 else []
+        alone = [agent.cluster.own] if sum(member.serves for member in members) == 1 else []
         self._ddl.begin_round(agent.cluster.everybody() if "apart" in notes else alone)
         if not is_idle:
             seqno = int(agent.cluster.own.status("wsrep_last_committed"))
@@ -133,7 +133,9 @@ class Archiver:
             raise BackupError(message)
         elif len(files) > 1 and files[0].before is not None:
             is_behind = elsewhere > (files[-1].before or 0)
-            is_complete = self._marker or (not is_behind and sum(bool(one.state) for one in members) > 1)
+            is_complete = self._marker or (
+                not is_behind and sum(bool(member.state) for member in members) > 1
+            )
             self._save(log, files, at if is_complete else log.complete_until(-1))
             # One more snapshot follows the last transaction, so that its second becomes restorable soon.
             self._at = at if is_idle else 0
@@ -142,26 +144,32 @@ class Archiver:
                 raise skips.UndecidedError(message)
 
     def _resumed(self, log: MemberLog, catalogue: Catalogue, line: Timeline) -> list[LogFile]:
-        """The files after the last archived transaction, or else after the first that a backup needs."""
-        agent, logs = self._agent, [one for one in catalogue.logs if one.line == line.name]
+        """Return the files after the last archived transaction, or else after the first that a
+        backup needs.
+        """
+        agent, logs = self._agent, [entry for entry in catalogue.logs if entry.line == line.name]
         marker = catalogue.last_marker(line.name)
         if marker and self._marker and log.contradicts(marker):
             timeline.begin(agent, agent.notebook.read(), "the members' GTIDs do not continue the archive's")
             return []
         present = log.read(log.names[-1]).before or 0
-        needed = min((one.gtid.number for one in catalogue.backups if one.line == line.name), default=present)
-        archived = min(max((one.last for one in logs), default=needed), present)
+        needed = min(
+            (backup.gtid.number for backup in catalogue.backups if backup.line == line.name), default=present
+        )
+        archived = min(max((entry.last for entry in logs), default=needed), present)
         self._parent, self._examined, self._checks = "", (), Checks(self._checks.directory, archived)
         self._lost, self._highest_rank = None, catalogue.highest_rank
         return log.after(archived)
 
     def _continued(self, log: MemberLog) -> list[LogFile]:
-        """The files since the current snapshot's start; none if they expired or an SST replaced them."""
+        """Return the files since the current snapshot's start; none if they expired or an SST
+        replaced them.
+        """
         base = self._files[0]
         if base.name not in log.names:
             return []
         files = files_after(map(log.read, reversed(log.names[log.names.index(base.name) :])), -1)
-        return files if files[:1] == [base] and all(one.before is not None for one in files) else []
+        return files if files[:1] == [base] and all(file.before is not None for file in files) else []
 
     def _save(self, log: MemberLog, files: list[LogFile], at: int) -> None:
         is_last = False
@@ -175,7 +183,7 @@ class Archiver:
             is_last = count == len(files) - 1
             until, marker = (at, self._marker) if is_last else (None, None)
             saved = self._snapshot(log, files[: count + 1], until, marker)
-            if any(one.unknown for name, one in self._checks.files.items() if name not in known):
+            if any(checked.unknown for name, checked in self._checks.files.items() if name not in known):
                 self._examined = ()
             self._checks.forget(files[:resumed])
             self._superseded += [self._parent] if self._parent and count >= len(self._files) - 1 else []
@@ -189,7 +197,7 @@ class Archiver:
 
     def _save_decided(self, log: MemberLog, files: list[LogFile]) -> None:
         """Saves the files before the first that has to wait, since newer files may keep having to."""
-        count = next(index for index, one in enumerate(files) if one.name not in self._checks.files)
+        count = next(index for index, file in enumerate(files) if file.name not in self._checks.files)
         archived = self._files[-1].before if self._files else self._checks.floor
         if count and (files[count].before or 0) > (archived or 0):
             until = log.complete_until(log.names.index(files[count].name))
@@ -205,7 +213,7 @@ class Archiver:
         except ResticError as exc:
             if exc.status == LOCKED:
                 return
-            say(f"superseded snapshots of the binary log stay until the next backup: {exc}")
+            log_line(f"superseded snapshots of the binary log stay until the next backup: {exc}")
         del self._superseded[:500]
 
     def _watch_gaps(self, notes: Notes) -> None:
@@ -217,7 +225,7 @@ class Archiver:
         if occasion != self._examined or is_overdue:
             catalogue = agent.repository.owned()
             self._highest_rank = catalogue.highest_rank
-            backups = [one for one in catalogue.backups if one.line == self._line]
+            backups = [backup for backup in catalogue.backups if backup.line == self._line]
             self._examined, point = occasion, timeline.last_point(agent)
             self._unreached = self._fill_gaps(catalogue, notes, is_overdue=is_overdue)
             if backups and (skip := walk(catalogue, backups[-1]).unknown()):
@@ -228,16 +236,16 @@ class Archiver:
                 self._unreached = "the cluster's GTIDs do not continue those of any backup"
         if self._unreached and not notes.has_gap and agent.notebook.read()["full"] == full:
             why = f"{self._unreached}: later moments can be restored once the next backup is there"
-            say(why)
+            log_line(why)
             agent.notebook.write("gap", why)
 
     def _fill_gaps(self, catalogue: Catalogue, notes: Notes, *, is_overdue: bool) -> str:
         """Fills gaps, or asks the other agents to. Returns one that is given up and needs a backup."""
         newest_first = reversed(gaps(catalogue, self._line, now()))
         # The pending gap comes first, or it would never be reported while new gaps keep arising.
-        for gap in sorted(newest_first, key=lambda one: one != notes.missing):
+        for gap in sorted(newest_first, key=lambda gap: gap != notes.missing):
             if gap == notes.missing and is_overdue:
-                say(f"{gap} are in no member's binary log any more")
+                log_line(f"{gap} are in no member's binary log any more")
                 self._lost = gap
                 self._agent.notebook.delete("missing")
             if gap == self._lost:
@@ -252,7 +260,7 @@ class Archiver:
             self._agent.notebook.delete("missing")
         return ""
 
-    def _help_out(self, notes: Notes) -> None:
+    def _fill_for_others(self, notes: Notes) -> None:
         if notes.missing and notes["missing"] != self._offered and self._fill(notes.missing):
             self._agent.notebook.delete("missing")
         self._offered = notes["missing"]
@@ -265,9 +273,9 @@ class Archiver:
         log = MemberLog(self._agent, line)
         files = log.after(gap.after)
         with suppress(StopIteration):
-            files = files[: 1 + next(i for i, one in enumerate(files) if (one.before or 0) >= gap.until)]
+            files = files[: 1 + next(i for i, file in enumerate(files) if (file.before or 0) >= gap.until)]
             if not files[0].is_after(gap.after):
-                say(f"archives {gap}, which the archiving member does not have")
+                log_line(f"archives {gap}, which the archiving member does not have")
                 checks = Checks(self._agent.config.backup_dir / f"{peers.SCRATCH}gap", gap.after)
                 while len(files) > 1:
                     count, resumed = log.portion(files, checks)

@@ -41,7 +41,7 @@ class Head:
     first: Position
 
     def before(self, domain: int) -> int | None:
-        """The last sequence number before the file. After an SST, the file's GTID list is empty."""
+        """Return the last sequence number before the file. After an SST, the file's GTID list is empty."""
         listed, first = self.listed.get(domain), self.first.get(domain)
         if first and (not listed or first.number <= listed.number):
             return first.number - 1
@@ -69,13 +69,13 @@ def opened(path: Path) -> Iterator[Bytes]:
 
 
 def files_in(directory: Path) -> list[Path]:
-    """The log files of a snapshot that was restored into the directory, oldest first."""
+    """Return the log files of a snapshot that was restored into the directory, oldest first."""
     files = [path for path in directory.rglob("*") if path.is_file()]
     return sorted(files, key=lambda path: int(path.suffix[1:]))
 
 
 def events(data: Bytes) -> Iterator[tuple[int, int, int]]:
-    """Type, start and end of each event. A crash may have cut the last one short."""
+    """Yield the type, start and end of each event. A crash may have cut the last one short."""
     start, length, unpack = len(MAGIC), len(data), HEADER.unpack_from
     while start + HEADER.size <= length:
         _, kind, _, size = unpack(data, start)
@@ -86,25 +86,25 @@ def events(data: Bytes) -> Iterator[tuple[int, int, int]]:
 
 
 def gtid_at(data: Bytes, start: int) -> tuple[Gtid, int, int]:
-    """The GTID, time and flags of the GTID event that starts there."""
+    """Return the GTID, time and flags of the GTID event that starts there."""
     time, _, server, _ = HEADER.unpack_from(data, start)
     number, domain, flags = _GTID_BODY.unpack_from(data, start + HEADER.size)
     return Gtid(domain, server, number), time, flags
 
 
 def _listed_at(data: Bytes, start: int) -> list[Gtid]:
-    """The GTID list event at `start`: one GTID per domain and server, a domain's newest last."""
+    """Return the GTID list event at `start`: one GTID per domain and server, a domain's newest last."""
     body = start + HEADER.size
     count = struct.unpack_from("<I", data, body)[0] & 0x0FFFFFFF
     return [Gtid(*_LISTED.unpack_from(data, body + 4 + index * _LISTED.size)) for index in range(count)]
 
 
 def state_at(data: Bytes, offset: int) -> list[Gtid]:
-    """The last GTID of each domain and server before an offset; the newest of a domain comes last."""
+    """Return the last GTID of each domain and server before an offset; the newest of a domain comes last."""
     state: dict[tuple[int, int], Gtid] = {}
     for kind, start, _ in events(data):
         if kind == GTID_LIST:
-            state = {(one.domain, one.server): one for one in _listed_at(data, start)}
+            state = {(other.domain, other.server): other for other in _listed_at(data, start)}
         elif kind == GTID:
             if start >= offset:
                 break
@@ -133,7 +133,7 @@ def head(data: Bytes, domain: int) -> Head:
 
 
 def transactions(data: Bytes) -> Iterator[Transaction]:
-    """The complete transactions of a file, in order."""
+    """Yield the complete transactions of a file, in order."""
     current: Transaction | None = None
     begin = flags = 0
     last = (0, 0, 0)
@@ -181,7 +181,9 @@ def copy(data: Bytes, spans: list[Span], file: IO[bytes]) -> None:
 
 
 def holds(data: Bytes, gtid: Gtid, text: str) -> bool | None:
-    """Whether the transaction with that domain and number contains the text; None if the file lacks it."""
+    """Return whether the transaction with that domain and number contains the text; None if the file lacks
+    it.
+    """
     begin = None
     for kind, start, _ in events(data):
         if kind == GTID and begin:

@@ -28,7 +28,9 @@ def clear_unfinished(config: Config) -> bool:
 
 
 def _request(config: Config, method: str, address: str, region: str = "") -> str:
-    """A request with AWS Signature Version 4, repeated once if the answer names the bucket's region."""
+    """Send a request with AWS Signature Version 4, and repeat it once if the answer names the bucket's
+    region.
+    """
     url, at, empty = urlsplit(address), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()), sha256().hexdigest()
     access, secret = re.findall(r" = (.*)", config.secret("s3").read_text())
     headers = {"host": url.netloc, "x-amz-content-sha256": empty, "x-amz-date": at}

@@ -109,7 +109,7 @@ class Entry:
 
     @property
     def short(self) -> str:
-        """The abbreviated ID that users see."""
+        """Return the abbreviated ID that users see."""
         return self.id[:8]
 
 
@@ -136,11 +136,11 @@ class Log(Entry):
 
     @property
     def domain(self) -> int:
-        """The cluster's GTID domain."""
+        """Return the cluster's GTID domain."""
         return _domain_of(self.line)
 
     def replays(self, domain: int) -> bool:
-        """Whether a restore replays the domain. If the local one is unknown, only the cluster's is."""
+        """Return whether a restore replays the domain. If the local one is unknown, only the cluster's is."""
         return domain == self.domain or self.local not in (None, domain)
 
 
@@ -177,40 +177,40 @@ class Catalogue:
     is_shared: bool = False
 
     def __post_init__(self) -> None:
-        self.backups.sort(key=lambda one: (one.rank, one.gtid.number, one.id))
-        self.logs.sort(key=lambda one: (one.rank, one.last, one.id))
+        self.backups.sort(key=lambda backup: (backup.rank, backup.gtid.number, backup.id))
+        self.logs.sort(key=lambda log: (log.rank, log.last, log.id))
 
     @property
     def highest_rank(self) -> int:
-        """What the next entry has to outrank (`rank_tags`)."""
-        return max((one.rank[0] for one in [*self.backups, *self.logs]), default=0)
+        """Return the rank that the next entry has to exceed (`rank_tags`)."""
+        return max((entry.rank[0] for entry in [*self.backups, *self.logs]), default=0)
 
     def last_marker(self, line: str) -> Marker | None:
-        """The newest marker that is archived in a timeline."""
-        return next((one.marker for one in reversed(self.logs) if one.line == line and one.marker), None)
+        """Return the newest marker that is archived in a timeline."""
+        return next((log.marker for log in reversed(self.logs) if log.line == line and log.marker), None)
 
     def rows_of(self, backup: Backup) -> Part | None:
-        """The snapshot with the checksums that were taken after a backup."""
-        return next((one for one in self.parts if one.kind == "rows" and one.of == backup.name), None)
+        """Return the snapshot with the checksums that were taken after a backup."""
+        return next((part for part in self.parts if part.kind == "rows" and part.of == backup.name), None)
 
     def test_result_of(self, backup: Backup) -> Part | None:
-        """The latest result of a restore test for the log that follows a backup."""
-        results = (one for one in reversed(self.parts) if one.kind == "proof" and one.of == backup.name)
-        return max(results, key=lambda one: one.started, default=None)
+        """Return the latest result of a restore test for the log that follows a backup."""
+        results = (part for part in reversed(self.parts) if part.kind == "proof" and part.of == backup.name)
+        return max(results, key=lambda result: result.started, default=None)
 
 
 def series(version: str) -> str:
-    """`10.11` for `10.11.14-MariaDB`."""
+    """Return the release series, such as `10.11` for `10.11.14-MariaDB`."""
     return ".".join(version.split(".")[:2])
 
 
 def foreign_tags(gtids: Sequence[Gtid]) -> list[str]:
-    """The tag for foreign GTIDs, joined by `+` since a tag cannot contain commas."""
+    """Return the tag for foreign GTIDs, joined by `+` since a tag cannot contain commas."""
     return [f"foreign={'+'.join(map(str, gtids))}"] if gtids else []
 
 
 def rank_tags(highest: int, now: int) -> list[str]:
-    """The tag that places a new snapshot after the rank `highest`, if its date does not."""
+    """Return the tag that places a new snapshot after the rank `highest`, if its date does not."""
     return [f"rank={highest + 1}"] if highest > now else []
 
 
@@ -218,10 +218,17 @@ def read_catalogue(text: str, cluster: str = "") -> Catalogue:
     """Parses the output of `restic snapshots --json`, ignoring snapshots that are not ours."""
     try:
         tagged = [
-            (one, dict(tag.partition("=")[::2] for tag in one.get("tags") or ())) for one in json.loads(text)
+            (snapshot, dict(tag.partition("=")[::2] for tag in snapshot.get("tags") or ()))
+            for snapshot in json.loads(text)
         ]
-        names = {one.get("hostname", cluster) for one, tags in tagged if {"line", "switch"} & set(tags)}
-        own = [(one, tags) for one, tags in tagged if cluster in ("", one.get("hostname", cluster))]
+        names = {
+            snapshot.get("hostname", cluster) for snapshot, tags in tagged if {"line", "switch"} & set(tags)
+        }
+        own = [
+            (snapshot, tags)
+            for snapshot, tags in tagged
+            if cluster in ("", snapshot.get("hostname", cluster))
+        ]
         return replace(_sorted_out(own), is_shared=bool(cluster and names - {cluster}))
     except (ValueError, KeyError, TypeError, IndexError) as exc:
         message = f"restic's list of snapshots cannot be read: {exc!r}"
@@ -255,8 +262,10 @@ def _sorted_out(tagged: list[tuple[dict[str, Any], dict[str, str]]]) -> Catalogu
                 )
             )
     claims = (tags for _, tags in tagged if "owner" in tags)
-    owners = (Owner(int(one["turn"]), one["uuid"], one["switch"], one.get("others", "")) for one in claims)
-    uploads = sorted(filter(None, (read_uploads(*one) for one in tagged)))
+    owners = (
+        Owner(int(claim["turn"]), claim["uuid"], claim["switch"], claim.get("others", "")) for claim in claims
+    )
+    uploads = sorted(filter(None, (read_uploads(*pair) for pair in tagged)))
     return Catalogue(
         backups=backups, logs=logs, parts=parts, uploads=uploads, owner=max(owners, default=None)
     )
@@ -270,7 +279,9 @@ def _log(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> Log:
         last=int(tags["last"]),
         local=int(tags["local"]) if "local" in tags else None,
         marker=Marker(gtid, token) if (gtid := parse_gtid(marked)) else None,
-        unknown=tuple(Skip(*map(int, one.split("."))) for one in tags.get("unknown", "").split("+") if one),
+        unknown=tuple(
+            Skip(*map(int, skip.split("."))) for skip in tags.get("unknown", "").split("+") if skip
+        ),
     )
 
 

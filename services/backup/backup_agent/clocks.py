@@ -12,14 +12,16 @@ Offsets = Mapping[str, float]
 
 
 def is_future(at: int, now: int) -> bool:
-    """Whether no clock that agrees with this agent's can have written the date."""
+    """Return whether no clock that agrees with this agent's can have written the date."""
     return at > now + 2 * TOLERANCE
 
 
 def is_outvoted(offset: float, offsets: Offsets) -> bool:
-    """Whether most members, and at least two, agree on another time."""
-    others = [one for one in offsets.values() if abs(one - offset) > TOLERANCE]
-    votes = max((sum(0 <= other - one <= TOLERANCE for other in others) for one in others), default=0)
+    """Return whether most members, and at least two, agree on another time."""
+    others = [other_offset for other_offset in offsets.values() if abs(other_offset - offset) > TOLERANCE]
+    votes = max(
+        (sum(0 <= other - candidate <= TOLERANCE for other in others) for candidate in others), default=0
+    )
     return votes > max(len(offsets) / 2, 1)
 
 

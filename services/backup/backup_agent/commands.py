@@ -27,17 +27,17 @@ from .archive import ARCHIVED, WAKE, archiving_member
 from .config import read_config
 from .errors import BackupError
 from .extract import extract, request_extract
-from .plan import PlanError, described, parse_target, plan
+from .plan import PlanError, parse_target, plan, plan_lines
 from .restore_test import run_test
 from .search import search
 from .sql import SqlError
 from .state_copy import keep_state
-from .system import note, now, say, text_of
+from .system import log_line, note, now, text_of
 from .take import take_when_free
 
 
 def main() -> int:
-    """Returns the exit status."""
+    """Run the command, and return the exit status."""
     verb, name, *words = sys.argv[1:]
     to_source = words[:1] == ["--source"]
     agent, words = connect(read_config(os.environ), to_source=to_source), words[to_source:]
@@ -47,7 +47,7 @@ def main() -> int:
             os.dup(0)
             os.dup2(nothing.fileno(), 0)
         status = _outcome(lambda: _JOBS[name.partition("-")[0]](agent, *words))
-        note(jobs.place_of(agent.config, name) / "status", str(status))
+        note(jobs.job_directory(agent.config, name) / "status", str(status))
         return status
     actions: Mapping[str, Callable[[], object]] = {
         "serve": lambda: _serve(agent, name),
@@ -75,10 +75,10 @@ def _serve(agent: Agent, role: str) -> None:
     shutil.chown(config.run_dir, "mysql")
     agent.cluster.write_login()
     if role == "prover":
-        say(f"waits for a backup to test beside {config.member}")
+        log_line(f"waits for a backup to test beside {config.member}")
         prover.serve_one(agent, lambda words, data: _outcome(lambda: _in_prover(agent, words, data)))
     elif role == "room":
-        daemon.repeat(lambda: daemon.watch_room(agent))
+        daemon.repeat(lambda: daemon.watch_space(agent))
     elif role == "uploads":
         with suppress(SqlError):
             agent.notebook.release_all()
@@ -95,19 +95,30 @@ def _in_prover(agent: Agent, words: Sequence[str], data: Path) -> None:
 
 
 def _backups(agent: Agent, *, with_tests: bool = False) -> Iterable[str]:
-    """ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs. with_tests: ARCHIVED TESTED FAILURE PARTIAL [GAP]."""
+    """Return a line for each backup: ID AT MEMBER BYTES GTID VERSION UNTIL, with tabs.
+
+    `with_tests` adds ARCHIVED TESTED FAILURE PARTIAL [GAP].
+    """
     catalogue = agent.repository.catalogue()
     reaches = windows.reaches(catalogue)
-    for one in catalogue.backups:
-        archived, restorable, proven, failed, is_partial = reaches[one.id]
-        fields = (one.short, one.at, one.member, one.size, one.gtid, one.version, restorable or one.at)
+    for backup in catalogue.backups:
+        archived, restorable, proven, failed, is_partial = reaches[backup.id]
+        fields = (
+            backup.short,
+            backup.at,
+            backup.member,
+            backup.size,
+            backup.gtid,
+            backup.version,
+            restorable or backup.at,
+        )
         more = (archived, proven, failed or "-", int(is_partial)) if with_tests else ()
-        gap = windows.gap_of(catalogue, one) if with_tests else ""
+        gap = windows.gap_of(catalogue, backup) if with_tests else ""
         yield "\t".join(map(str, (*fields, *more, *filter(None, [gap]))))
 
 
 def _state(agent: Agent) -> list[str]:
-    """The state of a restore, and `serves` if the member is Synced or a donor."""
+    """Return the state of a restore, and `serves` if the member is Synced or a donor."""
     found = restore.state(agent.config)
     with suppress(SqlError):
         found["serves"] = "yes" if agent.cluster.own.status("wsrep_local_state") in ("2", "4") else ""
@@ -117,17 +128,17 @@ def _state(agent: Agent) -> list[str]:
 def _plan(agent: Agent, wanted: str, target: str) -> list[str]:
     catalogue = agent.repository.catalogue(wanted)
     try:
-        return described(catalogue, plan(catalogue, wanted, parse_target(target)), parse_target(target))
+        return plan_lines(catalogue, plan(catalogue, wanted, parse_target(target)), parse_target(target))
     except PlanError as exc:
         return [f"fault {exc}"]
 
 
 def _archive(agent: Agent) -> list[str]:
     """Archives what has been committed by now, if it is this agent's turn. Answers with any error."""
-    spool, asked = agent.config.spool, now()
-    wait_for(lambda: now() > asked + 1, 3)  # the log's times are whole seconds
+    spool, requested_at = agent.config.spool, now()
+    wait_for(lambda: now() > requested_at + 1, 3)  # the log's times are whole seconds
     (spool / WAKE).touch()
-    wait_for(lambda: (at := text_of(spool / ARCHIVED)).isdecimal() and int(at) > asked + 1, 20)
+    wait_for(lambda: (at := text_of(spool / ARCHIVED)).isdecimal() and int(at) > requested_at + 1, 20)
     return text_of(spool / ARCHIVED).split("\t", 1)[1:]
 
 
@@ -146,9 +157,11 @@ _JOBS: Mapping[str, Callable[..., object]] = {
     "restore_uploads": uploads.restore,
 }
 _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
-    "turn": lambda agent: [agent.whose_turn() or _nobody()],
+    "turn": lambda agent: [agent.member_to_back_up() or _no_member()],
     "archiver": lambda agent: [archiving_member(agent.notebook.read(), agent.cluster.standings())],
-    "members": lambda agent: [one.value("SELECT @@wsrep_node_name") for one in agent.cluster.everybody()],
+    "members": lambda agent: [
+        member.value("SELECT @@wsrep_node_name") for member in agent.cluster.everybody()
+    ],
     "health": daemon.health_now,
     "notebook": lambda agent: [
         "\t".join(map(str, (what, *row))) for what, row in agent.notebook.read().items()
@@ -156,7 +169,7 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
     "backups": _backups,
     "windows": lambda agent: _backups(agent, with_tests=True),
     "uploads": lambda agent: [
-        f"{one.id[:8]} {one.at} {one.size}" for one in agent.repository.catalogue().uploads
+        f"{backup.id[:8]} {backup.at} {backup.size}" for backup in agent.repository.catalogue().uploads
     ],
     "plan": _plan,
     "archive": _archive,
@@ -174,6 +187,6 @@ _QUESTIONS: Mapping[str, Callable[..., Iterable[object] | None]] = {
 }
 
 
-def _nobody() -> str:
+def _no_member() -> str:
     message = "no member is Synced"
     raise BackupError(message)

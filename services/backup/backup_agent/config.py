@@ -48,26 +48,26 @@ class Config:
 
     @property
     def keep_dir(self) -> Path:
-        """The member's state files in its volume (services/galera/member.sh)."""
+        """Return the member's state files in its volume (services/galera/member.sh)."""
         return self.data_dir / ".galera-swarm"
 
     @property
     def backup_dir(self) -> Path:
-        """The agent's requests to the member (member/beside) and to the prover."""
+        """Return the agent's requests to the member (member/beside) and to the prover."""
         return self.keep_dir / "backup"
 
     @property
     def login(self) -> Path:
-        """The option file with root's password."""
+        """Return the option file with root's password."""
         return self.run_dir / "root.cnf"
 
     @property
     def switch(self) -> str:
-        """A random ID that the stack renews whenever backups are enabled."""
+        """Return a random ID that the stack renews whenever backups are enabled."""
         return hashlib.sha256(text_of(self.secret("line")).encode()).hexdigest()[:6]
 
     def secret(self, name: str) -> Path:
-        """One of the agents' Docker secrets."""
+        """Return one of the agents' Docker secrets."""
         return self.secrets_dir / f"backup_{name}"
 
 
@@ -75,9 +75,9 @@ def read_config(environ: Mapping[str, str]) -> Config:
     """Builds the Config from environment variables."""
     member = environ["GALERA_MEMBER"]
     given: dict[str, Any] = {"member_host": member}
-    for one in fields(Config):
-        if (value := environ.get(f"BACKUP_{one.name.upper()}")) and callable(one.type):
-            given[one.name] = one.type(value)
+    for field in fields(Config):
+        if (value := environ.get(f"BACKUP_{field.name.upper()}")) and callable(field.type):
+            given[field.name] = field.type(value)
     return Config(
         member=member, cluster=environ["GALERA_CLUSTER_NAME"], peers=environ["GALERA_PEERS"], **given
     )

@@ -28,12 +28,12 @@ from .schedule import (
     may_retry,
 )
 from .sql import SqlError
-from .system import note, now, remove, remove_if_empty, say, server_version, text_of
+from .system import log_line, note, now, remove, remove_if_empty, server_version, text_of
 from .take import take
 from .tidy import UNTIDY, tidy
 
 #: Seconds between checks of the notebook: normally, and while something is due.
-_CALM, _EAGER = 15, 2
+_SLOW_POLL, _FAST_POLL = 15, 2
 #: Seconds after its start in which a member stays free for joiners, if any member is not Synced.
 _JOINER_SECONDS = 120
 #: Seconds for which a backup that is due only by the schedule waits for a member other than the writer.
@@ -52,7 +52,7 @@ def serve(agent: Agent) -> None:
     note(config.spool / _STARTED, str(now()))
     with suppress(SqlError):
         agent.notebook.release_all()
-    say(f"backs up {config.member} when it is its turn")
+    log_line(f"backs up {config.member} when it is its turn")
     archiver, scheduler = Archiver(agent), Scheduler(agent)
 
     def archive() -> float:
@@ -63,7 +63,7 @@ def serve(agent: Agent) -> None:
 
     loops: list[Callable[[], float]] = [archive, lambda: watch_member(agent), lambda: unlock(agent)]
     loops += [lambda: purge.watch(agent)]
-    loops += [lambda: watch_room(agent)] if config.store_dir.is_dir() else []
+    loops += [lambda: watch_space(agent)] if config.store_dir.is_dir() else []
     loops += [lambda: _write_metrics(agent)] if config.metrics_dir.is_dir() else []
     for loop in loops:
         threading.Thread(target=repeat, args=(loop,), daemon=True).start()
@@ -78,7 +78,7 @@ def repeat(step: Callable[[], float]) -> None:
             pause, last_error = step(), ""
         except (BackupError, OSError) as exc:
             if str(exc) != last_error:
-                say(str(exc))
+                log_line(str(exc))
             backs_off = last_error and not isinstance(exc, SqlError)  # the archive resumes with the cluster
             pause, last_error = min(2 * pause, 40) if backs_off else 5, str(exc)
         except Exception:  # noqa: BLE001 -- a bug in one loop must not end backups
@@ -90,7 +90,7 @@ def repeat(step: Callable[[], float]) -> None:
 def watch_member(agent: Agent) -> float:
     """Publishes the member's free space, and makes a backup due after a change that is not logged."""
     space.publish(agent)
-    if agent.whose_turn() == agent.config.member:
+    if agent.member_to_back_up() == agent.config.member:
         known, found = agent.notebook.read()["unlogged"].text, agent.cluster.own.value(plugins.UNLOGGED)
         if known != found:
             if known:
@@ -100,7 +100,10 @@ def watch_member(agent: Agent) -> float:
 
 
 def unlock(agent: Agent) -> float:
-    """A shared lock that a power cut or an outage has left would block pruning for half an hour."""
+    """Remove this agent's stale locks.
+
+    A shared lock that a power cut or an outage has left would block pruning for half an hour.
+    """
     agent.notebook.read()  # raises until the cluster is up
     if agent.clock_skew():  # restic would take the other agents' live locks for expired
         return 60
@@ -135,10 +138,10 @@ class Scheduler:
         self._tidied_after = 0
 
     def poll(self) -> float:
-        """Seconds until the next check."""
+        """Start what is due, and return the seconds until the next check."""
         agent, notes = self._agent, self._agent.notebook.read()
-        if (misdated := notes.misdated(now())) and agent.whose_turn() == agent.config.member:
-            say(f"a clock has been wrong: these records were dated in the future: {', '.join(misdated)}")
+        if (misdated := notes.misdated(now())) and agent.member_to_back_up() == agent.config.member:
+            log_line(f"a clock has been wrong: these records were dated in the future: {', '.join(misdated)}")
             if "proof" in misdated:  # its true date is unknown, so the test is repeated
                 agent.notebook.delete("proof")
             agent.notebook.redate(*misdated)
@@ -147,7 +150,7 @@ class Scheduler:
         if self._is_backup_due(notes):
             if not self._is_own_turn(notes):
                 waits = notes.failures or is_claimed(notes, "job") or not may_retry(notes, now())
-                return _CALM if waits or agent.clock_skew() else _EAGER
+                return _SLOW_POLL if waits or agent.clock_skew() else _FAST_POLL
             with suppress(TakenError):
                 take(agent)
             notes = agent.notebook.read()
@@ -156,7 +159,7 @@ class Scheduler:
             if notes.keys() & {"proof", "unproven", "untested"}:  # the first test precedes any cleanup
                 self._tidy(notes["full"].at)
             self._start_test(notes)
-        return _CALM
+        return _SLOW_POLL
 
     def _tidy(self, backed_up: int) -> None:
         untidy, error = self._agent.config.backup_dir / UNTIDY, self._agent.config.spool / _TIDY_ERROR
@@ -164,12 +167,12 @@ class Scheduler:
             return
         self._tidied_after = backed_up  # a new backup ends the back-off
         try:
-            if tidy(self._agent, must_yield=self._has_better_things_to_do):
+            if tidy(self._agent, must_yield=self._has_more_urgent_work):
                 remove(untidy)
             self._tidy_failures = 0
             remove(error)
         except (BackupError, OSError) as exc:
-            say(f"old backups could not be removed, and stay for now: {exc}")
+            log_line(f"old backups could not be removed, and stay for now: {exc}")
             self._tidy_again = time.monotonic() + (_TIDY_SECONDS << min(self._tidy_failures, 4))
             self._tidy_failures += 1
             if self._tidy_failures >= MANY_FAILURES:
@@ -181,18 +184,18 @@ class Scheduler:
             self._test.start()
 
     def _is_test_due(self, notes: Notes) -> bool:
-        """Whether a restore test is due and should run beside this member."""
+        """Return whether a restore test is due and should run beside this member."""
         agent, config = self._agent, self._agent.config
         is_due = is_test_due(notes, due=latest_due(now(), config.verify), now=now())
-        return is_due and agent.whose_turn() == config.member and not prover.is_busy(config)
+        return is_due and agent.member_to_back_up() == config.member and not prover.is_busy(config)
 
     def _run_test(self) -> None:
         try:
             prover.request(self._agent, "-")
         except (BackupError, OSError) as exc:
-            say(str(exc))
+            log_line(str(exc))
 
-    def _has_better_things_to_do(self) -> bool:
+    def _has_more_urgent_work(self) -> bool:
         notes = self._agent.notebook.read()
         is_in_use = is_claimed(notes, "job") or is_claimed(notes, "reading")
         return is_in_use or self._is_backup_due(notes) or self._is_test_due(notes)
@@ -201,7 +204,7 @@ class Scheduler:
         config = self._agent.config
         if clocks.is_future(notes["full"].at, now()):
             return True
-        due, line = latest_due(now(), config.schedule), timeline.noted_as(config, notes["line"].text)
+        due, line = latest_due(now(), config.schedule), timeline.shared_name(config, notes["line"].text)
         if not is_backup_due(notes, due=due, version=server_version(), line=line):
             return False
         earlier = latest_due(now() - _READER_SECONDS, config.schedule)
@@ -212,7 +215,10 @@ class Scheduler:
         return not (is_unscheduled_first and self._awaits_restore())
 
     def _awaits_restore(self) -> bool:
-        """Whether the cluster is empty and its repository is inherited. A backup would hide the real one."""
+        """Return whether the cluster is empty and its repository is inherited.
+
+        A backup would hide the real one.
+        """
         if self._inherits is False or tables.has_any(self._agent.cluster.own):
             return False
         if self._inherits is None:
@@ -220,7 +226,7 @@ class Scheduler:
             with suppress(BackupError):  # the backup itself will report the problem
                 enabled_at = self._agent.notebook.read()["born"].at
                 self._inherits = any(
-                    one.at < enabled_at for one in self._agent.repository.catalogue().backups
+                    backup.at < enabled_at for backup in self._agent.repository.catalogue().backups
                 )
         return self._inherits
 
@@ -228,14 +234,14 @@ class Scheduler:
         agent = self._agent
         if is_claimed(notes, "job") or not may_retry(notes, now()):
             return False
-        if agent.whose_turn(notes.failures) != agent.config.member:
+        if agent.member_to_back_up(notes.failures) != agent.config.member:
             return False
         standings, uptime = agent.cluster.standings(), abs(int(agent.cluster.own.status("Uptime")))
-        are_all_there = all(one.state == 4 for one in standings) and (len(standings) > 1 or uptime > 15)
+        are_all_there = all(member.state == 4 for member in standings) and (len(standings) > 1 or uptime > 15)
         return are_all_there or uptime > _JOINER_SECONDS
 
 
-def watch_room(agent: Agent) -> float:
+def watch_space(agent: Agent) -> float:
     """Creates the repository, and publishes low space on its disk, which only this server sees."""
     config, usage = agent.config, shutil.disk_usage(agent.config.store_dir)
     percent = usage.free * 100 // max(usage.used + usage.free, 1)
@@ -254,7 +260,7 @@ def watch_room(agent: Agent) -> float:
 
 
 def health_now(agent: Agent) -> list[health.Health]:
-    """The health lines. Only the agent that archives, or did so last, has one for the log."""
+    """Return the health lines. Only the agent that archives, or did so last, has one for the log."""
     config, restoring = agent.config, restore.health(agent.config)
     try:
         notes = agent.notebook.read()
@@ -265,7 +271,7 @@ def health_now(agent: Agent) -> list[health.Health]:
     local, offsets = [*restoring, *space.health(agent, notes)], clock_offsets(agent.cluster.standings(2))
     if skew := clocks.disagreement(offsets, config.member):
         local.append(health.Health("clock", 0, "failed", skew))
-    if clocks.is_outvoted(0, offsets):  # this agent cannot tell what is late
+    if clocks.is_outvoted(0, offsets):  # this agent cannot know what is late
         return local
     lines = health.of_backups(notes, now(), schedule=config.schedule, verify=config.verify) + local
     if config.uploads:
@@ -291,7 +297,7 @@ def health_now(agent: Agent) -> list[health.Health]:
 
 
 def _write_metrics(agent: Agent) -> float:
-    """If no member answers, the file goes stale, which raises an alert."""
+    """Write the metrics file. If no member answers, the file goes stale, which raises an alert."""
     with suppress(SqlError):
         note(agent.config.metrics_dir / "backup.prom", health.metrics(health_now(agent)).rstrip())
     return 15

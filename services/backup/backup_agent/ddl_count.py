@@ -2,7 +2,7 @@
 
 Every DDL statement takes a number, and is then either logged or skipped. If the members ran as many
 statements as a round's files have skips and logged DDL, no number is left for an unlogged write of rows.
-The count cannot tell DDL without effect from DDL with sql_log_bin=0.
+The count cannot distinguish DDL without effect from DDL with sql_log_bin=0.
 """
 
 from collections.abc import Sequence
@@ -32,12 +32,15 @@ class DdlCount:
         self._open = ""
 
     def begin_round(self, members: Sequence[Client]) -> None:
-        """Call this before the round's marker. members: whose statements count; none if peers can tell."""
+        """Begin a round; call this before its marker.
+
+        `members` are those whose statements count; none if the peers' logs can explain the skips.
+        """
         self._members = members
         self._current = self._counts()
 
     def end_round(self, directory: Path, names: Sequence[str], domain: int) -> None:
-        """Call this after the log was rotated. names: all its files."""
+        """End a round; call this after the log was rotated. `names` are all of the log's files."""
         closed = names[names.index(self._open) : -1] if self._open in names else []
         ran = sum(count - self._previous.get(name, count) for name, count in self._counts().items())
         self._previous, self._open = self._current, names[-1]
@@ -54,9 +57,9 @@ class DdlCount:
 
 
 def _numbers_taken(path: Path, domain: int) -> int:
-    """How many numbers a file skips or gives to DDL."""
+    """Return how many numbers a file skips or gives to DDL."""
     with binlog.opened(path) as data:
         skips = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
         heads = (binlog.gtid_at(data, start) for kind, start, _ in binlog.events(data) if kind == GTID)
         logged = sum(gtid.domain == domain for gtid, _, flags in heads if flags & STANDALONE)
-    return logged + sum(one.until - one.after for one in skips)
+    return logged + sum(skip.until - skip.after for skip in skips)

@@ -39,8 +39,10 @@ class Request:
 
     @property
     def sources(self) -> list[str]:
-        """The databases that it names."""
-        return [self.database] if self.database else list(dict.fromkeys(one.database for one in self.tables))
+        """Return the databases that it names."""
+        return (
+            [self.database] if self.database else list(dict.fromkeys(table.database for table in self.tables))
+        )
 
 
 def read_request(text: str, *, ignores_case: bool) -> Request:
@@ -50,7 +52,7 @@ def read_request(text: str, *, ignores_case: bool) -> Request:
     def stored(name: str) -> str:
         return name.lower() if ignores_case else name
 
-    tables = dict.fromkeys(Name(*map(stored, one)) for one in given["tables"])
+    tables = dict.fromkeys(Name(*map(stored, parts)) for parts in given["tables"])
     return Request(into=stored(given["into"]), database=stored(given["database"]), tables=list(tables))
 
 
@@ -88,21 +90,21 @@ class Copy:
 
 
 def names_in(server: Client) -> Rows:
-    """Each database, and each table, view, routine and event in it."""
+    """Return each database, and each table, view, routine and event in it."""
     return server.query(_NAMES, _SECONDS)
 
 
 def table_definitions(server: Client, names: Sequence[Name]) -> dict[Name, str]:
-    """The tables' exact definitions, with the defaults of TIMESTAMP columns in UTC."""
+    """Return the tables' exact definitions, with the defaults of TIMESTAMP columns in UTC."""
     session, end = "SET SESSION wsrep_sync_wait = 15, sql_quote_show_create = 1", f"$${new_id()}$$"
 
-    def ask(statement: str) -> list[str]:
+    def query(statement: str) -> list[str]:
         return [row[0] for row in server.query(f"DELIMITER {end}\n{statement}\n{end}\n", _SECONDS)]
 
     statements = "".join(f"SHOW CREATE TABLE {name};\n" for name in names)
     shown = list(server.stream(f"{session};\n{statements}"))
     return {
-        name: exact_labels(exact_defaults(row[1], str(name), ask), str(name), ask)
+        name: exact_labels(exact_defaults(row[1], str(name), query), str(name), query)
         for name, row in zip(names, shown, strict=True)
     }
 
@@ -130,8 +132,8 @@ class Reader:
             copy.left_out.append(
                 (Definition(kind="table", name=name, original=definitions.pop(name)), reason)
             )
-        used = {one for name, text in definitions.items() for one in sequences_of(name, text)}
-        listed |= self._listed({one.database for one in used} - set(self._request.sources))
+        used = {sequence for name, text in definitions.items() for sequence in sequences_of(name, text)}
+        listed |= self._listed({sequence.database for sequence in used} - set(self._request.sources))
         definitions |= self._tables(sorted(used - set(definitions)))
         restored = {*definitions, *views}
         _check_unique(restored)
@@ -157,7 +159,10 @@ class Reader:
         return f"COLLATE {collations[self._request.sources[0]]}"
 
     def _of(self, databases: Iterable[str], select: str, rest: str = "") -> Rows:
-        """Rows for the databases, matched by case. `select` starts and ends with the database column."""
+        """Return the rows for the databases, matched by case.
+
+        `select` starts and ends with the database column.
+        """
         return [
             row
             for database in databases
@@ -166,7 +171,7 @@ class Reader:
         ]
 
     def _listed(self, databases: Iterable[str]) -> dict[Name, list[str]]:
-        """Type, engine, size and rows of each table, view and sequence."""
+        """Return the type, engine, size and rows of each table, view and sequence."""
         select = """SELECT table_schema, table_name, table_type, IFNULL(engine, ''),
             IFNULL(data_length + index_length, 0), IFNULL(table_rows, 0)
             FROM information_schema.tables WHERE table_schema"""
@@ -175,7 +180,7 @@ class Reader:
     def _named(self, listed: Mapping[Name, object]) -> list[Name]:
         for name in self._request.tables:
             if name not in listed:
-                others = [one.name for one in listed if one.database == name.database]
+                others = [other.name for other in listed if other.database == name.database]
                 message = (
                     f"there was no table {name} at that moment{_similar(name.name, others)};"
                     " `galera-swarm backups --find` shows when it was created or dropped"
@@ -261,13 +266,13 @@ class Reader:
 
 
 def _check_unique(names: Iterable[Name]) -> None:
-    for name, count in Counter(one.name for one in names).items():
+    for name, count in Counter(qualified.name for qualified in names).items():
         if count > 1:
             message = f"two objects are called {identifier(name)}: restore them into different databases"
             raise BackupError(message)
 
 
 def _similar(name: str, others: Iterable[str]) -> str:
-    by_lower = {one.lower(): one for one in others}
+    by_lower = {other.lower(): other for other in others}
     close = difflib.get_close_matches(name.lower(), by_lower, 1)
     return f" (there was {identifier(by_lower[close[0]])})" if close else ""

@@ -30,7 +30,7 @@ class NoSpaceError(BackupError):
 
 
 def last_errors(output: str, count: int = 3) -> str:
-    """A program's last error lines, or else its last lines, as one line."""
+    """Return a program's last error lines, or else its last lines, as one line."""
     lines = [line.strip() for line in output.splitlines() if line.strip()]
     errors = [
         line

@@ -26,7 +26,7 @@ from .rebuild import rebuild, roll_forward
 from .relocation import Name
 from .repository import SourceRepository
 from .sql import Client, Rows, SqlError
-from .system import say
+from .system import log_line
 
 LEFT_OUT = "galera_swarm_left_out"
 _UNFINISHED, _FINISHED = "galera-swarm: unfinished restore", "galera-swarm: restored to "
@@ -48,17 +48,17 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
     """Runs a partial restore. data: where to unpack. wanted, to: as for `plan`. text: the request."""
     ignores_case = agent.cluster.anywhere("SELECT @@lower_case_table_names")[0][0] != "0"
     request, target = read_request(text, ignores_case=ignores_case), parse_target(to)
-    asked, into = f"{type(agent.repository).__name__} {wanted} {to} {request}", identifier(request.into)
-    wait_for(agent.whose_turn, 60, 1)  # a backup desyncs a lone member for a moment
+    description, into = f"{type(agent.repository).__name__} {wanted} {to} {request}", identifier(request.into)
+    wait_for(agent.member_to_back_up, 60, 1)  # a backup desyncs a lone member for a moment
     comment, present = _comment_of(agent, request.into), names_in(Loader(agent.cluster, request.into).writer)
-    if comment and comment.endswith(_mark(asked, request.into, present)) and target != NEWEST:
+    if comment and comment.endswith(_mark(description, request.into, present)) and target != NEWEST:
         message = (
             f"nothing was restored: an earlier run has filled {into}, as of {_held(comment)}. Its rows were"
             " not checked again; if they may have changed, drop that database or choose another --into"
         )
-        say(printable(message))
+        log_line(printable(message))
         if any((database, name) == (request.into, LEFT_OUT) for database, name in present):
-            say(printable(f"{OMITTED}the objects listed in {Name(request.into, LEFT_OUT)}"))
+            log_line(printable(f"{OMITTED}the objects listed in {Name(request.into, LEFT_OUT)}"))
         return
     _refuse_existing(request.into, comment, present)
     with agent.reading():
@@ -69,7 +69,7 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
         roll_forward(agent, rebuilt.replay, route, target)
     reached = f"GTID {rebuilt.replay.ending}"
     with rebuilt.server.running() as source:
-        wait_for(agent.whose_turn, 60, 1)
+        wait_for(agent.member_to_back_up, 60, 1)
         loader = Loader(agent.cluster, request.into)
         copy = Reader(source, request, names_in(loader.writer), ignores_case=ignores_case).copy()
         space.check_all(agent, 2 * sum(table.size for table in copy.tables), "the copy with its binary log")
@@ -81,15 +81,18 @@ def extract(agent: Agent, data: Path, wanted: str, to: str, text: str) -> None:
             advice = "do not use it" if is_final else "run the command again"
             message = f"{exc}; {into} is incomplete: {advice}"
             raise BackupError(printable(message)) from exc
-        finished = f"{_FINISHED}{reached} {_mark(asked, request.into, names_in(loader.writer))}"
+        finished = f"{_FINISHED}{reached} {_mark(description, request.into, names_in(loader.writer))}"
         loader.run(f"ALTER DATABASE {into} {copy.options} COMMENT '{finished}'")
-    say(printable(f"{into} is complete, as of {reached}"))
+    log_line(printable(f"{into} is complete, as of {reached}"))
 
 
-def _mark(asked: str, into: str, present: Rows) -> str:
-    """A digest for the comment of a finished copy. It matches only while the copy has all its objects."""
+def _mark(description: str, into: str, present: Rows) -> str:
+    """Return a digest for the comment of a finished copy.
+
+    It matches only while the copy has all its objects.
+    """
     names = sorted(name for database, name in present if database == into)
-    return f"({hashlib.sha256(f'{asked} {names}'.encode()).hexdigest()[:8]})"
+    return f"({hashlib.sha256(f'{description} {names}'.encode()).hexdigest()[:8]})"
 
 
 def _held(comment: str) -> str:
@@ -107,13 +110,13 @@ def _check_request(agent: Agent, request: Request, rows: Part | None, present: R
     for name in request.tables or [Name(request.database, "")]:
         if sizes and name not in known:
             shown = name if name.name else identifier(name.database)
-            say(printable(f"warning: neither the backup nor the cluster has {shown}; is it misspelt?"))
+            log_line(printable(f"warning: neither the backup nor the cluster has {shown}; is it misspelt?"))
     wanted = (size for name, size in sizes.items() if name[0] == request.database or name in request.tables)
     space.check_all(agent, 2 * sum(wanted), "the copy with its binary log")
 
 
 def _comment_of(agent: Agent, database: str) -> str | None:
-    """The database's comment; None if it does not exist."""
+    """Return the database's comment; None if it does not exist."""
     rows = agent.cluster.anywhere(
         "SET SESSION wsrep_sync_wait = 1; SELECT schema_name, schema_comment FROM "
         "information_schema.schemata",
@@ -125,7 +128,7 @@ def _comment_of(agent: Agent, database: str) -> str | None:
 def _refuse_existing(database: str, comment: str | None, present: Rows) -> None:
     """Refuses an existing database, unless it is unfinished or all its tables have been moved out."""
     held = _held(comment or "")
-    is_emptied = held and {name for one, name in present if one == database} <= {"", LEFT_OUT}
+    is_emptied = held and {name for owner, name in present if owner == database} <= {"", LEFT_OUT}
     if comment not in (None, _UNFINISHED) and not is_emptied:
         message = (
             f"the database {identifier(database)} exists{held and f', with a finished restore to {held}'};"
@@ -140,8 +143,8 @@ def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
     present = names_in(loader.writer)
     _refuse_existing(request.into, comment, present)
     if comment is not None:
-        ours = {"", LEFT_OUT, *(one.name.name for one in copy.tables)}
-        ours |= {one.name.name for one in copy.programs}
+        ours = {"", LEFT_OUT, *(table.name.name for table in copy.tables)}
+        ours |= {program.name.name for program in copy.programs}
         there = {name for database, name in present if database == request.into}
         if others := sorted(there - ours):
             message = (
@@ -149,7 +152,7 @@ def _begin(agent: Agent, loader: Loader, request: Request, copy: Copy) -> None:
                 " one; nothing was changed: drop that database, or choose another name for --into"
             )
             raise BackupError(printable(message))
-        say(
+        log_line(
             printable(
                 f"replaces the {'unfinished' if comment == _UNFINISHED else 'emptied'} restore in {into}"
             )
@@ -167,9 +170,9 @@ def _fill(agent: Agent, loader: Loader, source: Client, request: Request, copy: 
             outcome = "sequence restored"
         else:
             outcome = loader.copy_rows(source, table, _progress(agent, table))
-        say(printable(f"[{number}/{len(copy.tables)}] {table.name}: {outcome}"))
+        log_line(printable(f"[{number}/{len(copy.tables)}] {table.name}: {outcome}"))
     left_out = [*copy.left_out, *_create_programs(loader, copy.programs)]
-    if any(one.kind == "event" for one in copy.programs):
+    if any(program.kind == "event" for program in copy.programs):
         _disable_events(agent, request.into)
     if left_out:
         _record(loader, request.into, left_out)
@@ -182,7 +185,7 @@ def _progress(agent: Agent, table: Table) -> Callable[[int], None]:
         nonlocal reported_at
         if time.monotonic() - reported_at > 10:
             space.check_all(agent, 0, "the rest of the copy")
-            say(printable(f"{table.name}: {rows} of about {max(rows, table.rows)} rows"))
+            log_line(printable(f"{table.name}: {rows} of about {max(rows, table.rows)} rows"))
             reported_at = time.monotonic()
 
     return progress
@@ -201,7 +204,7 @@ def _create_programs(loader: Loader, programs: Sequence[Definition]) -> list[tup
             refused.append((program, reason[1]))
         else:
             state = ", disabled" if program.kind == "event" else ""
-            say(printable(f"{program.kind} {program.name}: restored{state}"))
+            log_line(printable(f"{program.kind} {program.name}: restored{state}"))
     if 0 < len(refused) < len(programs):
         return _create_programs(loader, [program for program, _ in refused])
     return refused
@@ -222,12 +225,12 @@ def _record(loader: Loader, database: str, left_out: Sequence[tuple[Definition, 
         f"CREATE OR REPLACE TABLE {LEFT_OUT} (id INT PRIMARY KEY, object TEXT, reason TEXT, "
         "definition LONGTEXT, script LONGTEXT) ENGINE = InnoDB CHARACTER SET utf8mb4;\n"
     ]
-    for number, (one, reason) in enumerate(left_out, start=1):
-        say(printable(f"{OMITTED}{one.kind} {one.name}: {reason}"))
+    for number, (item, reason) in enumerate(left_out, start=1):
+        log_line(printable(f"{OMITTED}{item.kind} {item.name}: {reason}"))
         # The foreign keys held at that moment. With checks, adding one copies the table and blocks writes.
         unchecked = "SET NAMES utf8mb4, foreign_key_checks = 0, check_constraint_checks = 0"
-        back = f"USE {identifier(one.name.database)};\n{unchecked};\n{script(one.original, one.settings)}"
-        values = ", ".join(map(literal, (f"{one.kind} {one.name}", reason, one.original, back)))
+        back = f"USE {identifier(item.name.database)};\n{unchecked};\n{script(item.original, item.settings)}"
+        values = ", ".join(map(literal, (f"{item.kind} {item.name}", reason, item.original, back)))
         statements.append(f"INSERT INTO {LEFT_OUT} VALUES ({number}, {values});\n")
     loader.run("".join(statements))
-    say(printable(f"the definitions of what was left out are in {Name(database, LEFT_OUT)}"))
+    log_line(printable(f"the definitions of what was left out are in {Name(database, LEFT_OUT)}"))

@@ -26,7 +26,10 @@ class Compressor(threading.Thread):
     """Compresses a stream with zstd. size: the bytes so far. status: 0 once all input is compressed."""
 
     def __init__(self, source: IO[bytes], sink: IO[bytes], log: IO[bytes]) -> None:
-        """source: a pipe. It is closed at the end, so that its writer does not block forever."""
+        """Prepare the thread.
+
+        `source` is a pipe, which is closed at the end so that its writer does not block forever.
+        """
         super().__init__(daemon=True)
         self._source, self._sink, self._log = source, sink, log
         self._zstd: subprocess.Popen[bytes] | None = None

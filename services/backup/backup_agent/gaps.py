@@ -41,13 +41,15 @@ class LogFile:
     is_first: bool = False
 
     def is_after(self, number: int) -> bool:
-        """Whether anything that follows this transaction of the cluster may be in an earlier file."""
+        """Return whether anything that follows this transaction of the cluster may be in an earlier file."""
         return self.start is None or self.start > number
 
     @property
     def start(self) -> int | None:
-        """A transaction after which nothing is in an earlier file. Foreign ones may have followed
-        `before`."""
+        """Return a transaction after which nothing is in an earlier file.
+
+        Foreign ones may have followed `before`.
+        """
         return None if self.before is None else self.before + (self.is_first or bool(self.foreign))
 
 
@@ -64,34 +66,39 @@ def log_file(name: str, head: Head, domain: int, local: int) -> LogFile:
 
 
 def files_after(newest_first: Iterable[LogFile], number: int) -> list[LogFile]:
-    """The files, oldest first, with all transactions after `number`, or as many of them as the member has.
+    """Return the files, oldest first, with all transactions after `number`, or as many of them as the member
+    has.
 
     Reads no further back than it has to, for a member may have a hundred thousand files, but at least to the
     one before the newest, which is still being written.
     """
     found: list[LogFile] = []
-    for one in newest_first:
-        before = one.before if one.before is not None or not found else found[-1].before
-        found.append(replace(one, before=before))
-        if one.repeats or (len(found) > 1 and not found[-1].is_after(number)):
+    for file in newest_first:
+        before = file.before if file.before is not None or not found else found[-1].before
+        found.append(replace(file, before=before))
+        if file.repeats or (len(found) > 1 and not found[-1].is_after(number)):
             break
     return found[::-1]
 
 
 def resumed_at(files: Sequence[LogFile]) -> int:
-    """The index of the file that must start the next snapshot, after one with all but the last file."""
+    """Return the index of the file that must start the next snapshot, after one with all but the
+    last file.
+    """
     last = files[-1].before or 0
     return next((index for index in reversed(range(len(files))) if not files[index].is_after(last)), 0)
 
 
 def gaps(catalogue: Catalogue, line: str, now: int) -> list[Gap]:
-    """The gaps after the last day's backups, or else after the newest backup; the latest last."""
-    backups = [one for one in catalogue.backups if one.line == line]
-    recent = list(takewhile(lambda one: one.at >= now - _DAY, reversed(backups))) or backups[-1:]
+    """Return the gaps after the last day's backups, or else after the newest backup; the latest last."""
+    backups = [backup for backup in catalogue.backups if backup.line == line]
+    recent = list(takewhile(lambda backup: backup.at >= now - _DAY, reversed(backups))) or backups[-1:]
     if not recent:
         return []
     covered = sorted((log.first, log.last) for log in catalogue.logs if log.line == line)
-    return [Gap(line, *one) for one in _uncovered(min(one.gtid.number for one in recent), covered)]
+    return [
+        Gap(line, *interval) for interval in _uncovered(min(backup.gtid.number for backup in recent), covered)
+    ]
 
 
 def _uncovered(reached: int, covered: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
@@ -102,5 +109,7 @@ def _uncovered(reached: int, covered: Sequence[tuple[int, int]]) -> Iterator[tup
 
 
 def needs_backup(catalogue: Catalogue, gap: Gap) -> bool:
-    """Whether no backup follows the gap, so that the present cannot be restored."""
-    return not any(one.line == gap.line and one.gtid.number >= gap.until for one in catalogue.backups)
+    """Return whether no backup follows the gap, so that the present cannot be restored."""
+    return not any(
+        backup.line == gap.line and backup.gtid.number >= gap.until for backup in catalogue.backups
+    )

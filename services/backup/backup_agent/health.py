@@ -20,7 +20,9 @@ _TOO_SLOW = {
 
 
 class Health(NamedTuple):
-    """what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, restore, space or
+    """One line of the backups' health.
+
+    what: backup, `proof` (restore test), log, binlog, cleanup, clock, copy, index, restore, space or
     uploads.
 
     at: 0 for never. state: good, none, late or failed; or warning, which fails nothing.
@@ -35,25 +37,25 @@ class Health(NamedTuple):
         return "\t".join((self.what, str(self.at), self.state, " ".join(self.trouble.split())))
 
 
-def room_left(notes: Notes, now: int) -> tuple[int, str]:
-    """The free percentage of the repository's disk, with advice; 100 while there is enough."""
+def free_space(notes: Notes, now: int) -> tuple[int, str]:
+    """Return the free percentage of the repository's disk, with advice; 100 while there is enough."""
     room = notes["room"]
     return (room.number, room.reason) if room.at > now - _ROOM_HOLDS else (100, "")
 
 
 def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[Health]:
-    """The lines that all agents share. Nothing that was due before backups were enabled is late.
+    """Return the lines that all agents share. Nothing that was due before backups were enabled is late.
 
     A new repository's first backup and first restore test count from the time at which it was found.
     """
 
     def state(at: int, due: int) -> str:
         starts = [notes["born"].at, *([] if at else [notes["place"].at])]
-        began = max((one for one in starts if not is_future(one, now)), default=0)
+        began = max((start for start in starts if not is_future(start, now)), default=0)
         return "late" if max(at, began) < due else "good" if at else "none"
 
     full, passed, failed = notes["full"].at, notes["proof"].at, notes["unproven"]
-    trouble = notes["failure"].reason or room_left(notes, now)[1]
+    trouble = notes["failure"].reason or free_space(notes, now)[1]
     test = Health("proof", passed, state(passed, latest_due(now - GRACE_TEST, verify)))
     if failed.at > passed:
         test = test._replace(state="failed", trouble=failed.text)
@@ -75,7 +77,7 @@ def of_backups(notes: Notes, now: int, *, schedule: str, verify: str) -> list[He
 
 
 def of_uploads(notes: Notes, now: int, schedule: str) -> Health:
-    """The health of the backups of WordPress's uploads (uploads.py)."""
+    """Return the health of the backups of WordPress's uploads (uploads.py)."""
     last = notes["uploads"]
     at = last.at if last.number else 0
     lost = "the uploads volume is new, and lacks the earlier files: run `galera-swarm restore --uploads`"
@@ -88,7 +90,10 @@ def of_uploads(notes: Notes, now: int, schedule: str) -> Health:
 
 
 def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
-    """The archive's health. at: until when this agent has archived everything. trouble: why no further."""
+    """Return the archive's health.
+
+    at: until when this agent has archived everything. trouble: why no further.
+    """
     at = 0 if is_future(at, now) else at  # `status` believes the agent with the latest date
     if notes.has_gap:
         return Health("log", at, "failed", trouble or notes["gap"].text)
@@ -96,7 +101,7 @@ def of_archive(notes: Notes, now: int, at: int, trouble: str) -> Health:
 
 
 def of_new_agent(notes: Notes, place: str) -> Health:
-    """The archive's health while an agent has time for its first upload. place: its repository."""
+    """Return the archive's health while an agent has time for its first upload. place: its repository."""
     if notes.has_gap:
         return Health("log", 0, "failed", notes["gap"].text)
     if notes["place"].text not in ("", place):  # the gap is recorded only once the new repository is open
@@ -105,17 +110,19 @@ def of_new_agent(notes: Notes, place: str) -> Health:
 
 
 def metrics(lines: Sequence[Health]) -> str:
-    """The lines in Prometheus's text format. An agent that does not archive reports the log as late, since
-    the alert takes the best value."""
-    known = [*lines, *([] if any(one.what == "log" for one in lines) else [Health("log", 0, "late")])]
+    """Return the lines in Prometheus's text format.
+
+    An agent that does not archive reports the log as late, since the alert takes the best value.
+    """
+    known = [*lines, *([] if any(line.what == "log" for line in lines) else [Health("log", 0, "late")])]
     families = {
-        "time_seconds": [one.at for one in known],
-        "late": [int(one.state == "late") for one in known],
-        "failed": [int(one.state == "failed") for one in known],
-        "warning": [int(one.state == "warning") for one in known],
+        "time_seconds": [line.at for line in known],
+        "late": [int(line.state == "late") for line in known],
+        "failed": [int(line.state == "failed") for line in known],
+        "warning": [int(line.state == "warning") for line in known],
     }
     return "".join(
-        f'galera_swarm_backup_{name}{{what="{one.what}"}} {value}\n'
+        f'galera_swarm_backup_{name}{{what="{line.what}"}} {value}\n'
         for name, values in families.items()
-        for one, value in zip(known, values, strict=True)
+        for line, value in zip(known, values, strict=True)
     )

@@ -18,20 +18,20 @@ _DO = Path(__file__).parents[1] / "do"
 
 
 def main() -> int:
-    """`do start`, `do stop` and `do look`."""
+    """Run `do start`, `do stop` or `do look`."""
     verb, name, *words = sys.argv[1:]
-    job = place_of(read_config(os.environ), name)
+    job = job_directory(read_config(os.environ), name)
     if verb == "start":
         start(job, words)
     elif verb == "stop":
         _signal(job, signal.SIGINT)  # so that it releases its claims
     else:
-        sys.stdout.buffer.write(look(job, int(words[0])))
+        sys.stdout.buffer.write(read_output(job, int(words[0])))
     return 0
 
 
-def place_of(config: Config, name: str) -> Path:
-    """The directory of a job. It is in memory, so that a job can report a full disk."""
+def job_directory(config: Config, name: str) -> Path:
+    """Return the directory of a job. It is in memory, so that a job can report a full disk."""
     return config.run_dir.with_name("galera-swarm-jobs") / name
 
 
@@ -66,8 +66,10 @@ def _is_running(job: Path) -> bool:
     return is_locked(job / "alive") and not (job / "status").exists()
 
 
-def look(job: Path, start: int) -> bytes:
-    """A line with `running`, `lost` or the exit status, then the output from byte `start` (1-based)."""
+def read_output(job: Path, start: int) -> bytes:
+    """Return a line with `running`, `lost` or the exit status, then the output from byte `start`
+    (1-based).
+    """
     state = "running" if _is_running(job) else text_of(job / "status") or "lost"
     output = (job / "out").read_bytes()[start - 1 :] if (job / "out").exists() else b""
     return f"{state}\n".encode() + output

@@ -59,11 +59,13 @@ def _given(agent: Agent) -> Iterator[Path]:
 
 
 def _key_of(agent: Agent, password: Path) -> str | None:
-    """The ID of the key that a password opens; empty if it opens none, and None without a repository."""
+    """Return the ID of the key that a password opens; empty if it opens none, and None without a
+    repository.
+    """
     try:
         keys = agent.repository.read("key", "list", "--json", f"--password-file={password}", seconds=60)
     except ResticError as exc:
         if exc.status not in (MISSING, WRONG_PASSWORD):
             raise
         return None if exc.status == MISSING else ""
-    return str(next(one["id"] for one in json.loads(keys) if one["current"]))
+    return str(next(key["id"] for key in json.loads(keys) if key["current"]))

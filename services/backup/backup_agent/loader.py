@@ -41,16 +41,22 @@ class DifferenceError(BackupError):
 
 
 def script(statement: str, settings: Mapping[str, str]) -> str:
-    """A client script that runs a statement, which may contain semicolons, with these session settings."""
+    """Return a client script that runs a statement, which may contain semicolons, with these session
+    settings.
+    """
     end = f"$${new_id()}$$"
     session = "".join(f"SET SESSION {name} = {literal(value)};\n" for name, value in settings.items())
     return f"{session}DELIMITER {end}\n{statement}\n{end}\nDELIMITER ;\n"
 
 
 def _lines(definition: str) -> dict[tuple[str, ...], str]:
-    """A definition's lines by their tokens, ignoring key order, commas, comments and AUTO_INCREMENT."""
+    """Return a definition's lines by their tokens, ignoring key order, commas, comments and
+    AUTO_INCREMENT.
+    """
     lines = re.sub(r" AUTO_INCREMENT=\d+", "", definition).split("\n")
-    return {tuple(one.value for one in tokens(line) if one.value != ","): line.strip() for line in lines}
+    return {
+        tuple(token.value for token in tokens(line) if token.value != ","): line.strip() for line in lines
+    }
 
 
 @dataclass(frozen=True)
@@ -62,13 +68,13 @@ class Column:
 
     @property
     def exact(self) -> str:
-        """An expression for the exact value. As text, a FLOAT has only six digits."""
+        """Return an expression for the exact value. As text, a FLOAT has only six digits."""
         name = identifier(self.name)
         return f"CAST({name} AS DOUBLE)" if self.kind in ("float", "double") else name
 
     @property
     def as_literal(self) -> str:
-        """An expression for the SQL literal of its value, in ASCII."""
+        """Return an expression for the SQL literal of its value, in ASCII."""
         if self.kind in ("enum", "set", "bit"):
             return f"CAST({self.exact} AS UNSIGNED)"
         if self.kind in (*_INTEGERS, "float", "double"):
@@ -79,7 +85,7 @@ class Column:
 
 
 def inserts(head: str, rows: Iterable[Sequence[str]], packet: int) -> Iterator[tuple[str, int]]:
-    """Statements for rows of literals, each with its number of rows. packet: max_allowed_packet."""
+    """Yield statements for rows of literals, each with its number of rows. `packet` is max_allowed_packet."""
     batch: list[str] = []
     size = 0
     for row in rows:
@@ -121,19 +127,21 @@ class Loader:
         self._cluster, self._database = cluster, database
         standings, members = cluster.standings(), cluster.everybody()
         younger = candidates(standings)
-        oldest = {one.name for one in standings if one.state == 4 and one.name not in younger} or set(younger)
-        writer = next((one for one in members if _name_of(one) in oldest), None)
+        oldest = {
+            member.name for member in standings if member.state == 4 and member.name not in younger
+        } or set(younger)
+        writer = next((member for member in members if _name_of(member) in oldest), None)
         if writer is None:
             message = "no member is Synced; `galera-swarm status` shows why"
             raise BackupError(message)
         options = (*writer.options, "--comments", "--max-allowed-packet=1G")
         self.writer = replace(writer, options=options)
-        self._others = [one for one in members if one is not writer]
+        self._others = [member for member in members if member is not writer]
         self.variables = {row[0]: row[1] for row in writer.query("SHOW GLOBAL VARIABLES")}
 
     @property
     def takes_history(self) -> bool:
-        """Whether the history of a system-versioned table can be inserted (MariaDB 10.11)."""
+        """Return whether the history of a system-versioned table can be inserted (MariaDB 10.11)."""
         is_allowed = self.variables["secure_timestamp"] in ("NO", "SUPER")
         return is_allowed and "system_versioning_insert_history" in self.variables
 
@@ -151,16 +159,16 @@ class Loader:
     def create_table(self, table: Table) -> None:
         """Creates a table. Raises BackupError unless every Synced member then has the same definition."""
 
-        def ask(statement: str) -> list[str]:
+        def query(statement: str) -> list[str]:
             return [self.writer.value(statement)]
 
         copy = Name(self._database, table.name.name)
-        self.run(in_cluster_zone(table.text, ask, "explicit_defaults_for_timestamp = 1"))
+        self.run(in_cluster_zone(table.text, query, "explicit_defaults_for_timestamp = 1"))
         for member in () if table.is_sequence else (self.writer, *self._others):
             if member is self.writer or member.is_synced():
                 found = table_definitions(member, [copy])[copy]
                 if lines := _lines(table.text).keys() ^ _lines(found).keys():
-                    shown = " / ".join((_lines(table.text) | _lines(found))[one] for one in sorted(lines)[:2])
+                    shown = " / ".join((_lines(table.text) | _lines(found))[key] for key in sorted(lines)[:2])
                     message = (
                         f"{copy} has another definition on {_name_of(member)} than in the backup: {shown}"
                     )
@@ -178,13 +186,13 @@ class Loader:
         columns += period if has_history else []
         every = " FOR SYSTEM_TIME ALL" if has_history else ""
         before = "SET SESSION system_versioning_insert_history = 1;\n" if has_history else ""
-        names = ",".join(identifier(one.name) for one in columns)
+        names = ",".join(identifier(column.name) for column in columns)
         # Generated columns may depend on the zone. One with daylight saving time would confuse two hours.
         is_fixed = generated and self.variables["time_zone"][0] in "+-"
         zone = f"SET SESSION time_zone = {literal(self.variables['time_zone'])};\n" if is_fixed else ""
         before += zone
-        values = ", ".join(one.as_literal for one in columns) or "''"
-        select = f"SELECT {values} FROM {table.name}{every}{row_order(one.name for one in columns)}"
+        values = ", ".join(column.as_literal for column in columns) or "''"
+        select = f"SELECT {values} FROM {table.name}{every}{row_order(column.name for column in columns)}"
         rows = source.stream(f"{zone}SET SESSION net_write_timeout = {_LONG_SECONDS}; {select}")
         head = f"INSERT INTO {identifier(table.name.name)} ({names}) VALUES "
         pending, done = list[str](), 0
@@ -207,8 +215,14 @@ class Loader:
     def _compare(self, source: Client, table: Name, groups: Sequence[Sequence[Column]], every: str) -> bool:
         """Raises DifferenceError if the first group of columns differs; returns whether the second
         matches."""
-        values = ("".join(f", IFNULL(CRC32({one.exact}), '')" for one in group) or ", ''" for group in groups)
-        select = "SELECT COUNT(*)" + "".join(f", SUM(CRC32(CONCAT_WS(','{one})))" for one in values) + " FROM"
+        values = (
+            "".join(f", IFNULL(CRC32({column.exact}), '')" for column in group) or ", ''" for group in groups
+        )
+        select = (
+            "SELECT COUNT(*)"
+            + "".join(f", SUM(CRC32(CONCAT_WS(','{expression})))" for expression in values)
+            + " FROM"
+        )
         copy = Name(self._database, table.name)
         ((rows, checksum, generated),) = source.query(f"{select} {table}{every}", None)
         (found,) = self._cluster.anywhere(
@@ -230,7 +244,10 @@ def _name_of(member: Client) -> str:
 
 
 def _columns(source: Client, table: Table) -> tuple[list[Column], list[Column], list[Column]]:
-    """Plain, history and stored generated columns. Transaction IDs are left out: they are per server."""
+    """Return the plain, history and stored generated columns.
+
+    Transaction IDs are left out: they are per server.
+    """
     found = source.query(
         "SELECT table_schema, table_name, column_name, data_type, is_generated, generation_expression, extra"
         f" FROM information_schema.columns WHERE table_schema = {literal(table.name.database)}"
@@ -243,4 +260,4 @@ def _columns(source: Client, table: Table) -> tuple[list[Column], list[Column], 
         period = [Column("row_start", "timestamp"), Column("row_end", "timestamp")]
     stored = [Column(*row[:2]) for row in own if row[2] == "NEVER"]
     generated = [Column(*row[:2]) for row in own if "STORED" in row[4] and Column(*row[:2]) not in period]
-    return stored, [one for one in period if one.kind == "timestamp"], generated
+    return stored, [column for column in period if column.kind == "timestamp"], generated

@@ -15,13 +15,15 @@ def write_lists(path: Path, **lists: Iterable[object]) -> None:
         file.write(_HEAD)
         for key, items in lists.items():
             file.write(f',"{key}": [\n')
-            file.writelines(f"{',' if index else ' '}{json.dumps(one)}\n" for index, one in enumerate(items))
+            file.writelines(
+                f"{',' if index else ' '}{json.dumps(item)}\n" for index, item in enumerate(items)
+            )
             file.write("]\n")
         file.write("}\n")
 
 
 def read_list(path: Path, key: str) -> Iterator[Any]:
-    """One list's items. Earlier releases wrote the object on one line, and 0.2.0 wrote no JSON."""
+    """Yield one list's items. Earlier releases wrote the object on one line, and 0.2.0 wrote no JSON."""
     with path.open(errors="replace") as file:
         if (first := file.readline()) != _HEAD:
             yield from json.loads(first).get(key, ()) if first.startswith('{"format"') else ()

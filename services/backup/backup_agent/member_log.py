@@ -36,14 +36,16 @@ class Checks:
         remove(self.directory)
 
     def forget(self, files: Sequence[LogFile]) -> None:
-        """For files that no further snapshot holds."""
-        for one in files:
-            self.files.pop(one.name, None)
-            remove(self.directory / one.name)
+        """Forget files that no further snapshot holds, and remove their copies."""
+        for file in files:
+            self.files.pop(file.name, None)
+            remove(self.directory / file.name)
 
 
 def log_directory(agent: Agent) -> Path:
-    """Where the member's binary log is in its volume (keep_logs in services/galera/server/server.sh)."""
+    """Return where the member's binary log is in its volume (keep_logs in
+    services/galera/server/server.sh).
+    """
     directory = Path(agent.cluster.own.value("SELECT @@log_bin_basename")).parent
     if directory.is_relative_to(agent.config.data_dir):
         return directory
@@ -52,7 +54,11 @@ def log_directory(agent: Agent) -> Path:
 
 @functools.lru_cache(maxsize=4 * _MOST_FILES)
 def _read(path: Path, line: Timeline, _version: tuple[int, int]) -> LogFile:
-    """Cached, since every round asks again and the first transaction may be at the end of a large file."""
+    """Describe a log file.
+
+    The result is cached, since every round needs it and the first transaction may be at the end of a large
+    file.
+    """
     with binlog.opened(path) as data:
         return log_file(path.name, binlog.head(data, line.domain), line.domain, line.local)
 
@@ -70,12 +76,12 @@ class MemberLog:
 
     def read(self, name: str) -> LogFile:
         """Describes a file by its first events."""
-        one = self._head(name)
-        return replace(one, is_first=one.before in (None, self._origin))
+        file = self._head(name)
+        return replace(file, is_first=file.before in (None, self._origin))
 
     @functools.cached_property
     def _origin(self) -> int | None:
-        """The transaction after which the member's log begins."""
+        """Return the transaction after which the member's log begins."""
         for name in self.names:
             with suppress(BackupError, OSError):  # it may just have expired
                 if (before := self._head(name).before) is not None:
@@ -87,15 +93,20 @@ class MemberLog:
         return _read(self._directory / name, self._line, (found.st_size, found.st_mtime_ns))
 
     def after(self, number: int) -> list[LogFile]:
-        """The files with transactions after `number` (`files_after`). The last is still being written."""
+        """Return the files with transactions after `number` (`files_after`).
+
+        The last is still being written.
+        """
         return files_after(map(self.read, reversed(self.names)), number)
 
     def paths_after(self, number: int) -> list[Path]:
-        """The closed files of `after`."""
-        return [self._directory / one.name for one in self.after(number)[:-1]]
+        """Return the closed files of `after`."""
+        return [self._directory / file.name for file in self.after(number)[:-1]]
 
     def contradicts(self, marker: Marker) -> bool:
-        """Whether this log has another transaction under the marker's GTID, or has not come that far."""
+        """Return whether this log has another transaction under the marker's GTID, or has not come
+        that far.
+        """
         for path in self.paths_after(marker.gtid.number - 1):
             with binlog.opened(path) as data:
                 if (holds := binlog.holds(data, *marker)) is not None:
@@ -107,7 +118,10 @@ class MemberLog:
             return int(binlog.HEADER.unpack_from(data, len(binlog.MAGIC))[0])
 
     def complete_until(self, index: int) -> int:
-        """The second before the last transaction that precedes this file. Unlogged ones may have followed."""
+        """Return the second before the last transaction that precedes this file.
+
+        Unlogged ones may have followed.
+        """
         for name in reversed(self.names[:index]):
             with binlog.opened(self._directory / name) as data:
                 heads = (binlog.gtid_at(data, at) for kind, at, _ in binlog.events(data) if kind == GTID)
@@ -116,7 +130,9 @@ class MemberLog:
         return self._created(self.names[0]) - 1
 
     def _hidden_after(self, number: int) -> Skip | None:
-        """Unlogged writes whose numbers a bootstrap has used again (note_last_gtid in galera/state.sh)."""
+        """Return the unlogged writes whose numbers a bootstrap has used again (note_last_gtid in
+        galera/state.sh).
+        """
         noted = text_of(self._agent.config.data_dir / "galera-swarm-bootstraps")
         for at, last in re.findall(rf"(\d+) {self._line.domain}-\d+-(\d+)", noted):
             index = bisect_left(self.names, int(at), key=self._created) if int(last) > number else 0
@@ -124,22 +140,23 @@ class MemberLog:
                 return Skip(number, number + 1, self.complete_until(index))
         return None
 
-    def _checked(self, one: LogFile, checks: Checks) -> skips.Checked:
-        if one.name not in checks.files:
-            path, domain = self._directory / one.name, self._line.domain
-            is_ddl = one.name in self._ddl.explained
+    def _checked(self, file: LogFile, checks: Checks) -> skips.Checked:
+        if file.name not in checks.files:
+            path, domain = self._directory / file.name, self._line.domain
+            is_ddl = file.name in self._ddl.explained
             found = skips.check(self._agent, path, domain, checks.floor, checks.directory, is_ddl=is_ddl)
-            if hidden := self._hidden_after(one.before or 0):
+            if hidden := self._hidden_after(file.before or 0):
                 found = found._replace(unknown=hidden._replace(until=(found.unknown or hidden).until))
-            checks.files[one.name] = found
-        return checks.files[one.name]
+            checks.files[file.name] = found
+        return checks.files[file.name]
 
     def portion(self, files: Sequence[LogFile], checks: Checks) -> tuple[int, int]:
-        """How many of the files, never the last, go into one snapshot; and the index of the file that starts
-        the next snapshot if this one is full, else 0."""
+        """Return how many of the files, never the last, go into one snapshot; and the index of the file that
+        starts the next snapshot if this one is full, else 0.
+        """
         size = 0
-        for count, one in enumerate(files[:-1], start=1):
-            size += self._checked(one, checks).path.stat().st_size
+        for count, file in enumerate(files[:-1], start=1):
+            size += self._checked(file, checks).path.stat().st_size
             if (count >= _MOST_FILES or size >= _MOST_BYTES) and (resumed := resumed_at(files[: count + 1])):
                 return count, resumed
         return len(files) - 1, 0
@@ -158,12 +175,14 @@ class MemberLog:
 
         follows: the repository's highest rank, unless the files only fill a gap.
         """
-        agent, checked = self._agent, [self._checked(one, checks) for one in files[:-1]]
+        agent, checked = self._agent, [self._checked(file, checks) for file in files[:-1]]
         paths, first = (
-            [one.path for one in checked],
-            max(files[0].start or 0, *(one.start for one in checked)),
+            [checked_file.path for checked_file in checked],
+            max(files[0].start or 0, *(checked_file.start for checked_file in checked)),
         )
-        unknown = "+".join(".".join(map(str, one.unknown)) for one in checked if one.unknown)
+        unknown = "+".join(
+            ".".join(map(str, checked_file.unknown)) for checked_file in checked if checked_file.unknown
+        )
         tags = [
             *(
                 "logs",

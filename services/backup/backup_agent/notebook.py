@@ -59,13 +59,13 @@ class TakenError(BackupError):
 
 
 def replacing(what: str, note: Note) -> str:
-    """The statement that writes a row."""
+    """Return the statement that writes a row."""
     text = without_secrets(note.text)[:400]
     return f"REPLACE INTO {TABLE} VALUES ('{what}', {literal(note.member)}, {note.at}, {literal(text)});\n"
 
 
 def deleting(*keys: str) -> str:
-    """The statement that removes rows."""
+    """Return the statement that removes rows."""
     return f"DELETE FROM {TABLE} WHERE what IN ({', '.join(map(repr, keys))});\n"
 
 
@@ -79,7 +79,10 @@ def _creating(member: str) -> str:
 
 
 def after_restore(member: str, present: Mapping[str, Note]) -> str:
-    """The statements that start a new timeline in restored data. present: the running cluster's rows."""
+    """Return the statements that start a new timeline in restored data.
+
+    present: the running cluster's rows.
+    """
     void = [
         *LIFETIMES,
         "failure",
@@ -104,7 +107,7 @@ def after_restore(member: str, present: Mapping[str, Note]) -> str:
 
 
 def is_claimed(notes: Notes, what: str) -> bool:
-    """Whether any agent holds an unexpired claim of this kind."""
+    """Return whether any agent holds an unexpired claim of this kind."""
     return what in notes.claims(now())
 
 
@@ -128,7 +131,7 @@ class Notebook:
         return Notes({what: Note(member, int(at), text) for what, member, at, text in rows})
 
     def cluster_uuid(self) -> str:
-        """The cluster's UUID, which a restore keeps. The join fails on a member that is not ready."""
+        """Return the cluster's UUID, which a restore keeps. The join fails on a member that is not ready."""
         return self._cluster.anywhere(
             f"SELECT variable_value FROM information_schema.global_status, {TABLE}"
             " WHERE variable_name = 'WSREP_CLUSTER_STATE_UUID' LIMIT 1"
@@ -178,10 +181,10 @@ class Notebook:
         def keep() -> None:
             nonlocal renewed
             while not over.wait(_RENEWAL):
-                asked = time.monotonic()
+                requested_at = time.monotonic()
                 with suppress(SqlError):
                     if self._renew(what, holder) == holder:
-                        renewed = asked
+                        renewed = requested_at
 
         with suppress(*(() if needed else (SqlError,))):
             if (other := self._renew(what, holder)) != holder and needed:

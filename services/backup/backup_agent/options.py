@@ -36,15 +36,17 @@ def option_file(members: Iterable[str], own: Mapping[str, object]) -> str:
 
 
 def cluster_domain(members: Iterable[str]) -> int:
-    """The `wsrep_gtid_domain_id` in the members' options."""
-    found = [re.fullmatch(r"--(?:loose.)?wsrep.gtid.domain.id=(\d+)", one.lower()) for one in members]
-    return next((int(one[1]) for one in reversed(found) if one), 0)
+    """Return the `wsrep_gtid_domain_id` in the members' options."""
+    found = [re.fullmatch(r"--(?:loose.)?wsrep.gtid.domain.id=(\d+)", option.lower()) for option in members]
+    return next((int(match[1]) for match in reversed(found) if match), 0)
 
 
 def zone_environment(members: Iterable[str]) -> dict[str, str]:
-    """The members' TZ (settings/time_zone.py), since their logs name it only as `SYSTEM`."""
-    found = [re.fullmatch(r"--(?:loose.)?default.time.zone=(.+)", one, re.IGNORECASE) for one in members]
-    zone = next((one[1] for one in reversed(found) if one), "SYSTEM")
+    """Return the members' TZ (settings/time_zone.py), since their logs name it only as `SYSTEM`."""
+    found = [
+        re.fullmatch(r"--(?:loose.)?default.time.zone=(.+)", option, re.IGNORECASE) for option in members
+    ]
+    zone = next((match[1] for match in reversed(found) if match), "SYSTEM")
     if offset := re.fullmatch(r"([+-])(\d\d?):(\d\d)", zone):
         sign, hours, minutes = offset.groups()
         zone = f"<{sign}{hours:0>2}{minutes}>{'-' if sign == '+' else '+'}{hours}:{minutes}"
@@ -56,5 +58,7 @@ def _quoted(value: str) -> str:
 
 
 def buffer_pool_mb(memory_mb: int) -> int:
-    """The buffer pool that fits into a container beside the rest of the server, the agent and restic."""
+    """Return the buffer pool that fits into a container beside the rest of the server, the agent
+    and restic.
+    """
     return max(32, (memory_mb - 320) * 2 // 3)

@@ -35,7 +35,7 @@ class OutdatedTls:
 
     @functools.cached_property
     def options(self) -> list[str]:
-        """A client's options for the relay, which starts now and ends with this process."""
+        """Return a client's options for the relay, which starts now and ends with this process."""
         listener = socket.create_server(("127.0.0.1", 0))
         threading.Thread(target=self._accept, args=(listener,), daemon=True).start()
         host, port = listener.getsockname()
@@ -73,7 +73,7 @@ class OutdatedTls:
 
 
 def _without_tls(greeting: bytes) -> bytes:
-    """The greeting without its offer of TLS, which mariadb-backup 11.8 takes up despite `skip-ssl`."""
+    """Return the greeting without its offer of TLS, which mariadb-backup 11.8 takes up despite `skip-ssl`."""
     at = greeting.find(0) + 15  # after the version, the connection's id, a salt and a byte of capabilities
     if greeting.startswith(_ERROR) or at >= len(greeting):
         return greeting
@@ -81,7 +81,10 @@ def _without_tls(greeting: bytes) -> bytes:
 
 
 def _relay(client: socket.socket, member: ssl.SSLSocket) -> None:
-    """Until the login ends, the member counts one more packet than the client: the request for TLS."""
+    """Relay between client and member.
+
+    Until the login ends, the member counts one more packet than the client: the request for TLS.
+    """
     while True:
         number, answer = _receive(member)
         _send(client, number - 1, answer)
@@ -101,7 +104,7 @@ def _send(link: socket.socket, number: int, payload: bytes) -> None:
 
 
 def _receive(link: socket.socket) -> tuple[int, bytes]:
-    """A packet's sequence number and payload."""
+    """Return a packet's sequence number and payload."""
     head = _exactly(link, 4)
     return head[3], _exactly(link, int.from_bytes(head[:3], "little"))
 

@@ -14,34 +14,41 @@ class ForeignError(BackupError):
 
 
 def other_stacks(catalogue: Catalogue, switch: str) -> set[str]:
-    """The SWITCH of each stack that wrote here at the same time as this one, as earlier releases allowed.
+    """Return the SWITCH of each stack that wrote here at the same time as this one, as earlier releases
+    allowed.
 
     The `owner` snapshot records them, since the backups that show the overlap expire.
     """
     is_recorded = catalogue.owner and catalogue.owner.switch == switch
-    own = [one for one in catalogue.backups if one.line.endswith(f".{switch}") and not is_recorded]
-    later = (one.line for one in [*catalogue.backups, *catalogue.logs] if own and one.rank > own[0].rank)
-    identities = tuple(f"{one.line.partition('.')[0]}." for one in own)
+    own = [backup for backup in catalogue.backups if backup.line.endswith(f".{switch}") and not is_recorded]
+    later = (
+        entry.line for entry in [*catalogue.backups, *catalogue.logs] if own and entry.rank > own[0].rank
+    )
+    identities = tuple(f"{backup.line.partition('.')[0]}." for backup in own)
     found = {line.rpartition(".")[2] for line in later if not line.startswith(identities)}
     return found.union(catalogue.owner.others.split("+") if catalogue.owner else ()) - {switch, ""}
 
 
 def rivals(catalogue: Catalogue, backup: Backup) -> list[Backup]:
-    """The newest backup of each stack that overlaps with this backup's, unless an owner was recorded."""
-    newest = {one.line.rpartition(".")[2]: one for one in catalogue.backups}
+    """Return the newest backup of each stack that overlaps with this backup's, unless an owner was
+    recorded.
+    """
+    newest = {candidate.line.rpartition(".")[2]: candidate for candidate in catalogue.backups}
     switch = backup.line.rpartition(".")[2]
     later = [] if catalogue.owner else sorted(other_stacks(catalogue, switch))
-    return [newest[one] for one in later if switch in other_stacks(catalogue, one)]
+    return [newest[other] for other in later if switch in other_stacks(catalogue, other)]
 
 
-def seen_by(catalogue: Catalogue, switch: str) -> Catalogue:
-    """The catalogue without the other stacks' snapshots, so that they are neither restored nor pruned."""
-    others = tuple(f".{one}" for one in other_stacks(catalogue, switch))
-    names = {one.name for one in catalogue.backups if one.line.endswith(others)}
+def without_other_stacks(catalogue: Catalogue, switch: str) -> Catalogue:
+    """Return the catalogue without the other stacks' snapshots, so that they are neither restored
+    nor pruned.
+    """
+    others = tuple(f".{other}" for other in other_stacks(catalogue, switch))
+    names = {backup.name for backup in catalogue.backups if backup.line.endswith(others)}
     return Catalogue(
-        backups=[one for one in catalogue.backups if not one.line.endswith(others)],
-        logs=[one for one in catalogue.logs if not one.line.endswith(others)],
-        parts=[one for one in catalogue.parts if one.of not in names and not one.line.endswith(others)],
+        backups=[backup for backup in catalogue.backups if not backup.line.endswith(others)],
+        logs=[log for log in catalogue.logs if not log.line.endswith(others)],
+        parts=[part for part in catalogue.parts if part.of not in names and not part.line.endswith(others)],
         uploads=catalogue.uploads,
         owner=catalogue.owner,
         is_shared=catalogue.is_shared or bool(others),
@@ -49,11 +56,14 @@ def seen_by(catalogue: Catalogue, switch: str) -> Catalogue:
 
 
 def require_own(catalogue: Catalogue, own: Owner, notes: Notes, place: str) -> None:
-    """Raises ForeignError. A repository of an earlier release belongs to the cluster that it backs up."""
+    """Raise ForeignError unless the repository is this cluster's.
+
+    A repository of an earlier release belongs to the cluster that it backs up.
+    """
     if owner := catalogue.owner:
         is_ours = owner.uuid == own.uuid or owner.switch == own.switch
     else:
-        lines = [one.line.split(".") for one in catalogue.backups]
+        lines = [backup.line.split(".") for backup in catalogue.backups]
         is_known = any(line[0] == notes["line"].text or line[-1] == own.switch for line in lines)
         is_ours = is_known if lines else not catalogue.is_shared or "" != place == notes["place"].text
         is_ours &= not other_stacks(catalogue, own.switch)  # only the operator knows which is production

@@ -23,7 +23,7 @@ from .notebook import replacing
 from .schedule import Note
 from .space import SPARE_BYTES
 from .sql import Client, Rows, SqlError
-from .system import new_id, now, say
+from .system import log_line, new_id, now
 
 #: The prefix of temporary directories in the volume, which an agent removes when it starts.
 SCRATCH = "logs-"
@@ -80,7 +80,7 @@ def agreement(agent: Agent) -> dict[str, bool]:
             try:
                 found[other.name] = _agrees(agent, other, name, offset, marker)
             except (BackupError, OSError) as exc:
-                say(f"GTIDs cannot be compared now: {exc}")
+                log_line(f"GTIDs cannot be compared now: {exc}")
     return found
 
 

@@ -32,12 +32,12 @@ class Target:
     foreign: tuple[Gtid, ...] = ()
 
     def is_within(self, position: Position) -> bool:
-        """Whether the target is a transaction that the position has reached."""
+        """Return whether the target is a transaction that the position has reached."""
         if self.gtid is None:
             return False
         ahead = number_in(position, self.gtid.domain) - self.gtid.number
         return ahead > 0 or (
-            ahead == 0 and all(number_in(position, one.domain) >= one.number for one in self.foreign)
+            ahead == 0 and all(number_in(position, gtid.domain) >= gtid.number for gtid in self.foreign)
         )
 
 
@@ -45,7 +45,7 @@ NEWEST = Target()
 
 
 def parse_target(text: str) -> Target:
-    """`-`, `backup`, `@SECONDS` or a GTID."""
+    """Parse `-`, `backup`, `@SECONDS` or a GTID."""
     if text in ("-", "backup"):
         return Target(is_backup=text == "backup")
     if text.startswith("@") and text[1:].lstrip("-").isdecimal():
@@ -69,17 +69,19 @@ class Route:
 
     @property
     def reached(self) -> Gtid:
-        """The last GTID in the cluster's domain."""
+        """Return the last GTID in the cluster's domain."""
         return self.position[self.backup.gtid.domain]
 
     @property
     def rank(self) -> tuple[int, int]:
-        """The rank of its newest entry."""
-        return max(one.rank for one in (self.backup, *self.logs, self.witness) if one)
+        """Return the rank of its newest entry."""
+        return max(entry.rank for entry in (self.backup, *self.logs, self.witness) if entry)
 
     def unknown(self, target: Target = NEWEST) -> Skip | None:
-        """The first transactions before the target that the logs may lack."""
-        skips = (one for log in self.logs for one in log.unknown if one.until > self.backup.gtid.number)
+        """Return the first transactions before the target that the logs may lack."""
+        skips = (
+            skipped for log in self.logs for skipped in log.unknown if skipped.until > self.backup.gtid.number
+        )
         if (skip := min(skips, default=None)) is None:
             return None
         skip = Skip(max(skip.after, self.backup.gtid.number), skip.until, max(skip.at, self.backup.at))
@@ -88,18 +90,18 @@ class Route:
         return skip if target.moment is None or target.moment > skip.at else None
 
 
-def when(seconds: int) -> str:
+def utc_text(seconds: int) -> str:
     """Formats a Unix time for messages."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(seconds))
 
 
 def is_per_member(line: str) -> bool:
-    """Whether the numbers of a timeline are those of one member alone (timeline.py)."""
+    """Return whether the numbers of a timeline are those of one member alone (timeline.py)."""
     return line.count(".") > 2
 
 
 def shared(line: str) -> str:
-    """A timeline's name without its member part."""
+    """Return a timeline's name without its member part."""
     parts = line.split(".")
     return ".".join([*parts[:2], parts[-1]]) if is_per_member(line) else line
 
@@ -131,15 +133,17 @@ def _is_there(target: Target, position: Position, until: int) -> bool:
 
 
 def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
-    """The route to a target. wanted: a prefix of a backup's ID, or `-` for the newest that leads there.
+    """Return the route to a target. wanted: a prefix of a backup's ID, or `-` for the newest that leads
+    there.
 
     Only from a named backup does it cross transactions that may be missing, or end at a gap.
     """
     route = _route(catalogue, wanted, target)
     if wanted == "-" and (others := rivals(catalogue, route.backup)):
         choice = " or ".join(
-            f"--backup {one.short} --to {walk(catalogue, one).reached} ({when(one.at)}, {one.size >> 20} MiB)"
-            for one in [route.backup, *others]
+            f"--backup {backup.short} --to {walk(catalogue, backup).reached}"
+            f" ({utc_text(backup.at)}, {backup.size >> 20} MiB)"
+            for backup in [route.backup, *others]
         )
         message = f"several stacks wrote to this repository. Name a backup, for the newest data {choice}"
         raise PlanError(message)
@@ -154,7 +158,7 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
         raise PlanError(message)
     if wanted == "-" and target.moment is not None and _is_misdated(catalogue, route):
         message = (
-            f"a server's clock was set back, so the archive's dates cannot place {when(target.moment)}."
+            f"a server's clock was set back, so the archive's dates cannot place {utc_text(target.moment)}."
             f" Restore --to a GTID, or add --backup {route.backup.short} and check which data you get"
         )
         raise PlanError(message)
@@ -162,9 +166,9 @@ def plan(catalogue: Catalogue, wanted: str, target: Target) -> Route:
 
 
 def _is_misdated(catalogue: Catalogue, route: Route) -> bool:
-    """Whether dates run backwards along the route, or other transactions are dated within its time."""
+    """Return whether dates run backwards along the route, or other transactions are dated within its time."""
     backup = route.backup
-    return any(one.at < backup.at - _DATE_SLACK and one.ranked for one in route.logs) or any(
+    return any(log.at < backup.at - _DATE_SLACK and log.ranked for log in route.logs) or any(
         backup.at + _DATE_SLACK < log.at < route.until - _DATE_SLACK
         for log in catalogue.logs
         if log.line == backup.line and not backup.gtid.number <= log.last <= route.reached.number
@@ -174,15 +178,15 @@ def _is_misdated(catalogue: Catalogue, route: Route) -> bool:
 def gap_after(catalogue: Catalogue, route: Route) -> str:
     """Describes the first gap between a route's backup and the end of the archive; empty without one."""
     if skip := route.unknown():
-        return f"the archive has a gap after {when(skip.at)}: {skip}"
+        return f"the archive has a gap after {utc_text(skip.at)}: {skip}"
     number, line = route.reached.number, route.backup.line
     if later := [log.first for log in catalogue.logs if log.line == line and log.first > number]:
         lacking = f"transactions {number + 1} to {min(later)}"
-        return f"the archive has a gap after {when(route.until)}: it lacks {lacking}"
+        return f"the archive has a gap after {utc_text(route.until)}: it lacks {lacking}"
     end = route.rank
-    lines = {shared(one.line) for one in [*catalogue.backups, *catalogue.logs] if one.rank > end}
+    lines = {shared(entry.line) for entry in [*catalogue.backups, *catalogue.logs] if entry.rank > end}
     if lines and shared(line) not in lines:
-        return f"the archive has a gap after {when(route.until)}: a new GTID timeline began"
+        return f"the archive has a gap after {utc_text(route.until)}: a new GTID timeline began"
     return ""
 
 
@@ -191,8 +195,10 @@ def _route(catalogue: Catalogue, wanted: str, target: Target) -> Route:
     if wanted == "-" and target.gtid:
         _refuse_ambiguous(catalogue, backups, target, target.gtid)
     if wanted == "-" and target == NEWEST:  # while members' GTIDs differ, an older backup may lead further
-        others = [one for one in backups[1:] if is_per_member(one.line)]
-        return max((walk(catalogue, one) for one in [backups[0], *others]), key=lambda route: route.rank)
+        others = [backup for backup in backups[1:] if is_per_member(backup.line)]
+        return max(
+            (walk(catalogue, backup) for backup in [backups[0], *others]), key=lambda route: route.rank
+        )
     faults = []
     for backup in backups:
         route = walk(catalogue, backup, target)
@@ -207,18 +213,22 @@ def _refuse_ambiguous(catalogue: Catalogue, backups: list[Backup], target: Targe
     logs = [
         log for log in catalogue.logs if log.domain == gtid.domain and log.first < gtid.number <= log.last
     ]
-    having = sorted([*logs, *(one for one in backups if one.gtid == gtid)], key=lambda one: one.at)
-    lines = {one.line: one.at for one in reversed(having)}
+    having = sorted(
+        [*logs, *(candidate for candidate in backups if candidate.gtid == gtid)], key=lambda entry: entry.at
+    )
+    lines = {entry.line: entry.at for entry in reversed(having)}
     if len(lines) < 2:
         return
     choices = []
     for line, at in sorted(lines.items(), key=lambda item: item[1]):
-        leading = (one for one in backups if one.line == line)
-        backup = next((one for one in leading if not shortfall(walk(catalogue, one, target), target)), None)
+        leading = (candidate for candidate in backups if candidate.line == line)
+        backup = next(
+            (backup for backup in leading if not shortfall(walk(catalogue, backup, target), target)), None
+        )
         choices.append(
-            f"--backup {backup.short} for the one between {when(backup.at)} and {when(at)}"
+            f"--backup {backup.short} for the one between {utc_text(backup.at)} and {utc_text(at)}"
             if backup
-            else f"no backup leads to the one before {when(at)}"
+            else f"no backup leads to the one before {utc_text(at)}"
         )
     message = (
         f"{gtid} is ambiguous, because GTIDs were used again after a restore or a crash."
@@ -228,12 +238,12 @@ def _refuse_ambiguous(catalogue: Catalogue, backups: list[Backup], target: Targe
 
 
 def _candidates(catalogue: Catalogue, wanted: str, target: Target) -> list[Backup]:
-    """The backups that could lead to the target, newest first."""
-    named = [one for one in catalogue.backups if wanted == "-" or one.id.startswith(wanted)]
+    """Return the backups that could lead to the target, newest first."""
+    named = [backup for backup in catalogue.backups if wanted == "-" or backup.id.startswith(wanted)]
     in_domain = named if target.gtid is None else _with_domain(catalogue, named, target.gtid.domain)
-    early = [one for one in in_domain if _is_early(one, target)]
+    early = [backup for backup in in_domain if _is_early(backup, target)]
     if early:
-        return (early if target.moment is None else sorted(early, key=lambda one: one.at))[::-1]
+        return (early if target.moment is None else sorted(early, key=lambda backup: backup.at))[::-1]
     if not catalogue.backups:
         message = "there is no backup in the repository yet; `galera-swarm backup` takes one"
     elif not named:
@@ -253,14 +263,17 @@ def _candidates(catalogue: Catalogue, wanted: str, target: Target) -> list[Backu
 
 
 def _with_domain(catalogue: Catalogue, backups: list[Backup], domain: int) -> list[Backup]:
-    """The backups whose timeline has that GTID domain."""
+    """Return the backups whose timeline has that GTID domain."""
     entries = [*catalogue.backups, *catalogue.logs]
-    lines = {one.line for one in entries if domain in position_of(one.foreign)}
-    return [one for one in backups if one.gtid.domain == domain or one.line in lines]
+    lines = {entry.line for entry in entries if domain in position_of(entry.foreign)}
+    return [backup for backup in backups if backup.gtid.domain == domain or backup.line in lines]
 
 
 def _is_early(backup: Backup, target: Target) -> bool:
-    """Whether the backup has nothing after the target. With several domains, their order is unknown."""
+    """Return whether the backup has nothing after the target.
+
+    With several domains, their order is unknown.
+    """
     if target.gtid is None:
         return target.moment is None or backup.at <= target.moment
     number = number_in(position_of([*backup.foreign, backup.gtid]), target.gtid.domain)
@@ -270,42 +283,44 @@ def _is_early(backup: Backup, target: Target) -> bool:
 
 def _placed(backup: Backup) -> str:
     position = position_of([backup.gtid, *backup.foreign])
-    return f"{when(backup.at)}, at {','.join(map(str, position.values()))}"
+    return f"{utc_text(backup.at)}, at {','.join(map(str, position.values()))}"
 
 
 def shortfall(route: Route, target: Target) -> str:
-    """Why a route does not get to a target; empty if it does."""
+    """Return why a route does not get to a target; empty if it does."""
     if target.moment is not None and route.until < target.moment:
-        return f"the archived binary log ends at {when(route.until)}, with {route.reached}"
+        return f"the archived binary log ends at {utc_text(route.until)}, with {route.reached}"
     if target.gtid is not None and not target.is_within(route.position):
         return (
             f"the transaction {target.gtid} is not in the archived binary log, which ends with"
-            f" {route.position.get(target.gtid.domain, route.reached)} of {when(route.until)}"
+            f" {route.position.get(target.gtid.domain, route.reached)} of {utc_text(route.until)}"
         )
     return ""
 
 
 def space_needed(route: Route) -> int:
-    """Bytes for the data, its redo log, and one snapshot of logs with the relay log made from it."""
+    """Return bytes for the data, its redo log, and one snapshot of logs with the relay log made from it."""
     return route.backup.size * 11 // 10 + (96 << 20) + 2 * max((log.size for log in route.logs), default=0)
 
 
-def described(catalogue: Catalogue, route: Route, target: Target = NEWEST) -> list[str]:
-    """The answer to `ask plan`, which operations/backup/target.py reads."""
+def plan_lines(catalogue: Catalogue, route: Route, target: Target = NEWEST) -> list[str]:
+    """Return the answer to `ask plan`, which operations/backup/target.py reads."""
     backup, entries = route.backup, [*catalogue.backups, *catalogue.logs]
     lines = [f"full {backup.short} {backup.at} {backup.gtid}", *(f"log {log.short}" for log in route.logs)]
-    if shared(max(entries, key=lambda one: one.rank).line) != shared(backup.line):
-        lines.append(f"ended {max(one.at for one in entries if one.line == backup.line)}")
+    if shared(max(entries, key=lambda entry: entry.rank).line) != shared(backup.line):
+        lines.append(f"ended {max(entry.at for entry in entries if entry.line == backup.line)}")
     if is_per_member(backup.line):
         lines.append(f"counted {backup.member}")
     if skip := route.unknown(target):
         lines.append(f"lacks {skip}")
     lines += [
         f"failed {result.failed}"
-        for one in catalogue.backups
-        if one.line == backup.line and backup.at <= one.at < route.until and route.logs
-        if (result := catalogue.test_result_of(one)) and result.failed and (result.until or one == backup)
+        for candidate in catalogue.backups
+        if candidate.line == backup.line and backup.at <= candidate.at < route.until and route.logs
+        if (result := catalogue.test_result_of(candidate))
+        and result.failed
+        and (result.until or candidate == backup)
     ]
-    # `restore` tells by this date whether the newest writes have arrived, so it is the last one written.
+    # `restore` uses this date to see whether the newest writes have arrived, so it is the last one written.
     until = route.rank[1] if target == NEWEST else route.until
     return [*lines, f"space {backup.size} {space_needed(route)}", f"until {until} {route.reached}"]

@@ -24,7 +24,7 @@ from .config import Config
 from .errors import BackupError
 from .space import SPARE_BYTES
 from .sql import Client, SqlError
-from .system import bytes_read, is_locked, locked, new_id, note, remove, remove_if_empty, say, text_of
+from .system import bytes_read, is_locked, locked, log_line, new_id, note, remove, remove_if_empty, text_of
 from .throttle import Throttle
 
 #: Space that a test leaves free in the volume. Tests are unattended, and a full disk stops the member.
@@ -43,7 +43,7 @@ def _tests(config: Config) -> Path:
 
 
 def is_busy(config: Config) -> bool:
-    """Whether a test or a restore is under way beside this member."""
+    """Return whether a test or a restore is under way beside this member."""
     return is_locked(config.spool / _VOLUME) or (config.keep_dir / "restore" / "data").exists()
 
 
@@ -51,11 +51,13 @@ def is_busy(config: Config) -> bool:
 def volume_for_restore(config: Config) -> Iterator[None]:
     """Reserves the volume for a restore: cancels a running test, and keeps the next one waiting."""
     if is_locked(config.spool / _RESTORING):
-        say(f"waits for the restore that is running beside {config.member}")
+        log_line(f"waits for the restore that is running beside {config.member}")
     with locked(config.spool / _RESTORING), locked(config.spool / _VOLUME):
         for working in _tests(config).glob("*/working"):
             wait_for(lambda: not is_locked(working), 60)  # noqa: B023 -- called at once
-        remove(*(one for one in _tests(config).glob("[!.]*") if not is_locked(one / "asking")))
+        remove(
+            *(directory for directory in _tests(config).glob("[!.]*") if not is_locked(directory / "asking"))
+        )
         remove_if_empty(_tests(config))
         yield
 
@@ -66,8 +68,8 @@ def scratch_directory(config: Config) -> Iterator[Path]:
     name = new_id()
     draft, directory = _tests(config) / f".{name}", _tests(config) / name
     draft.mkdir(parents=True)
-    for one in (config.backup_dir, _tests(config), draft):
-        one.chmod(0o711)
+    for path in (config.backup_dir, _tests(config), draft):
+        path.chmod(0o711)
     with locked(draft / "asking"):
         draft.rename(directory)
         try:
@@ -80,7 +82,7 @@ def request(agent: Agent, wanted: str) -> bool:
     """Has the prover test a backup, and relays its output. Returns whether the test passed."""
     config = agent.config
     if is_locked(config.spool / _VOLUME):
-        say(f"waits for the restore or restore test that is running beside {config.member}")
+        log_line(f"waits for the restore or restore test that is running beside {config.member}")
     with locked(config.spool / _VOLUME):
         status = delegate(config, ["prove", wanted], lambda: is_locked(config.spool / _RESTORING))
     if status.isdecimal():
@@ -92,7 +94,7 @@ def request(agent: Agent, wanted: str) -> bool:
 
 
 def failure(config: Config, status: str) -> str:
-    """Why a job ended without an exit status."""
+    """Return why a job ended without an exit status."""
     return {
         "absent": f"no container for restore tests and partial restores runs beside {config.member}:"
         " `galera-swarm status` names its service",
@@ -137,7 +139,10 @@ def _follow(test: Path, is_displaced: Callable[[], bool]) -> str:
 
 
 def serve_one(agent: Agent, run: Callable[[Sequence[str], Path], int]) -> None:
-    """The prover's main: waits for a request, and runs the job for as long as the agent waits for it."""
+    """Wait for a request, and run the job for as long as the agent waits for it.
+
+    This is the prover's main function.
+    """
     while not (test := _next_job(agent.config)):
         time.sleep(0.5)
     with locked(test / "working"):
@@ -178,7 +183,7 @@ def _supervise(agent: Agent, test: Path, worker: int, *, is_test: bool) -> str:
 
 
 def _work_done(config: Config, test: Path, worker: int) -> dict[str, float]:
-    """Counters of a job's work, in units that an hour of waiting and polling does not reach."""
+    """Return the counters of a job's work, in units that an hour of waiting and polling does not reach."""
     done = dict[str, float]()
     for pid in (int(path.name) for path in Path("/proc").glob("[0-9]*")):
         with suppress(OSError):
@@ -206,7 +211,7 @@ def _end(test: Path, worker: int, status: str) -> None:
 
 
 def _next_job(config: Config) -> Path | None:
-    """The next requested job. Removes abandoned ones, which may be as large as the database."""
+    """Return the next requested job. Removes abandoned ones, which may be as large as the database."""
     for test in _tests(config).glob("[!.]*"):
         if not is_locked(test / "asking"):
             remove(test)

@@ -11,7 +11,7 @@ from .member_log import MemberLog
 from .notebook import is_claimed
 from .plan import walk
 from .sql import Client, SqlError
-from .system import note, now, say
+from .system import log_line, note, now
 
 #: A file in the spool: the warning for `status`, or nothing.
 WARNING = "binlog.warning"
@@ -36,13 +36,13 @@ def watch(agent: Agent) -> float:
     warning = f"{size >> 20} MiB on the nearly full disk of {config.member}: {advice}"
     note(config.spool / WARNING, warning if is_pressed else "")
     if is_pressed and (name := _first_needed(agent)):
-        say(f"the disk is nearly full: purges the archived binary log before {name}")
+        log_line(f"the disk is nearly full: purges the archived binary log before {name}")
         own.query("PURGE BINARY LOGS TO '{}'".format(name.replace("'", "''")), None)
     return 120
 
 
 def _first_needed(agent: Agent) -> str:
-    """The oldest file that has to stay. Empty in any doubt, since this log may have to fill a gap."""
+    """Return the oldest file that has to stay. Empty in any doubt, since this log may have to fill a gap."""
     notes = agent.notebook.read()
     if notes.has_gap or notes.keys() & {"missing", "apart"} or is_claimed(notes, "job"):
         return ""
@@ -51,23 +51,23 @@ def _first_needed(agent: Agent) -> str:
     if not agent.cluster.own.serves() or _is_replica(agent.cluster.own):
         return ""
     # A parked or joining member needs no binary log: it catches up by IST or SST.
-    if any(one.value(_MAY_BE_FOLLOWED) != "0" for one in agent.cluster.everybody() if one.serves()):
+    if any(member.value(_MAY_BE_FOLLOWED) != "0" for member in agent.cluster.everybody() if member.serves()):
         return ""
     line, stored = timeline.present(agent, notes), agent.repository.catalogue()
-    backups = [one for one in stored.backups if one.line == line.name]
-    logs = [one for one in stored.logs if one.line == line.name]
+    backups = [backup for backup in stored.backups if backup.line == line.name]
+    logs = [entry for entry in stored.logs if entry.line == line.name]
     marker = stored.last_marker(line.name)
     if not (backups and marker) or gaps(stored, line.name, now()) or walk(stored, backups[-1]).unknown():
         return ""
     # From a snapshot's start, since the archiver reads its files again until it is full.
-    number = max((one.first for one in logs if one.at < now() - _KEPT_SECONDS), default=0) - 1
+    number = max((entry.first for entry in logs if entry.at < now() - _KEPT_SECONDS), default=0) - 1
     oldest = (log := MemberLog(agent, line)).after(number)[0]
     is_needed = oldest.name == log.names[0] or oldest.is_after(number) or log.contradicts(marker)
     return "" if is_needed else oldest.name
 
 
 def _is_replica(member: Client) -> bool:
-    """Whether the cluster follows a source. A migrated stack keeps its relay log after the cutover."""
+    """Return whether the cluster follows a source. A migrated stack keeps its relay log after the cutover."""
     try:
         return member.value(f"SELECT {timeline.HAS_RELAY}") != "0" and member.value(_PHASE) != "detached"
     except SqlError as exc:

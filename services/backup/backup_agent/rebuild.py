@@ -9,10 +9,10 @@ from . import stream
 from .agent import Agent
 from .catalogue import Backup, Catalogue, rank_tags, series
 from .errors import BackupError, NoSpaceError, ReplayError, UnreadableError
-from .plan import Route, Target, space_needed, when
+from .plan import Route, Target, space_needed, utc_text
 from .replay import Replay
 from .server import Server
-from .system import now, output_of, remove, say, server_version
+from .system import log_line, now, output_of, remove, server_version
 from .windows import failure_tag
 
 #: mariadb-backup's metadata, and the binary log that it copies for an SST.
@@ -28,7 +28,7 @@ class Rebuilt:
 
 
 def check_version(backup: Backup) -> None:
-    """MariaDB supports preparing a backup only with the mariadb-backup of its own series."""
+    """Refuse a backup of another release series, which this mariadb-backup cannot prepare."""
     if backup.version and series(backup.version) != series(server_version()):
         message = (
             f"the backup is of MariaDB {backup.version.partition('-')[0]}, which {server_version()}"
@@ -52,13 +52,13 @@ def rebuild(agent: Agent, catalogue: Catalogue, route: Route, data: Path, *, spa
         )
         raise NoSpaceError(message)
     data.mkdir(mode=0o700)
-    say(f"unpacks the backup {backup.short}")
+    log_line(f"unpacks the backup {backup.short}")
     try:
-        stream.unpack(agent, backup, data, lambda size: say(f"{size >> 20} of {backup.size >> 20} MiB"))
+        stream.unpack(agent, backup, data, lambda size: log_line(f"{size >> 20} of {backup.size >> 20} MiB"))
     except UnreadableError as exc:
         message = f"the backup {backup.short} cannot be read; {alternative(catalogue, backup)}: {exc}"
         raise UnreadableError(message) from exc
-    say("prepares the data")
+    log_line("prepares the data")
     stream.prepare(data, config.memory_mb)
     remove(*(path for pattern in _LEFTOVERS for path in data.glob(pattern) if path.is_file()))
     output_of("chown", "-R", "mysql:", data)
@@ -89,4 +89,4 @@ def alternative(catalogue: Catalogue, damaged: Backup) -> str:
     others = catalogue.backups[:index][-1:] or catalogue.backups[index + 1 :][:1]
     if not others:
         return "there is no other one in the repository"
-    return f"restore another one (--backup {others[0].short}, of {when(others[0].at)})"
+    return f"restore another one (--backup {others[0].short}, of {utc_text(others[0].at)})"

@@ -31,7 +31,7 @@ class OutsideError(Exception):
 
 
 def _chain(found: Sequence[Token], at: int) -> list[Token]:
-    """The parts of the dotted name that begins there."""
+    """Return the parts of the dotted name that begins there."""
     parts = [found[at]]
     while at + 2 < len(found) and found[at + 1].is_one_of("."):
         at += 2
@@ -61,21 +61,21 @@ def _name(parts: Sequence[Token], database: str) -> Name:
 def _sequences(found: Sequence[Token]) -> list[list[Token]]:
     return [
         _chain(found, at + 2)
-        for at, one in enumerate(found[:-2])
-        if one.is_one_of(*_SEQUENCE_FUNCTIONS) and found[at + 1].is_one_of("(")
+        for at, token in enumerate(found[:-2])
+        if token.is_one_of(*_SEQUENCE_FUNCTIONS) and found[at + 1].is_one_of("(")
     ]
 
 
 def sequences_of(table: Name, definition: str) -> list[Name]:
-    """The sequences that a table's column defaults use. definition: from SHOW CREATE TABLE."""
+    """Return the sequences that a table's column defaults use. definition: from SHOW CREATE TABLE."""
     return [_name(parts, table.database) for parts in _sequences(list(tokens(definition)))]
 
 
 def relocate_table(
     table: Name, definition: str, target: str, restored: Collection[Name]
 ) -> tuple[str, list[tuple[Name, str]]]:
-    """A table's definition in the copy, and the parent and the clause of each foreign key that the copy
-    lacks.
+    """Return a table's definition in the copy, and the parent and the clause of each foreign key that the
+    copy lacks.
 
     A foreign key to a table outside the copy would block that table's deletes, or cascade into the copy.
     """
@@ -84,9 +84,9 @@ def relocate_table(
         (parts[0].start, parts[-1].end, str(Name(target, parts[-1].value))) for parts in _sequences(found)
     ]
     depth, borders, dropped = 0, [], []
-    for at, one in enumerate(found):
-        depth += one.is_one_of("(") - one.is_one_of(")")
-        if (depth == 1 and one.is_one_of(",")) or (depth == 0 and one.is_one_of(")")):
+    for at, token in enumerate(found):
+        depth += token.is_one_of("(") - token.is_one_of(")")
+        if (depth == 1 and token.is_one_of(",")) or (depth == 0 and token.is_one_of(")")):
             borders.append(at)
             if depth == 0:
                 break
@@ -118,18 +118,18 @@ class Scope:
     ignores_case: bool = False
 
     def is_shadowed(self, name: Name) -> bool:
-        """Whether the copy has another database's object under this name."""
-        return name not in self.restored and any(one.name == name.name for one in self.restored)
+        """Return whether the copy has another database's object under this name."""
+        return name not in self.restored and any(other.name == name.name for other in self.restored)
 
 
 def relocate(definition: str, sql_mode: str, scope: Scope) -> str:
     """Rewrites a view, routine, trigger or event for the copy. Raises OutsideError."""
     found = list(tokens(definition, sql_mode))
-    for one, following in pairwise(found):
-        if one.is_one_of("PREPARE", "EXECUTE"):
+    for token, following in pairwise(found):
+        if token.is_one_of("PREPARE", "EXECUTE"):
             message = "it runs dynamic SQL, which could name any database"
             raise OutsideError(message)
-        if one.is_one_of("DATABASE", "SCHEMA") and not following.is_one_of("("):
+        if token.is_one_of("DATABASE", "SCHEMA") and not following.is_one_of("("):
             message = "it has a statement about a whole database"
             raise OutsideError(message)
     chains = list(_chains(found))
@@ -150,7 +150,7 @@ def relocate(definition: str, sql_mode: str, scope: Scope) -> str:
 
 
 def _is_column(name: Name, scope: Scope) -> bool:
-    """Whether `shop.x` is a column, where a table or alias has the name of a database."""
+    """Return whether `shop.x` is a column, where a table or alias has the name of a database."""
     is_column = name.name == "*" or name.name.lower() in scope.columns
     if is_column == (name.name.lower() in scope.objects[name.database]):
         message = f"{name} in it can be a column or an object outside the copy"
@@ -161,6 +161,6 @@ def _is_column(name: Name, scope: Scope) -> bool:
 def disabled_event(definition: str, sql_mode: str) -> str:
     """Disables an event in its definition. Without PRESERVE the server would drop an expired one."""
     found = list(tokens(definition, sql_mode))
-    start = next(at for at, one in enumerate(found) if one.is_one_of("COMPLETION"))
-    end = next(one for one in found[start:] if one.is_one_of("COMMENT", "DO"))
+    start = next(at for at, token in enumerate(found) if token.is_one_of("COMPLETION"))
+    end = next(token for token in found[start:] if token.is_one_of("COMMENT", "DO"))
     return _replaced(definition, [(found[start].end, end.start, " PRESERVE DISABLE ")])

@@ -17,11 +17,11 @@ from . import binlog, plugins
 from .agent import Agent
 from .catalogue import Backup, Log
 from .errors import BackupError, BrokenError, NoSpaceError, ReplayError, UnreadableError
-from .plan import Target, walk, when
+from .plan import Target, utc_text, walk
 from .selection import Selection
 from .server import Server
 from .sql import Client
-from .system import remove, say
+from .system import log_line, remove
 
 #: Space to leave free: the volume belongs to a live member, which a full disk would stop.
 _FREE_BYTES = 256 << 20
@@ -47,7 +47,7 @@ class Replay:
     """Replays archived logs onto one backup's data, in one or more steps."""
 
     def __init__(self, agent: Agent, server: Server, backup: Backup, work: Path) -> None:
-        """work: a directory for the logs, beside the data."""
+        """Prepare the replay. `work` is a directory for the logs, beside the data."""
         self._agent, self._server, self._backup, self._work = agent, server, backup, work
         self._domain = backup.gtid.domain
         self._selection = Selection(backup.gtid, backup.foreign)
@@ -56,19 +56,19 @@ class Replay:
 
     @property
     def ending(self) -> str:
-        """The last transaction in the data and its time, for messages."""
+        """Return the last transaction in the data and its time, for messages."""
         if at := self._selection.time:
-            return f"{self.reached} of {when(at)}"
-        return f"{self.reached}, the end of the backup of {when(self._backup.at)}"
+            return f"{self.reached} of {utc_text(at)}"
+        return f"{self.reached}, the end of the backup of {utc_text(self._backup.at)}"
 
     @property
     def reached(self) -> Gtid:
-        """The last transaction in the data."""
+        """Return the last transaction in the data."""
         return self._selection.last
 
     @property
     def position(self) -> Position:
-        """The data's position, in the cluster's domain and in foreign ones."""
+        """Return the data's position, in the cluster's domain and in foreign ones."""
         return self._selection.position
 
     def roll(self, logs: Sequence[Log], target: Target) -> None:
@@ -125,7 +125,7 @@ class Replay:
             path.unlink()
         if not relays:
             return
-        say(f"replays the binary log from {start} to {self.reached}")
+        log_line(f"replays the binary log from {start} to {self.reached}")
         index = self._work / "relay.index"
         index.write_text("".join(f"{path}\n" for path in relays))
         for path in (self._work, index, *relays):
@@ -158,7 +158,7 @@ class Replay:
             position = parse_position(gtids)
             applied = position[self._domain] if position.get(self._domain) != own else start
             if status[_SQL_RUNNING] != "Yes" and (library := plugins.install_missing(client, status[_ERROR])):
-                say(f"installs the plugin {library}, which the cluster used")
+                log_line(f"installs the plugin {library}, which the cluster used")
                 client.query("START SLAVE SQL_THREAD", 60)
             elif status[_SQL_RUNNING] != "Yes":
                 passed = [at for number, at in times.items() if number <= applied.number]
@@ -177,12 +177,14 @@ class Replay:
                 )
                 raise NoSpaceError(message)
             if time.monotonic() - reported_at > 15:
-                say(f"has replayed up to {applied}")
+                log_line(f"has replayed up to {applied}")
                 reported_at = time.monotonic()
             time.sleep(pause)
             pause = min(pause * 1.3, 1)
         # The cluster does not replicate from itself.
         kept = [
-            one for one in (*(one for one in position.values() if one.domain != self._domain), own) if one
+            gtid
+            for gtid in (*(gtid for gtid in position.values() if gtid.domain != self._domain), own)
+            if gtid
         ]
         client.query(f"STOP SLAVE; SET GLOBAL gtid_slave_pos = '{','.join(map(str, kept))}'", None)

@@ -23,11 +23,11 @@ from .catalogue import Catalogue, Owner, read_catalogue
 from .config import Config
 from .errors import BackupError
 from .notebook import Notebook, TakenError, is_claimed
-from .owner import ForeignError, other_stacks, require_own, seen_by
+from .owner import ForeignError, other_stacks, require_own, without_other_stacks
 from .restic import LOCKED, MISSING, Restic, ResticError
 from .schedule import Notes
 from .sql import SqlError
-from .system import locked, note, now, output_of, remove, say, text_of
+from .system import locked, log_line, note, now, output_of, remove, text_of
 
 T = TypeVar("T")
 
@@ -63,18 +63,21 @@ class Repository:
             return use(Path(directory, "rows"))
 
     def catalogue(self, wanted: str = "-") -> Catalogue:
-        """This cluster's snapshots. wanted: a backup's ID, which may be another stack's."""
-        return seen_by(self._listed(), self._config.switch) if wanted == "-" else self._listed()
+        """Return this cluster's snapshots. wanted: a backup's ID, which may be another stack's."""
+        return without_other_stacks(self._listed(), self._config.switch) if wanted == "-" else self._listed()
 
     def _listed(self) -> Catalogue:
         return read_catalogue(self.read("snapshots", "--json", seconds=60), self._config.cluster)
 
     def owned(self, *, takes_over: bool = False) -> Catalogue:
-        """The catalogue, for a caller that goes on to write. Raises ForeignError."""
+        """Return the catalogue, for a caller that goes on to write. Raises ForeignError."""
         return self._claimed(self._listed(), takes_over=takes_over)
 
     def foreign(self) -> list[str]:
-        """Why this cluster may not write here; nothing if it may. Unlike `owned`, it records no owner."""
+        """Return why this cluster may not write here; nothing if it may.
+
+        Unlike `owned`, it records no owner.
+        """
         own = Owner(0, self._notebook.cluster_uuid(), self._config.switch, "")
         try:
             require_own(self._listed(), own, self._notebook.read(), text_of(self._config.secret("place")))
@@ -90,7 +93,7 @@ class Repository:
             own = Owner(owner.turn, self._notebook.cluster_uuid(), switch, others)
         except SqlError:
             if owner.switch == switch:
-                return seen_by(catalogue, switch)
+                return without_other_stacks(catalogue, switch)
             raise
         if not takes_over:
             require_own(catalogue, own, notes, text_of(self._config.secret("place")))
@@ -107,10 +110,12 @@ class Repository:
             except ResticError:  # a full repository must still be pruned
                 if takes_over:
                     raise
-        return seen_by(catalogue, switch)
+        return without_other_stacks(catalogue, switch)
 
     def open(self) -> Catalogue:
-        """As `owned`, after creating the repository if this location never had one."""
+        """Return the catalogue as `owned` does, after creating the repository if this location
+        never had one.
+        """
         place, deadline = text_of(self._config.secret("place")), time.monotonic() + 90
         while True:
             try:
@@ -181,7 +186,7 @@ class Repository:
         return True
 
     def create_directory(self) -> None:
-        """Creates a missing repository on this server, or tells the other agents why that fails."""
+        """Creates a missing repository on this server, or reports to the other agents why that fails."""
         store = self._config.store_dir
         if (store / "config").exists():
             return
@@ -199,7 +204,7 @@ class Repository:
             raise
 
     def backup_words(self, tags: Sequence[str]) -> list[str]:
-        """The first arguments of a `restic backup`."""
+        """Return the first arguments of a `restic backup`."""
         return ["backup", "--json", f"--host={self._config.cluster}", f"--tag={','.join(tags)}"]
 
     def save_text(self, name: str, text: str | Path, tags: Sequence[str], seconds: float = inf) -> None:
@@ -264,7 +269,7 @@ class Repository:
             time.sleep(5)
 
     def remove_own_locks(self) -> None:
-        """Removes the locks of killed restics of this host name. No other host can tell that they ended."""
+        """Removes the locks of killed restics of this host name. No other host can know that they ended."""
         if self.read("list", "locks", seconds=60).strip() and not self.owned().is_shared:
             self.restic.run("unlock", seconds=60)
 
@@ -279,12 +284,12 @@ class Repository:
         for name in self.read("list", "locks", seconds=60).split():
             with suppress(ResticError):  # it is gone by now
                 locks.append(json.loads(self.read("cat", "lock", name, seconds=60)))
-        if is_shared and all(_age(one) > _EXPIRY_SECONDS for one in locks):
+        if is_shared and all(_age(lock) > _EXPIRY_SECONDS for lock in locks):
             self.restic.run("unlock", seconds=60)
-        exclusive = [one for one in locks if one.get("exclusive")]
+        exclusive = [lock for lock in locks if lock.get("exclusive")]
         if is_shared or not exclusive or not all(map(_is_dead, exclusive)):
             return False
-        say(f"removes the repository lock of a restic that was killed on {exclusive[0]['hostname']}")
+        log_line(f"removes the repository lock of a restic that was killed on {exclusive[0]['hostname']}")
         self.restic.run("unlock", "--remove-all", seconds=60)
         return True
 
@@ -293,14 +298,20 @@ class SourceRepository(Repository):
     """Another stack's repository, whose cluster may have another name."""
 
     def owned(self, *, takes_over: bool = False) -> Catalogue:  # noqa: ARG002 -- as in the base class
-        """Raises ForeignError."""
+        """Raise ForeignError, since nothing is written to another stack's repository."""
         message = "the repository of backup.restoreFrom is read-only"
         raise ForeignError(message)
 
     def _listed(self) -> Catalogue:
-        """The snapshots of `backup.restoreFrom.clusterName`, or of the only cluster there."""
+        """Return the snapshots of `backup.restoreFrom.clusterName`, or of the only cluster there."""
         listed, wanted = self.read("snapshots", "--json", seconds=60), self._config.source_cluster
-        names = sorted({one["hostname"] for one in json.loads(listed) if "full" in (one.get("tags") or ())})
+        names = sorted(
+            {
+                snapshot["hostname"]
+                for snapshot in json.loads(listed)
+                if "full" in (snapshot.get("tags") or ())
+            }
+        )
         if not names:
             message = "the repository of backup.restoreFrom has no backup"
             raise BackupError(message)
@@ -317,13 +328,13 @@ def _age(lock: dict[str, Any]) -> float:
 
 
 def _is_dead(lock: dict[str, Any]) -> bool:
-    """Whether the lock is an agent's and stale. An operator's own restic is left alone."""
+    """Return whether the lock is an agent's and stale. An operator's own restic is left alone."""
     host, age = lock.get("hostname", ""), abs(_age(lock))
     return host == socket.gethostname() or (bool(_AGENT_HOST.fullmatch(host)) and age > _UNCLAIMED_SECONDS)
 
 
 def summary_of(output: str) -> dict[str, Any]:
-    """The last message of `restic backup --json`; empty if it saved no snapshot."""
+    """Return the last message of `restic backup --json`; empty if it saved no snapshot."""
     for line in reversed(output.splitlines()):
         with suppress(ValueError):
             if (message := json.loads(line)).get("snapshot_id"):

@@ -30,7 +30,7 @@ class ResticError(BackupError):
 
 
 def last_retry(errors: str) -> str:
-    """The reason for restic's last retry of a request. It retries for a quarter of an hour."""
+    """Return the reason for restic's last retry of a request. It retries for a quarter of an hour."""
     return without_secrets(["", *re.findall(r"retrying after [^:]*: (.*)", errors)][-1])
 
 
@@ -40,7 +40,7 @@ class Restic:
     _SETTING = "backup.password"
 
     def __init__(self, config: Config, password: Path | None = None) -> None:
-        """password: a file with another one than the agent's."""
+        """Prepare the calls. `password` is a file with another password than the agent's."""
         self._config, self._region, self._password = config, config.s3_region, password
 
     def _secret(self, name: str) -> Path:
@@ -95,7 +95,7 @@ class Restic:
         return output, warnings
 
     def fault(self, status: int, errors: str, output: str = "") -> ResticError:
-        """Why a command failed, in one sentence."""
+        """Return why a command failed, in one sentence."""
         place = text_of(self._secret("place")).partition(" ")[2]
         message = {
             MISSING: f"there is no backup repository{f' in {place}' if place else ''} yet",

@@ -20,12 +20,12 @@ from .config import Config
 from .errors import BackupError
 from .health import Health
 from .notebook import after_restore
-from .plan import NEWEST, parse_target, plan, when
+from .plan import NEWEST, parse_target, plan, utc_text
 from .rebuild import Rebuilt, rebuild, roll_forward
 from .role import is_read_only, position_statements, role_statements
 from .schedule import Notes
 from .sql import SqlError
-from .system import as_member, locked, note, now, output_of, remove, remove_if_empty, say, text_of
+from .system import as_member, locked, log_line, note, now, output_of, remove, remove_if_empty, text_of
 
 #: Restored data restarts the cluster's history at seqno 0. So the data of a member that was away has
 #: diverged, and that member parks (services/galera/election/lineage.sh).
@@ -50,7 +50,7 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
         route = plan(catalogue, wanted, target)
         origin = f"{uuid} {route.backup.short} {route.reached if target == NEWEST else to} {events}".strip()
         if (place / "data").is_dir() and text_of(place / "from") == _with_role(origin, is_read_only(agent)):
-            say("the data is here already")
+            log_line("the data is here already")
             (place / "from").touch()
             note(place / "asked", to)
             return
@@ -63,8 +63,8 @@ def fetch(agent: Agent, uuid: str, wanted: str, to: str, events: str = "") -> No
         try:
             rebuilt = rebuild(agent, catalogue, route, draft)
             roll_forward(agent, rebuilt.replay, route, target)
-            say(f"the last transaction in the data is {rebuilt.replay.ending}")
-            say("gives the data the accounts of this stack")
+            log_line(f"the last transaction in the data is {rebuilt.replay.ending}")
+            log_line("gives the data the accounts of this stack")
             read_only = is_read_only(agent)
             statements = _adoption(agent, rebuilt, route.backup.gtid.domain)
             statements += role_statements(draft, read_only=read_only)
@@ -91,7 +91,8 @@ def _with_role(origin: str, read_only: bool) -> str:
 
 
 def _adoption(agent: Agent, rebuilt: Rebuilt, domain: int) -> str:
-    """The statements that adopt restored data into this stack. domain: of the cluster that was backed up.
+    """Return the statements that adopt restored data into this stack. domain: of the cluster that was backed
+    up.
 
     If that was another stack, its domain becomes a foreign one, and this stack can replicate from it.
     """
@@ -137,7 +138,7 @@ def swap(config: Config, role: str, uuid: str) -> None:
 
 
 def state(config: Config) -> dict[str, object]:
-    """A restore's progress. swapped is `begun` once the restored data has been moved."""
+    """Return a restore's progress. swapped is `begun` once the restored data has been moved."""
     place = config.keep_dir / "restore"
     found = {name: text_of(place / name) for name in ("from", "swapped", "reached", "bytes", "asked")}
     if not found["swapped"] and (place / "aside").exists() and (config.keep_dir / "newborn").is_dir():
@@ -147,7 +148,7 @@ def state(config: Config) -> dict[str, object]:
 
 
 def health(config: Config) -> list[Health]:
-    """A warning from when the restored data is ready until the command has finished."""
+    """Return a warning from when the restored data is ready until the command has finished."""
     place = config.keep_dir / "restore"
     if at := text_of(place / "aside"):
         text = "a restore is running or was interrupted; `galera-swarm restore --resume` finishes it"
@@ -170,12 +171,12 @@ def remove_leftovers(config: Config, last_backup: int) -> None:
     if (place / "data").is_dir() and not (place / "aside").exists():
         made = (place / "from").stat().st_mtime if (place / "from").exists() else 0
         if now() - made > _ASIDE_SECONDS:
-            say("removes the data of a restore that was not finished within a day")
+            log_line("removes the data of a restore that was not finished within a day")
             settle(config)
     if not aside.is_dir() or (place.exists() and not (place / "swapped").exists()):
         return
     for path in aside.iterdir():
         if path.name.isdecimal() and last_backup > int(path.name) + _ASIDE_SECONDS:
-            say(f"removes the data from before the restore of {when(int(path.name))}")
+            log_line(f"removes the data from before the restore of {utc_text(int(path.name))}")
             remove(path)
     remove_if_empty(aside)

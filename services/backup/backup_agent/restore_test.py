@@ -19,13 +19,13 @@ from .catalogue import Backup, Catalogue, rank_tags, series
 from .errors import OMITTED, BackupError, BrokenError, NoSpaceError, UnreadableError
 from .gaps import gaps
 from .notebook import is_claimed
-from .plan import Target, plan, shortfall, walk, when
+from .plan import Target, plan, shortfall, utc_text, walk
 from .prover import TEST_SPARE_BYTES
 from .rebuild import Rebuilt, check_version, rebuild
 from .restic import ResticError
 from .schedule import Notes
 from .sql import SqlError
-from .system import now, remove, say, server_version
+from .system import log_line, now, remove, server_version
 
 #: How long the archive may make no progress towards the checksums' transaction, or in filling gaps.
 _ARCHIVE_SECONDS = 180
@@ -53,8 +53,8 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
         omission = "; ".join(dict.fromkeys(test.omissions))
         for part in dict.fromkeys(test.omissions):
             if part not in test.by_design:
-                say(f"{OMITTED}{part}")
-        say(f"the restore test has passed: {passed}{omission and f'; but {omission}'}")
+                log_line(f"{OMITTED}{part}")
+        log_line(f"the restore test has passed: {passed}{omission and f'; but {omission}'}")
         with suppress(SqlError):
             agent.notebook.delete("untested", *(["partial"] if counts else []))
         if counts:
@@ -65,7 +65,7 @@ def run_test(agent: Agent, data: Path, wanted: str) -> None:
     try:
         space.check_all(agent, backup.size * 11 // 10, "a restore")
     except (NoSpaceError, SqlError) as exc:
-        say(f"warning: {exc}")
+        log_line(f"warning: {exc}")
 
 
 class _Test:
@@ -85,12 +85,12 @@ class _Test:
         """Tests a backup and its window, after all open windows before it. Returns what was done."""
         older = filter(self._is_due, self._catalogue.backups[:-1] if with_windows else ())
         passed, failures, began = "", list[str](), now()
-        for one in [*older, backup]:
-            if one != backup and now() - began > _OLDER_SECONDS:
+        for current in [*older, backup]:
+            if current != backup and now() - began > _OLDER_SECONDS:
                 self.omissions.append("tests fall behind, and leave windows unproven: raise backup.memoryMb")
                 continue
             try:
-                passed = self._window(one, checks=one == backup)
+                passed = self._window(current, checks=current == backup)
             except NoSpaceError:
                 if not failures:
                     raise
@@ -101,14 +101,16 @@ class _Test:
         return passed
 
     def _is_due(self, backup: Backup) -> bool:
-        """Whether an older backup needs a test: it is this stack's, of this release series, and untested."""
+        """Return whether an older backup needs a test: it is this stack's, of this release series, and
+        untested.
+        """
         is_ours = backup.at >= self._notes["born"].at and series(backup.version) == series(server_version())
         return is_ours and windows.is_open(self._catalogue, backup)
 
     def _window(self, backup: Backup, *, checks: bool) -> str:
         """Tests one window. Unpacks its backup even if the data is at hand, since restores start from it."""
         check_version(backup)
-        catalogue, about = self._catalogue, f"{backup.short} of {when(backup.at)}"
+        catalogue, about = self._catalogue, f"{backup.short} of {utc_text(backup.at)}"
         following = windows.successor(catalogue, backup)
         end = windows.end_of(catalogue, backup)
         route, compared = walk(catalogue, backup, end), ""
@@ -127,7 +129,7 @@ class _Test:
             if following:
                 self._compare(rebuilt, following)
             if checks:
-                say("checks every table")
+                log_line("checks every table")
                 with rebuilt.server.running() as client:
                     compared = f"{tables.check_all(client)} tables checked, {compared}"
         except NoSpaceError:
@@ -149,7 +151,7 @@ class _Test:
         if rows is None:
             self.omissions.append(f"no checksums were taken after the backup {backup.short}")
             return "no rows compared"
-        say(f"compares the tables with the checksums of {backup.short}, at {rebuilt.replay.reached}")
+        log_line(f"compares the tables with the checksums of {backup.short}, at {rebuilt.replay.reached}")
         with rebuilt.server.running() as client:
             found = self._agent.repository.with_checksums(rows.id, lambda path: tables.compare(client, path))
         self.omissions += [found.omission] if found.omission else []
@@ -165,7 +167,9 @@ class _Test:
             self._agent.repository.owned()
             self._agent.repository.save_text("proof", "\n".join(tags), tags, seconds=60)
         except BackupError as exc:
-            say(f"{OMITTED}the result is not stored in the repository, so the test will be repeated: {exc}")
+            log_line(
+                f"{OMITTED}the result is not stored in the repository, so the test will be repeated: {exc}"
+            )
 
 
 def _note(agent: Agent, what: str, text: str, instead_of: str = "") -> None:
@@ -183,7 +187,7 @@ def _note(agent: Agent, what: str, text: str, instead_of: str = "") -> None:
 
 
 def _awaited(agent: Agent, wanted: str) -> tuple[Catalogue, Backup]:
-    """The backup, once the archive has caught up with it."""
+    """Return the backup, once the archive has caught up with it."""
     deadline, seen = 0.0, None
     while True:
         is_running = False
@@ -196,7 +200,7 @@ def _awaited(agent: Agent, wanted: str) -> tuple[Catalogue, Backup]:
         if not fault and not awaits_rows:
             return catalogue, backup
         needed = (windows.checksummed(catalogue, backup).gtid or backup.gtid).number
-        archived = max((one.last for one in catalogue.logs if one.line == backup.line), default=0)
+        archived = max((log.last for log in catalogue.logs if log.line == backup.line), default=0)
         if (progress := (min(archived, needed), gaps(catalogue, backup.line, now()))) != seen:
             deadline, seen = time.monotonic() + _ARCHIVE_SECONDS, progress
         if time.monotonic() > deadline:
@@ -221,7 +225,7 @@ def _read_part(agent: Agent) -> str:
     with suppress(SqlError):
         last = agent.notebook.read()["checked"].number
     part = last % _PARTS + 1
-    say(f"reads part {part} of {_PARTS} of the repository")
+    log_line(f"reads part {part} of {_PARTS} of the repository")
     try:
         agent.repository.read("check", f"--read-data-subset={part}/{_PARTS}")
     except BackupError as exc:

@@ -20,7 +20,8 @@ _LONGEST_STEP = _DAY // 2
 def expired(
     catalogue: Catalogue, keep: Keep, *, now: int, since: int, running_from: int, doubts_clock: bool = False
 ) -> set[str]:
-    """The IDs of expired snapshots. Every restorable moment of the last `keep.daily` days stays restorable.
+    """Return the IDs of expired snapshots. Every restorable moment of the last `keep.daily` days stays
+    restorable.
 
     since: when this stack began to take backups. Older snapshots are another stack's, such as the one that
     this stack was created to restore. They follow that stack's policy, or are kept forever if it is unknown.
@@ -32,19 +33,23 @@ def expired(
     def expired_by(policy: Keep) -> set[str]:
         cutoff = now - max(policy.daily, 1) * _DAY
         # Misdated backups take no other backup's place in the calendar.
-        views = [catalogue.backups, [one for one in catalogue.backups if one.at <= now]]
+        views = [catalogue.backups, [backup for backup in catalogue.backups if backup.at <= now]]
         views += [
-            [one for one in catalogue.backups if one.rank <= rank] for at, rank in jumps if at >= cutoff
+            [backup for backup in catalogue.backups if backup.rank <= rank]
+            for at, rank in jumps
+            if at >= cutoff
         ]
         return _outside(dated, cutoff, set().union(*(_by_calendar(view, policy) for view in views)))
 
-    inherited = [one for one in catalogue.backups if one.at < since]
-    gone, older = expired_by(keep), {one.id for one in [*inherited, *catalogue.logs] if one.at < since}
+    inherited = [backup for backup in catalogue.backups if backup.at < since]
+    gone, older = expired_by(keep), {entry.id for entry in [*inherited, *catalogue.logs] if entry.at < since}
     # The last of them may be this stack's, from a clock that was behind.
-    for theirs in {one.keep for one in inherited[-1:] + [one for one in inherited if not one.ranked][-1:]}:
+    for theirs in {
+        backup.keep for backup in inherited[-1:] + [backup for backup in inherited if not backup.ranked][-1:]
+    }:
         gone -= older - (expired_by(theirs) if theirs else set())
-    names = {one.name for one in catalogue.backups if one.id not in gone}
-    latest = {result.id for one in catalogue.backups if (result := catalogue.test_result_of(one))}
+    names = {backup.name for backup in catalogue.backups if backup.id not in gone}
+    latest = {result.id for backup in catalogue.backups if (result := catalogue.test_result_of(backup))}
     gone |= {part.id for part in catalogue.parts if part.kind == "proof"} - latest
     gone |= _expired_uploads(catalogue.uploads, keep, now, since)
     return gone | {
@@ -55,83 +60,97 @@ def expired(
 
 
 def _aged(catalogue: Catalogue, now: int) -> tuple[Catalogue, list[tuple[int, tuple[int, int]]]]:
-    """The catalogue with dates by which no entry is older than the entries after it bear out.
+    """Return the catalogue with dates by which no entry is older than the entries after it bear out.
 
     A step of the dates backwards, or too far forwards, is a clock's jump or an outage, and ages nothing. Also
     returns the new date and the rank of the entry before each such step.
     """
-    entries = sorted([*catalogue.backups, *catalogue.logs], key=lambda one: one.rank)
+    entries = sorted([*catalogue.backups, *catalogue.logs], key=lambda entry: entry.rank)
     dates, jumps, later, counted = {}, [], now, now
-    for one in reversed(entries):
-        if -_SLACK <= later - one.at <= _LONGEST_STEP:
-            counted -= later - one.at
+    for entry in reversed(entries):
+        if -_SLACK <= later - entry.at <= _LONGEST_STEP:
+            counted -= later - entry.at
         else:
-            jumps.append((counted, one.rank))
-        dates[one.id], later = counted if one.at > now else max(counted, one.at), one.at
-    ranks = {one.rank: index for index, one in enumerate(entries, start=1)}
-    backups = [replace(one, at=dates[one.id], ranked=ranks[one.rank]) for one in catalogue.backups]
-    logs = [replace(one, at=dates[one.id], ranked=ranks[one.rank]) for one in catalogue.logs]
+            jumps.append((counted, entry.rank))
+        dates[entry.id], later = counted if entry.at > now else max(counted, entry.at), entry.at
+    ranks = {entry.rank: index for index, entry in enumerate(entries, start=1)}
+    backups = [
+        replace(backup, at=dates[backup.id], ranked=ranks[backup.rank]) for backup in catalogue.backups
+    ]
+    logs = [replace(log, at=dates[log.id], ranked=ranks[log.rank]) for log in catalogue.logs]
     return replace(catalogue, backups=backups, logs=logs), jumps
 
 
 def _outside(catalogue: Catalogue, cutoff: int, kept: set[str]) -> set[str]:
-    """The entries that are neither `kept`, nor needed to restore a moment since the cutoff."""
+    """Return the entries that are neither `kept`, nor needed to restore a moment since the cutoff."""
     # A failed window's result stays with its backup, and only the next backup leads past the fault.
-    for one, following in pairwise(catalogue.backups):
-        if following.at >= cutoff and (result := catalogue.test_result_of(one)) and result.failed:
-            kept |= {one.id, following.id}
+    for backup, following in pairwise(catalogue.backups):
+        if following.at >= cutoff and (result := catalogue.test_result_of(backup)) and result.failed:
+            kept |= {backup.id, following.id}
     for route in _routes_into_window(catalogue, cutoff, frozenset(kept)):
         kept |= {route.backup.id, *(log.id for log in (*route.logs, route.witness) if log)}
     recent = [log for log in catalogue.logs if log.at >= cutoff - _SLACK]
     kept |= {log.id for log in recent if not any(_supersedes(other, log) for other in recent)}
-    return {one.id for one in [*catalogue.backups, *catalogue.logs]} - kept
+    return {entry.id for entry in [*catalogue.backups, *catalogue.logs]} - kept
 
 
 def _expired_uploads(backups: Sequence[Uploads], keep: Keep, now: int, since: int) -> set[str]:
-    """Only backups that the newest backup continues expire, so a lost volume's stay until it is restored."""
-    older = [one for one in backups if backups[-1].continues(one)]
+    """Return the expired backups of uploads.
+
+    Only those that the newest backup continues expire, so a lost volume's stay until it is restored.
+    """
+    older = [backup for backup in backups if backups[-1].continues(backup)]
     line = [*older, *backups[-1:]]
 
     @cache
     def kept_by(policy: Keep) -> set[str]:
-        return _by_calendar(line, policy) | _by_calendar([one for one in line if one.at <= now], policy)
+        return _by_calendar(line, policy) | _by_calendar(
+            [backup for backup in line if backup.at <= now], policy
+        )
 
-    inherited = {one.id for one in older if one.at < since and one.id in kept_by(parse_keep(one.keep))}
-    return {one.id for one in older} - kept_by(keep) - inherited
+    inherited = {
+        backup.id for backup in older if backup.at < since and backup.id in kept_by(parse_keep(backup.keep))
+    }
+    return {backup.id for backup in older} - kept_by(keep) - inherited
 
 
 def _by_calendar(backups: Sequence[Backup | Uploads], keep: Keep) -> set[str]:
-    """The newest backups, and the newest of each of the last days, weeks and months that have any."""
-    kept = {one.id for one in backups[::-1][: keep.last]}
+    """Return the newest backups, and the newest of each of the last days, weeks and months that have any."""
+    kept = {backup.id for backup in backups[::-1][: keep.last]}
     for count, period in ((keep.daily, "%Y-%j"), (keep.weekly, "%G-%V"), (keep.monthly, "%Y-%m")):
-        newest = {time.strftime(period, time.gmtime(one.at)): one.id for one in backups}
+        newest = {time.strftime(period, time.gmtime(backup.at)): backup.id for backup in backups}
         kept.update(newest[name] for name in sorted(newest, reverse=True)[:count])
     return kept
 
 
 def _routes_into_window(catalogue: Catalogue, cutoff: int, wanted: frozenset[str]) -> list[Route]:
-    """The routes from the last backup before the cutoff, and from each later one that is kept anyway or that
-    no earlier route covers."""
+    """Return the routes from the last backup before the cutoff, and from each later one that is kept anyway
+    or that no earlier route covers.
+    """
     # If archiving has been stuck since before the cutoff, the log into the window may still arrive.
-    late = {one.line for one in catalogue.backups[-1:] if one.at > cutoff}
+    late = {backup.line for backup in catalogue.backups[-1:] if backup.at > cutoff}
     late -= {log.line for log in catalogue.logs if log.at >= cutoff}
-    walked = (walk(catalogue, one) for one in catalogue.backups)
+    walked = (walk(catalogue, backup) for backup in catalogue.backups)
     routes = [route for route in walked if route.until >= cutoff or route.backup.line in late]
-    before = {(one.backup.line, series(one.backup.version)): one for one in routes if one.backup.at <= cutoff}
+    before = {
+        (route.backup.line, series(route.backup.version)): route
+        for route in routes
+        if route.backup.at <= cutoff
+    }
     found = list(before.values())
     for route in routes:
         if route.backup.at > cutoff and (
-            route.backup.id in wanted or not any(_covers(one, route) for one in found)
+            route.backup.id in wanted or not any(_covers(other, route) for other in found)
         ):
             found.append(route)
     return found
 
 
 def _covers(earlier: Route, later: Route) -> bool:
-    one, other = earlier.backup, later.backup
+    first, other = earlier.backup, later.backup
     return (
-        (one.line, series(one.version)) == (other.line, series(other.version))
-        and one.gtid.number <= other.gtid.number
+        (first.line, series(first.version)) == (other.line, series(other.version))
+        and first.gtid.number <= other.gtid.number
         and earlier.reached.number >= later.reached.number
         and earlier.until >= later.until
         and earlier.unknown() == later.unknown()

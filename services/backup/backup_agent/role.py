@@ -21,17 +21,23 @@ def _has_table(data: Path, name: str) -> bool:
 
 
 def is_read_only(agent: Agent) -> bool:
-    """Whether the cluster is read-only. If it is down, checks this member's data, or the data put aside."""
+    """Return whether the cluster is read-only.
+
+    If it is down, checks this member's data, or the data put aside.
+    """
     with suppress(SqlError):
         query = f"SHOW TABLES FROM mysql LIKE '{_READ_ONLY}'"
         return bool(agent.cluster.anywhere(query, only=lambda member: member.is_synced()))
     config = agent.config
     places = [config.data_dir, *sorted((config.keep_dir / "before-restore").glob("*"), reverse=True)]
-    return next((_has_table(one, _READ_ONLY) for one in places if (one / "mysql").is_dir()), False)
+    return next((_has_table(place, _READ_ONLY) for place in places if (place / "mysql").is_dir()), False)
 
 
 def role_statements(data: Path, *, read_only: bool) -> str:
-    """The statements that give data that role. Members adjust `read_only` and privileges themselves."""
+    """Return the statements that give data that role.
+
+    Members adjust `read_only` and privileges themselves.
+    """
     if read_only:
         return (
             f"CREATE TABLE IF NOT EXISTS mysql.{_READ_ONLY}"
@@ -42,7 +48,7 @@ def role_statements(data: Path, *, read_only: bool) -> str:
 
 
 def position_statements(position: Iterable[Gtid]) -> str:
-    """The statements that make replication resume after the data's last transaction in each domain.
+    """Return the statements that make replication resume after the data's last transaction in each domain.
 
     The backup's own rows are unusable, since parallel appliers write them out of order.
     """

@@ -1,4 +1,4 @@
-"""When a backup or a restore test is due, and whose turn it is."""
+"""When a backup or a restore test is due, and which member runs it."""
 
 import time
 from collections.abc import Iterable, Sequence
@@ -34,18 +34,18 @@ class Note(NamedTuple):
 
     @property
     def number(self) -> int:
-        """The number that the text begins with, or 0."""
+        """Return the number that the text begins with, or 0."""
         word = self.text.partition(" ")[0]
         return int(word) if word.isdecimal() else 0
 
     @property
     def reason(self) -> str:
-        """The message that follows the number."""
+        """Return the message that follows the number."""
         return self.text.partition(" ")[2]
 
 
 class LastBackup(NamedTuple):
-    """The text of the row `full`. line: as `timeline.noted_as`. Earlier releases wrote fewer words."""
+    """The text of the row `full`. line: as `timeline.shared_name`. Earlier releases wrote fewer words."""
 
     gtid: str
     version: str
@@ -63,12 +63,12 @@ class Notes(dict[str, Note]):
         return Note()
 
     def claims(self, now: int) -> set[str]:
-        """The kinds of which an agent holds an unexpired claim."""
+        """Return the kinds of which an agent holds an unexpired claim."""
         ages = ((key.partition("-")[0], now - note.at) for key, note in self.items())
         return {kind for kind, age in ages if kind in LIFETIMES and age <= LIFETIMES[kind]}
 
     def misdated(self, now: int) -> list[str]:
-        """The rows from the future, which would outrank every later row.
+        """Return the rows from the future, which would outrank every later row.
 
         `full` keeps its date, which makes a backup due. So does `born`, which protects inherited backups.
         """
@@ -81,29 +81,29 @@ class Notes(dict[str, Note]):
 
     @property
     def last_backup(self) -> LastBackup:
-        """What is unknown about it is empty, or 0."""
-        gtid, version, line, size, *_ = [one.strip("-") for one in self["full"].text.split()] + [""] * 4
+        """Return the last backup. Whatever is unknown about it is empty, or 0."""
+        gtid, version, line, size, *_ = [word.strip("-") for word in self["full"].text.split()] + [""] * 4
         return LastBackup(gtid, version, line, int(size or 0))
 
     @property
     def failures(self) -> int:
-        """How many backups have failed since the last one that succeeded."""
+        """Return how many backups have failed since the last one that succeeded."""
         return self["failure"].number
 
     @property
     def missing(self) -> Gap | None:
-        """The gap that any member may fill."""
+        """Return the gap that any member may fill."""
         words = self["missing"].text.split()
         return Gap(words[0], int(words[1]), int(words[2])) if words else None
 
     @property
     def due_point(self) -> str:
-        """The lineage point in brackets at the end of `due`, if a bootstrap made that backup due."""
+        """Return the lineage point in brackets at the end of `due`, if a bootstrap made that backup due."""
         return self["due"].text.rpartition("(")[2].removesuffix(")")
 
     @property
     def has_gap(self) -> bool:
-        """Whether the archive has a gap that no backup has followed yet."""
+        """Return whether the archive has a gap that no backup has followed yet."""
         return self["gap"].at > self["full"].at
 
 
@@ -120,22 +120,22 @@ class Standing(NamedTuple):
 
     @property
     def serves(self) -> bool:
-        """Whether the member can take writes."""
+        """Return whether the member can take writes."""
         return self.state in (_DONOR, _SYNCED)
 
 
 def clock_offsets(members: Iterable[Standing]) -> Offsets:
-    """The clocks of the members that answer."""
-    return {one.name: one.ahead for one in members if one.name}
+    """Return the clocks of the members that answer."""
+    return {member.name: member.ahead for member in members if member.name}
 
 
 def latest_due(now: int, schedule: str) -> int:
-    """The last due time that is not after `now`; 0 if there was none within a year.
+    """Return the last due time that is not after `now`; 0 if there was none within a year.
 
     schedule: five lists of numbers, as settings/cron.py writes them.
     """
     minutes, hours, days, months, weekdays = (
-        None if field == "*" else {int(one) for one in field.split(",")} for field in schedule.split()
+        None if field == "*" else {int(number) for number in field.split(",")} for field in schedule.split()
     )
     for midnight in range(now - now % _DAY, now - 367 * _DAY, -_DAY):
         date = time.gmtime(midnight)
@@ -148,16 +148,16 @@ def latest_due(now: int, schedule: str) -> int:
             not fits or any(fits)
         ):  # either match is enough, as in cron
             times = (midnight + h * 3600 + m * 60 for h in hours or range(24) for m in minutes or range(60))
-            if latest := max((one for one in times if one <= now), default=0):
+            if latest := max((moment for moment in times if moment <= now), default=0):
                 return latest
     return 0
 
 
 def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
-    """Whether there is no backup since the due time, or no way from the last one to the present.
+    """Return whether there is no backup since the due time, or no way from the last one to the present.
 
     version: the agent's server version; mariadb-backup opens only backups of its own release series.
-    line: the current timeline as `timeline.noted_as` writes it.
+    line: the current timeline as `timeline.shared_name` writes it.
     """
     full, last = notes["full"], notes.last_backup
     began = notes["line"].at if notes["line"].at > notes["born"].at else 0
@@ -170,13 +170,15 @@ def is_backup_due(notes: Notes, *, due: int, version: str, line: str) -> bool:
 
 
 def repairs(notes: Notes) -> int:
-    """How many backups in a row have ended a gap shortly before the present one; 0 without a gap."""
+    """Return how many backups in a row have ended a gap shortly before the present one; 0 without a gap."""
     gap, last = notes["gap"].at, notes["repairs"]
     return last.number if notes.has_gap and gap < last.at + _REPAIR[1] else 0
 
 
 def may_retry(notes: Notes, now: int) -> bool:
-    """Whether the pause after a failed backup is over, and the one between backups for recurring gaps."""
+    """Return whether the pause after a failed backup is over, and the one between backups for
+    recurring gaps.
+    """
     extra = repairs(notes) - _PROMPT_REPAIRS
     if extra >= 0 and abs(now - notes["full"].at) < min(_REPAIR[0] << min(extra, 8), _REPAIR[1]):
         return False
@@ -190,7 +192,10 @@ def may_retry(notes: Notes, now: int) -> bool:
 
 
 def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
-    """Whether a restore test is due. One also follows the first backup, and the next after a failed test."""
+    """Return whether a restore test is due.
+
+    One also follows the first backup, and the next after a failed test.
+    """
     passed, failed, full = notes["proof"].at, notes["unproven"].at, notes["full"].at
     if notes["untested"].at > now - _SPACE_RETRY:
         return False
@@ -198,24 +203,35 @@ def is_test_due(notes: Notes, *, due: int, now: int) -> bool:
 
 
 def _oldest_first(members: Sequence[Standing], state: int) -> list[str]:
-    """The members in that state. A member whose clock is outvoted is left out, unless no other remains."""
-    ordered = sorted(members, key=lambda one: (one.id[15:18], one.id[9:13], one.id[:8], one.id[19:]))
-    names, offsets = [one.name for one in ordered if one.state == state], clock_offsets(members)
+    """Return the members in that state.
+
+    A member whose clock is outvoted is left out, unless no other remains.
+    """
+    ordered = sorted(
+        members, key=lambda member: (member.id[15:18], member.id[9:13], member.id[:8], member.id[19:])
+    )
+    names, offsets = [member.name for member in ordered if member.state == state], clock_offsets(members)
     return [name for name in names if not is_outvoted(offsets[name], offsets)] or names
 
 
 def candidates(members: Sequence[Standing]) -> list[str]:
-    """The members to back up, youngest Synced first. The oldest is the writer, so only a last resort."""
+    """Return the members to back up, youngest Synced first.
+
+    The oldest is the writer, so only a last resort.
+    """
     synced = _oldest_first(members, _SYNCED)[::-1]
     return synced[:-1] or synced
 
 
 def archivers(members: Sequence[Standing]) -> list[str]:
-    """The members whose log to archive. Desynced members may lag, so among them the writer comes first."""
+    """Return the members whose log to archive.
+
+    Desynced members may lag, so among them the writer comes first.
+    """
     return candidates(members) or _oldest_first(members, _DONOR)
 
 
 def awaits_reader(members: Iterable[Standing]) -> bool:
-    """Whether only one member is Synced, while another is a donor or is catching up."""
-    states = [one.state for one in members if one.state]
+    """Return whether only one member is Synced, while another is a donor or is catching up."""
+    states = [member.state for member in members if member.state]
     return states.count(_SYNCED) == 1 < len(states)

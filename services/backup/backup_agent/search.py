@@ -12,9 +12,9 @@ from . import binlog, prover
 from .agent import Agent
 from .catalogue import Catalogue, Log
 from .errors import BackupError
-from .plan import PlanError, Target, is_per_member, plan, when
+from .plan import PlanError, Target, is_per_member, plan, utc_text
 from .statements import Statement, statements
-from .system import remove, say
+from .system import log_line, remove
 
 _SPARE_BYTES = 256 << 20
 _LONGEST = 2000
@@ -33,27 +33,33 @@ def search(agent: Agent, words: str, since: str) -> None:
                 continue
             read.append(log)
             found = statements(_files_in(scratch / "logs"), log.replays)
-            for one in reversed([one for one in found if one.time >= int(since) and one.matches(words)]):
-                if (key := (log.line, one.gtid)) not in seen:
-                    waiting[key] = (log, one)
-                    if one.previous:
+            for statement in reversed(
+                [
+                    statement
+                    for statement in found
+                    if statement.time >= int(since) and statement.matches(words)
+                ]
+            ):
+                if (key := (log.line, statement.gtid)) not in seen:
+                    waiting[key] = (log, statement)
+                    if statement.previous:
                         seen.add(key)
                         _print_match(catalogue, *waiting.pop(key))
             if time.monotonic() - reported_at > 5:
-                say(f"has searched back to the log of {when(log.at)}; {len(seen)} found")
+                log_line(f"has searched back to the log of {utc_text(log.at)}; {len(seen)} found")
                 reported_at = time.monotonic()
-    for log, one in waiting.values():
-        _print_match(catalogue, log, one)
+    for log, statement in waiting.values():
+        _print_match(catalogue, log, statement)
 
 
-def _print_match(catalogue: Catalogue, log: Log, one: Statement) -> None:
-    found = {"time": one.time, "gtid": str(one.gtid), "database": one.database}
-    found |= {"statement": one.text[:_LONGEST], "before": before(catalogue, log, one)}
-    say(f"found {json.dumps(found)}")
+def _print_match(catalogue: Catalogue, log: Log, statement: Statement) -> None:
+    found = {"time": statement.time, "gtid": str(statement.gtid), "database": statement.database}
+    found |= {"statement": statement.text[:_LONGEST], "before": before(catalogue, log, statement)}
+    log_line(f"found {json.dumps(found)}")
 
 
 def before(catalogue: Catalogue, log: Log, statement: Statement) -> str | None:
-    """The target that restores up to just before a statement; None if no backup leads there.
+    """Return the target that restores up to just before a statement; None if no backup leads there.
 
     A GTID is exact, but another timeline may have the same one.
     """
@@ -72,10 +78,12 @@ def before(catalogue: Catalogue, log: Log, statement: Statement) -> str | None:
 
 
 def _next(catalogue: Catalogue, read: list[Log], since: int) -> Log | None:
-    """The newest log with transactions that have not been searched yet."""
+    """Return the newest log with transactions that have not been searched yet."""
 
     def is_covered(log: Log) -> bool:
-        return any(one.line == log.line and one.first <= log.first and one.last >= log.last for one in read)
+        return any(
+            entry.line == log.line and entry.first <= log.first and entry.last >= log.last for entry in read
+        )
 
     done = set(read)
     recent = (log for log in reversed(catalogue.logs) if log.at >= since and log not in done)

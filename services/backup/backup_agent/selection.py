@@ -13,7 +13,7 @@ from services.agent_common.gtid import Gtid, number_in, position_of
 
 from . import binlog
 from .errors import BackupError, ReplayError
-from .plan import APPLY_LAG, NEWEST, Target, when
+from .plan import APPLY_LAG, NEWEST, Target, utc_text
 
 #: Seconds by which the members' clocks may differ.
 _SKEW = 5
@@ -23,7 +23,7 @@ class Selection:
     """Selects transactions file by file, from a backup up to one target after another."""
 
     def __init__(self, gtid: Gtid, foreign: Sequence[Gtid] = ()) -> None:
-        """gtid, foreign: the backup's position."""
+        """Start from the backup's position, which is `gtid` and `foreign`."""
         self.position = position_of([*foreign, gtid])
         self.last = gtid
         """The last selected transaction of any domain."""
@@ -32,17 +32,17 @@ class Selection:
         self._latest = self._closed = 0
         """The latest credible time of a selected transaction, and the end of the files that were read."""
         self._domain, self._target, self._is_stopped = gtid.domain, NEWEST, False
-        self._recent = {(one.domain, one.server): one.number for one in foreign}
+        self._recent = {(other.domain, other.server): other.number for other in foreign}
         """The highest numbers among the data's foreign transactions that follow `reached`."""
 
     @property
     def reached(self) -> Gtid:
-        """The cluster's last selected transaction."""
+        """Return the cluster's last selected transaction."""
         return self.position[self._domain]
 
     @property
     def is_done(self) -> bool:
-        """Whether the target is reached."""
+        """Return whether the target is reached."""
         gtid = self._target.gtid
         if self._is_stopped or gtid is None:
             return self._is_stopped
@@ -55,7 +55,8 @@ class Selection:
         self._target, self._is_stopped = target, False
 
     def select(self, data: binlog.Bytes, local: int | None, closed: int = 1 << 32) -> list[binlog.Span]:
-        """The parts of the next file to replay. Raises BackupError if transactions before it are missing.
+        """Return the parts of the next file to replay. Raises BackupError if transactions before it are
+        missing.
 
         local: the domain of the logging member's unreplicated writes. Where that is unknown, only the
         cluster's domain is replayed. closed: when the file was last written.
@@ -63,16 +64,16 @@ class Selection:
         if self.is_done:
             return []
         moment, spans, unplaced = self._target.moment, list[binlog.Span](), list[binlog.Transaction]()
-        for one in self._new(data, local):
-            if moment is not None and closed > moment and not self._is_credible(one, closed):
-                unplaced.append(one)
+        for transaction in self._new(data, local):
+            if moment is not None and closed > moment and not self._is_credible(transaction, closed):
+                unplaced.append(transaction)
                 continue
-            if (moment is None or self._is_credible(one, closed)) and self._is_beyond(one):
+            if (moment is None or self._is_credible(transaction, closed)) and self._is_beyond(transaction):
                 self._is_stopped = True
                 break
             while unplaced:
                 self._take(unplaced.pop(0), spans, closed)
-            self._take(one, spans, closed)
+            self._take(transaction, spans, closed)
             if self.is_done:
                 break
         if unplaced and moment is not None:
@@ -81,14 +82,14 @@ class Selection:
         return spans
 
     def _new(self, data: binlog.Bytes, local: int | None) -> Iterator[binlog.Transaction]:
-        """The file's transactions that are not in the data yet."""
+        """Yield the file's transactions that are not in the data yet."""
         seen, reached = binlog.head(data, self._domain).before(self._domain) or 0, self.reached.number
         if seen > reached:
             message = f"transactions {reached + 1} to {seen} are missing from the archived binary log"
             raise ReplayError(message)
         has_begun = False
-        for one in binlog.transactions(data):
-            domain, server, number = one.gtid
+        for transaction in binlog.transactions(data):
+            domain, server, number = transaction.gtid
             if domain == self._domain:
                 seen = number
                 is_new = number > self.reached.number
@@ -98,41 +99,44 @@ class Selection:
                 is_new = has_begun or (seen >= reached and number > self._recent.get((domain, server), 0))
             if is_new:
                 has_begun = True
-                yield one
+                yield transaction
 
-    def _is_credible(self, one: binlog.Transaction, closed: int) -> bool:
-        """Whether its time is plausible. A replicated transaction keeps its source's time, however old."""
-        return one.time <= closed + _SKEW and (
-            one.time >= self._latest - APPLY_LAG or one.gtid.domain != self._domain
+    def _is_credible(self, transaction: binlog.Transaction, closed: int) -> bool:
+        """Return whether its time is plausible.
+
+        A replicated transaction keeps its source's time, however old.
+        """
+        return transaction.time <= closed + _SKEW and (
+            transaction.time >= self._latest - APPLY_LAG or transaction.gtid.domain != self._domain
         )
 
     def _stop_before(self, unplaced: Sequence[binlog.Transaction], moment: int) -> None:
         """Stops before transactions of unknown time. Raises BackupError unless their file began later."""
         if self._closed <= moment:
             message = (
-                f"{when(moment)} is ambiguous: {unplaced[0].gtid} was committed about then, but its session's"
-                f" time was {when(unplaced[0].time)}. Use --to {self.last} to stop before it, or"
-                f" --to {unplaced[-1].gtid} to include it"
+                f"{utc_text(moment)} is ambiguous: {unplaced[0].gtid} was committed about then, but its"
+                f" session's time was {utc_text(unplaced[0].time)}. Use --to {self.last} to stop before it,"
+                f" or --to {unplaced[-1].gtid} to include it"
             )
             raise BackupError(message)
         self._is_stopped = True
 
-    def _take(self, one: binlog.Transaction, spans: list[binlog.Span], closed: int) -> None:
-        gtid = self.position[one.gtid.domain] = self.last = one.gtid
-        if self._is_credible(one, closed):
-            self.time = self._latest = max(self._latest, one.time)
+    def _take(self, transaction: binlog.Transaction, spans: list[binlog.Span], closed: int) -> None:
+        gtid = self.position[transaction.gtid.domain] = self.last = transaction.gtid
+        if self._is_credible(transaction, closed):
+            self.time = self._latest = max(self._latest, transaction.time)
         else:
             self.time = closed
         if gtid.domain == self._domain:
             self._recent.clear()
         else:
             self._recent[gtid.domain, gtid.server] = gtid.number
-        _extend(spans, one.spans)
+        _extend(spans, transaction.spans)
 
-    def _is_beyond(self, one: binlog.Transaction) -> bool:
-        target, (domain, server, number) = self._target, one.gtid
+    def _is_beyond(self, transaction: binlog.Transaction) -> bool:
+        target, (domain, server, number) = self._target, transaction.gtid
         if target.gtid is None:
-            return target.moment is not None and one.time > target.moment
+            return target.moment is not None and transaction.time > target.moment
         if target.gtid.domain == self._domain == domain:
             return number > target.gtid.number
         if target.gtid.domain == self._domain:
@@ -141,7 +145,7 @@ class Selection:
         if (domain, server) == (target.gtid.domain, target.gtid.server) and number > target.gtid.number:
             message = (
                 f"the transaction {target.gtid} was not replicated to this cluster: the next one is"
-                f" {one.gtid}, and --to {self.last} stops just before that"
+                f" {transaction.gtid}, and --to {self.last} stops just before that"
             )
             raise BackupError(message)
         return False

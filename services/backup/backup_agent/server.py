@@ -23,7 +23,7 @@ _SERVER_ID = 4294967291
 
 
 def members_options(config: Config) -> list[str]:
-    """The options that a member starts with."""
+    """Return the options that a member starts with."""
     with locked(config.spool / "options.lock"):
         as_member("write_server_config")
         printed = output_of("my_print_defaults", f"--defaults-file={config.run_dir}/my.cnf", "--mysqld")

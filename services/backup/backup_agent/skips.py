@@ -2,7 +2,7 @@
 
 A member skips the number of a transaction that one of its own sessions wrote with sql_log_bin=0, and the
 others log it. All members skip the number of a DDL statement that failed or did nothing. Another member's log
-tells the two apart. What it has goes into a copy of the file, which is archived in place of the original.
+distinguishes the two. What it has goes into a copy of the file, which is archived in place of the original.
 """
 
 import os
@@ -20,9 +20,9 @@ from .agent import Agent
 from .catalogue import Skip
 from .errors import BackupError
 from .plan import APPLY_LAG
-from .system import now, say
+from .system import log_line, now
 
-_ASK_SECONDS = 45
+_RETRY_SECONDS = 45
 
 
 class UndecidedError(BackupError):
@@ -38,7 +38,7 @@ class Checked(NamedTuple):
 
 
 def skips_in(data: binlog.Bytes, domain: int, before: int) -> dict[Skip, int]:
-    """The numbers that a file skips, with the offset at which they belong."""
+    """Return the numbers that a file skips, with the offset at which they belong."""
     found, time = {}, binlog.HEADER.unpack_from(data, len(binlog.MAGIC))[0] - APPLY_LAG
     for kind, start, _ in binlog.events(data):
         if kind == GTID:
@@ -54,7 +54,10 @@ class Borrowed:
     """What the other members have logged under skipped numbers. unknown: skips that no log explains."""
 
     def __init__(self, agent: Agent, domain: int, skips: Sequence[Skip], spool: IO[bytes]) -> None:
-        """skips: in order. spool: a temporary file for the transactions."""
+        """Read the other members' logs.
+
+        `skips` are in order, and `spool` is a temporary file for the transactions.
+        """
         self.unknown, self._skips, self._spool, self._domain = set(skips), skips, spool, domain
         self.found: dict[Skip, dict[int, binlog.Span]] = {}
         self.patience = 0.0
@@ -68,20 +71,20 @@ class Borrowed:
                 for data in peers.files_between(agent, other, domain, min(wanted).after, max(wanted).until):
                     self._read(data)
             except (BackupError, OSError) as exc:
-                say(f"the binary log of {other.name} cannot be read: {exc}")
-                self.patience = max(self.patience, _ASK_SECONDS)
+                log_line(f"the binary log of {other.name} cannot be read: {exc}")
+                self.patience = max(self.patience, _RETRY_SECONDS)
             if other.name not in agreement:  # as during long DDL: it can only confirm that nothing is missing
-                self.patience = max(self.patience, inf if wanted & set(self.found) else _ASK_SECONDS)
+                self.patience = max(self.patience, inf if wanted & set(self.found) else _RETRY_SECONDS)
                 self.unknown, self.found = self.unknown | (wanted & set(self.found)), known
             self.found = {skip: spans for skip, spans in self.found.items() if skip not in self.unknown}
 
     def _read(self, data: binlog.Bytes) -> None:
-        for one in binlog.transactions(data):
-            domain, _, number = one.gtid
+        for transaction in binlog.transactions(data):
+            domain, _, number = transaction.gtid
             skip = self._skips[bisect_left(self._skips, (number,)) - 1]
             if domain == self._domain and skip.after < number <= skip.until and skip in self.unknown:
                 start = self._spool.tell()
-                binlog.copy(data, one.spans, self._spool)
+                binlog.copy(data, transaction.spans, self._spool)
                 # Files come newest first, and after a crash the later use of a number counts.
                 self.found.setdefault(skip, {}).setdefault(number, (start, self._spool.tell()))
         if (before := binlog.head(data, self._domain).before(self._domain)) is not None:
@@ -104,7 +107,9 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path, *,
         every = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)
         start = max((min(skip.until, floor) for skip in every if skip.after < floor), default=0)
         skips = {
-            one._replace(after=max(one.after, floor)): at for one, at in every.items() if one.until > floor
+            skip._replace(after=max(skip.after, floor)): at
+            for skip, at in every.items()
+            if skip.until > floor
         }
         if not skips or (is_ddl and not any(peers.agreement(agent).values())):
             return Checked(path, start)
@@ -115,7 +120,7 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path, *,
                 message = "the log skips transactions, and not all members could be asked for them"
                 raise UndecidedError(message)
             if count := sum(map(len, borrowed.found.values())):
-                say(f"archives {count} transactions that only other members have logged (sql_log_bin=0)")
+                log_line(f"archives {count} transactions that only other members have logged (sql_log_bin=0)")
                 peers.require_space(directory, len(data) + spool.tell())
                 closed, path, done = path.stat().st_mtime_ns, directory / path.name, 0
                 with path.open("wb") as file:
@@ -130,7 +135,7 @@ def check(agent: Agent, path: Path, domain: int, floor: int, directory: Path, *,
 
 
 def is_followed_by_unlogged(agent: Agent, paths: Sequence[Path], domain: int, number: int) -> bool:
-    """Whether the transaction is followed by one that these files lack and another member may have."""
+    """Return whether the transaction is followed by one that these files lack and another member may have."""
     for path in paths:
         with binlog.opened(path) as data, tempfile.TemporaryFile(dir=agent.config.backup_dir) as spool:
             skips = skips_in(data, domain, binlog.head(data, domain).before(domain) or 0)

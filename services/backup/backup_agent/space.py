@@ -22,7 +22,7 @@ def publish(agent: Agent) -> None:
 
 
 def free_for_restore(config: Config) -> int:
-    """Free bytes, including those of a restore test, which a restore would cancel."""
+    """Return the free bytes, including those of a restore test, which a restore would cancel."""
     scratch = 0
     with suppress(OSError):  # the test has just ended
         scratch = sum(path.stat().st_size for path in config.backup_dir.glob("proof/*/data/**/*"))
@@ -31,9 +31,11 @@ def free_for_restore(config: Config) -> int:
 
 def check_all(agent: Agent, size: int, what: str) -> None:
     """Raises NoSpaceError unless every member has that many bytes to spare."""
-    members, needed = {one.name for one in agent.cluster.standings()}, size + SPARE_BYTES
+    members, needed = {member.name for member in agent.cluster.standings()}, size + SPARE_BYTES
     own = shutil.disk_usage(agent.config.data_dir).free
-    noted = {one.member: one.number for key, one in agent.notebook.read().items() if key.startswith("free-")}
+    noted = {
+        note.member: note.number for key, note in agent.notebook.read().items() if key.startswith("free-")
+    }
     for member, free in (noted | {agent.config.member: own}).items():
         if member in members and free < needed:
             message = (
@@ -43,7 +45,7 @@ def check_all(agent: Agent, size: int, what: str) -> None:
 
 
 def health(agent: Agent, notes: Notes) -> list[Health]:
-    """A warning if this member could not hold a restore."""
+    """Return a warning if this member could not hold a restore."""
     needed = notes.last_backup.size * 11 // 10
     free = free_for_restore(agent.config)
     text = f"a restore needs {needed >> 20} MiB, and {agent.config.member} has {free >> 20} MiB free"

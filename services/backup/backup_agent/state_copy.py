@@ -25,6 +25,6 @@ def keep_state(agent: Agent) -> None:
         listed = repository.read(
             "snapshots", f"--host={agent.config.cluster}", f"--tag={','.join(tags)}", "--json", seconds=60
         )
-        copies = sorted(json.loads(listed), key=lambda one: datetime.fromisoformat(one["time"]))
+        copies = sorted(json.loads(listed), key=lambda snapshot: datetime.fromisoformat(snapshot["time"]))
         if len(copies) >= 2 * _KEPT:
-            repository.exclusively("forget", *(one["id"] for one in copies[:-_KEPT]), seconds=0)
+            repository.exclusively("forget", *(snapshot["id"] for snapshot in copies[:-_KEPT]), seconds=0)

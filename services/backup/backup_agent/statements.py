@@ -32,7 +32,7 @@ class Statement:
     previous: Gtid | None = None
 
     def matches(self, words: str) -> bool:
-        """Whether the statement has these words in this order, ignoring case and quotes."""
+        """Return whether the statement has these words in this order, ignoring case and quotes."""
         text, at = self.text.lower().replace("`", ""), 0
         for word in words.lower().replace("`", "").split():
             within = word.removeprefix(f"{self.database.lower()}.")
@@ -44,7 +44,7 @@ class Statement:
 
 
 def statements(files: Iterable[binlog.Bytes], is_replayed: Callable[[int], bool]) -> Iterator[Statement]:
-    """The DDL statements in consecutive files. is_replayed: whether a restore replays a GTID domain."""
+    """Yield the DDL statements in consecutive files. is_replayed: whether a restore replays a GTID domain."""
     gtid, previous, last, time, checksum = None, None, None, 0, 0
     for data, (kind, start, end) in ((file, event) for file in files for event in binlog.events(file)):
         if kind == GTID:

@@ -18,23 +18,23 @@ from .errors import BackupError, last_errors
 _AS_MEMBER = Path(__file__).parents[1] / "as-member"
 
 
-def say(text: str) -> None:
+def log_line(text: str) -> None:
     """Prints one line to the container's log, or to a job's output."""
     print(f"galera-swarm: {text}", flush=True)
 
 
 def now() -> int:
-    """Seconds since the epoch."""
+    """Return the seconds since the epoch."""
     return int(time.time())
 
 
 def new_id() -> str:
-    """Eight random hex digits."""
+    """Return eight random hex digits."""
     return secrets.token_hex(4)
 
 
 def text_of(path: Path) -> str:
-    """A file's text without the white space around it; empty if there is no such file."""
+    """Return a file's text without the white space around it; empty if there is no such file."""
     try:
         return path.read_text(errors="replace").strip()
     except (FileNotFoundError, NotADirectoryError):
@@ -94,7 +94,7 @@ def locked(path: Path, *, wait: bool = True) -> Iterator[bool]:
 
 
 def is_locked(path: Path) -> bool:
-    """Whether somebody holds that lock."""
+    """Return whether somebody holds that lock."""
     try:
         with path.open() as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
@@ -113,14 +113,14 @@ def widen(pipe: int) -> None:
 
 
 def cores() -> int:
-    """The number of cores that this process may use."""
+    """Return the number of cores that this process may use."""
     if sys.platform == "linux":
         return len(os.sched_getaffinity(0))
     return os.cpu_count() or 1
 
 
 def bytes_read(pid: int) -> int:
-    """The bytes that a process has read so far, from files, pipes and sockets."""
+    """Return the bytes that a process has read so far, from files, pipes and sockets."""
     with suppress(OSError):
         if match := re.search(r"rchar: (\d+)", text_of(Path(f"/proc/{pid}/io"))):
             return int(match[1])
@@ -128,7 +128,7 @@ def bytes_read(pid: int) -> int:
 
 
 def output_of(*command: str | Path) -> str:
-    """What a program prints. Raises BackupError if it fails."""
+    """Return what a program prints. Raises BackupError if it fails."""
     done = subprocess.run(command, capture_output=True, text=True, errors="surrogateescape", check=False)
     if done.returncode:
         message = f"{Path(command[0]).name} failed: {last_errors(done.stderr or done.stdout)}"
@@ -137,19 +137,19 @@ def output_of(*command: str | Path) -> str:
 
 
 def as_member(function: str, *words: str | Path) -> str:
-    """What a function of the members' scripts prints."""
+    """Return what a function of the members' scripts prints."""
     return output_of(_AS_MEMBER, function, *words)
 
 
 @functools.cache
 def server_version() -> str:
-    """Of the image, such as `10.11.14`."""
+    """Return the image's server version, such as `10.11.14`."""
     match = re.search(r" Ver ([0-9.]+)", output_of("mariadbd", "--no-defaults", "--version"))
     return match[1] if match else ""
 
 
 def killed_for_memory(program: str, memory_mb: int) -> BackupError:
-    """The error for a program that ended by SIGKILL."""
+    """Return the error for a program that ended by SIGKILL."""
     return BackupError(
         f"{program} was killed, most likely for lack of memory: raise backup.memoryMb (now {memory_mb})"
     )

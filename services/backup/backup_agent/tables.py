@@ -16,7 +16,7 @@ from services.agent_common.quoting import identifier, literal
 from .errors import BackupError, BrokenError
 from .long_lists import read_list, write_lists
 from .sql import Client, Rows, read_rows
-from .system import say
+from .system import log_line
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 _OWN = f"FROM information_schema.tables WHERE BINARY table_schema NOT IN {_SYSTEM}"
@@ -263,5 +263,5 @@ def _some(items: Sequence[str]) -> str:
     """The first few, for a message that is stored. If there are more, the job's output gets them all."""
     if len(items) <= 3:
         return "; ".join(items)
-    say(f"the complete list: {'; '.join(items)}")
+    log_line(f"the complete list: {'; '.join(items)}")
     return f"{'; '.join(items[:3])}; and {len(items) - 3} more, which `galera-swarm verify-backup` lists"

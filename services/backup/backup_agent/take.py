@@ -15,12 +15,12 @@ from .agent import Agent
 from .archive import WAKE
 from .catalogue import foreign_tags, rank_tags, series
 from .errors import OMITTED, BackupError
-from .health import room_left
+from .health import free_space
 from .member_log import MemberLog, log_directory
 from .notebook import TakenError
 from .schedule import LastBackup, repairs
 from .sql import SqlError
-from .system import new_id, note, now, say, server_version
+from .system import log_line, new_id, note, now, server_version
 from .tidy import UNTIDY, tidy
 
 _DONOR_SECONDS = 120
@@ -35,7 +35,7 @@ def take_when_free(agent: Agent) -> None:
             take(agent)
         except TakenError as exc:
             if waits_for != str(exc):
-                say(f"waits for the backup of {exc} that is running")
+                log_line(f"waits for the backup of {exc} that is running")
             waits_for = str(exc)
             time.sleep(1)
         else:
@@ -59,7 +59,7 @@ def take(agent: Agent) -> None:
 def _back_up(agent: Agent) -> None:
     config, own, name = agent.config, agent.cluster.own, new_id()
     follows = agent.repository.open().highest_rank
-    _make_room(agent)
+    _prune_for_space(agent)
     if not wait_for(own.is_synced, _DONOR_SECONDS, 1):
         message = f"{config.member} is not Synced"
         raise BackupError(message)
@@ -72,8 +72,8 @@ def _back_up(agent: Agent) -> None:
         raise BackupError(message)
     tags = ["full", f"member={config.member}", f"line={line.name}", f"name={name}", f"keep={config.keep}"]
     directory, known = log_directory(agent), _known_foreign(agent, line)
-    with _clients_away(agent):
-        say(f"backs up {config.member}")
+    with _clients_drained(agent):
+        log_line(f"backs up {config.member}")
         try:
             with suppress(SqlError):  # else the log may end before the data does (`_require_exact`)
                 peers.write_marker(agent)
@@ -94,7 +94,7 @@ def _back_up(agent: Agent) -> None:
                 "rows", path, ["rows", f"of={name}", f"gtid={position[line.domain]}", *foreign]
             )
         except (BackupError, OSError) as exc:
-            say(f"{OMITTED}the backup has no checksums, so its restore test cannot compare rows: {exc}")
+            log_line(f"{OMITTED}the backup has no checksums, so its restore test cannot compare rows: {exc}")
     (config.spool / WAKE).touch()
 
 
@@ -108,14 +108,14 @@ def _require_exact(agent: Agent, line: timeline.Timeline, position: Position) ->
     if (log.read(log.names[-1]).before or 0) > number:
         is_exact = not skips.is_followed_by_unlogged(agent, log.paths_after(number), line.domain, number)
     else:
-        is_exact = elsewhere <= number and all(one.state for one in agent.cluster.standings())
+        is_exact = elsewhere <= number and all(member.state for member in agent.cluster.standings())
     if not is_exact:
         message = f"a client may have written to {agent.config.member} with sql_log_bin=0 while it was read"
         raise BackupError(message)
 
 
 def _known_foreign(agent: Agent, line: timeline.Timeline) -> tuple[Gtid, ...]:
-    """A lower bound of this member's position in foreign domains."""
+    """Return a lower bound of this member's position in foreign domains."""
     found: list[Gtid] = []
     for member in agent.cluster.others():
         with suppress(SqlError):
@@ -125,11 +125,11 @@ def _known_foreign(agent: Agent, line: timeline.Timeline) -> tuple[Gtid, ...]:
         _DONOR_SECONDS,
     )
     found += [Gtid(*map(int, row)) for row in rows]
-    return without(position_of(sorted(found, key=lambda one: one.number)).values(), line.domain, line.local)
+    return without(position_of(sorted(found, key=lambda gtid: gtid.number)).values(), line.domain, line.local)
 
 
 def _state(file: Path, offset: int, known: Sequence[Gtid]) -> list[Gtid]:
-    """A backup's GTIDs. `known` applies in the domains in which the member has logged nothing.
+    """Return a backup's GTIDs. `known` applies in the domains in which the member has logged nothing.
 
     After an SST its log does not list them. After a restore it may list another stack's, as of the backup.
     """
@@ -139,12 +139,12 @@ def _state(file: Path, offset: int, known: Sequence[Gtid]) -> list[Gtid]:
     with suppress(BackupError, OSError):  # it may just have expired
         oldest = min(
             file.parent.glob(f"{glob.escape(file.stem)}.[0-9]*[0-9]"),
-            key=lambda one: (len(one.name), one.name),
+            key=lambda path: (len(path.name), path.name),
         )
         with binlog.opened(oldest) as data:
             begun = binlog.state_at(data, 0)
     then, last = position_of(begun), position_of(logged)
-    unlogged = [one for one in known if then.get(one.domain) == last.get(one.domain)]
+    unlogged = [gtid for gtid in known if then.get(gtid.domain) == last.get(gtid.domain)]
     return [*unlogged, *without(logged, *position_of(unlogged))]
 
 
@@ -167,34 +167,34 @@ def _complete(
     with suppress(SqlError):  # the member may have stopped since
         tags += timeline.place_tags(agent)
     agent.repository.save_text("end", "\n".join(tags), tags)
-    say(f"the backup of {agent.config.member} at {gtid or 'an unknown position'} is in the repository")
-    noted_line = timeline.noted_as(agent.config, line.name.partition(".")[0])
+    log_line(f"the backup of {agent.config.member} at {gtid or 'an unknown position'} is in the repository")
+    noted_line = timeline.shared_name(agent.config, line.name.partition(".")[0])
     last = LastBackup(str(gtid), taken.version.partition("-")[0], noted_line, taken.size)
     if (notes := agent.notebook.read()).has_gap:
         agent.notebook.write("repairs", str(repairs(notes) + 1))
     agent.notebook.write("full", str(last), instead_of="failure")
 
 
-def _make_room(agent: Agent) -> None:
+def _prune_for_space(agent: Agent) -> None:
     """Prunes after a failure or on a full disk: a failed backup's uploads belong to no snapshot."""
 
     def shortage() -> str:
-        percent, advice = room_left(agent.notebook.read(), now())
+        percent, advice = free_space(agent.notebook.read(), now())
         return advice if percent < agent.config.free_percent else ""
 
     notes = agent.notebook.read()
-    is_short = room_left(notes, now())[0] < agent.config.free_percent
+    is_short = free_space(notes, now())[0] < agent.config.free_percent
     if is_short or notes.failures:
         try:
             tidy(agent, before_backup=True)
         except BackupError as exc:
-            say(f"old backups could not be removed: {exc}")
+            log_line(f"old backups could not be removed: {exc}")
     if is_short and not wait_for(lambda: not shortage(), 30, 5):
         raise BackupError(shortage())
 
 
 @contextmanager
-def _clients_away(agent: Agent) -> Iterator[None]:
+def _clients_drained(agent: Agent) -> Iterator[None]:
     """Keeps clients drained by refreshing the file `wish`. member/beside confirms with the file `aside`."""
     request, over = agent.config.backup_dir / "wish", threading.Event()
 
@@ -235,9 +235,9 @@ class _Progress:
             raise BackupError(message)
         if moment - self._reported_at >= 10:
             self._reported_at = moment
-            say(f"{size >> 20} MiB so far")
+            log_line(f"{size >> 20} MiB so far")
             with suppress(SqlError):
-                percent, advice = room_left(self._agent.notebook.read(), now())
+                percent, advice = free_space(self._agent.notebook.read(), now())
                 if percent < config.free_percent:
                     raise BackupError(advice)
 

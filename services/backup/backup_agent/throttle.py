@@ -22,7 +22,10 @@ _SAMPLE_SECONDS = 3
 
 
 def share_of_time(load: float, cores: int) -> float:
-    """The share of time that a test may run. load: 1 for a busy member. A test uses about two cores."""
+    """Return the share of time that a test may run.
+
+    load: 1 for a busy member. A test uses about two cores.
+    """
     least = min(cores / 20, 0.5)
     return min(1, max(least, 1 - (load - 0.25) / 0.75))
 
@@ -35,7 +38,7 @@ class Throttle:
         self._next, self._last = 0.0, list[float]()
 
     def share(self) -> float:
-        """The share of time that the test may run now."""
+        """Return the share of time that the test may run now."""
         if (now := time.monotonic()) >= self._next:
             self._next = now + (_SAMPLE_SECONDS if self._last else 0.5)
             with suppress(SqlError):

@@ -27,7 +27,9 @@ def tidy(
     catalogue, since = repository.owned(), agent.notebook.read()["born"].at
     if agent.clock_skew():
         return False
-    running_from = now() if before_backup else max((one.at for one in catalogue.backups[-1:]), default=0)
+    running_from = (
+        now() if before_backup else max((backup.at for backup in catalogue.backups[-1:]), default=0)
+    )
     keep = parse_keep(agent.config.keep)
     gone = expired(
         catalogue, keep, now=now(), since=since, running_from=min(running_from, now()), doubts_clock=True
@@ -56,7 +58,10 @@ def tidy(
 
 
 def next_portion(mib: int, took: float, fixed: float = 0) -> int:
-    """MiB to repack next. fixed: the seconds of a run that repacks nothing; repacking gets twice as many."""
+    """Return the MiB to repack next.
+
+    `fixed` is the seconds of a run that repacks nothing; repacking gets twice as many.
+    """
     wanted, repacking = max(_PORTION_SECONDS - fixed, 2 * fixed), took - fixed
     if repacking > wanted:
         return max(32, mib // 2)
@@ -64,7 +69,7 @@ def next_portion(mib: int, took: float, fixed: float = 0) -> int:
 
 
 def has_more_to_prune(output: str) -> bool:
-    """Whether more than restic's default of 5 % is unused. `restic prune` has no JSON output."""
+    """Return whether more than restic's default of 5 % is unused. `restic prune` has no JSON output."""
     repacked = re.search(r"^to repack: +(\d+)", output, re.MULTILINE)
     unused = re.search(r"^unused size after prune:.*\(([\d.]+)%", output, re.MULTILINE)
     return bool(repacked and unused and int(repacked[1]) > 0 and float(unused[1]) > 5)

@@ -27,7 +27,7 @@ from .plan import shared
 from .schedule import Note, Notes
 from .server import members_options
 from .sql import SqlError
-from .system import locked, new_id, note, now, say, server_version, text_of
+from .system import locked, log_line, new_id, note, now, server_version, text_of
 
 #: Whether the member is or was set up as a replica (settings/binary_log.py), and whether a replica reads it.
 HAS_RELAY = "@@relay_log <=> 'galera-swarm-relay'"
@@ -45,14 +45,16 @@ class Timeline:
     local: int
 
 
-def noted_as(config: Config, identity: str) -> str:
-    """A timeline's name in the form that all agents share: without the domain and the member."""
+def shared_name(config: Config, identity: str) -> str:
+    """Return a timeline's name in the form that all agents share: without the domain and the member."""
     return f"{identity}.{config.switch}"
 
 
-def has_left(catalogue: Catalogue, line: str, lineage: str) -> bool:
-    """Whether the cluster was bootstrapped again from before something that is stored in a timeline."""
-    points = [one.split("/") for one in lineage.split(",") if "/" in one]
+def has_diverged(catalogue: Catalogue, line: str, lineage: str) -> bool:
+    """Return whether the cluster was bootstrapped again from before something that is stored in a
+    timeline.
+    """
+    points = [point.split("/") for point in lineage.split(",") if "/" in point]
     places = {point: index + 1 for index, (_, point) in enumerate(points)}
     return any(
         int(began) < entry.seqno
@@ -63,12 +65,15 @@ def has_left(catalogue: Catalogue, line: str, lineage: str) -> bool:
 
 
 def place_tags(agent: Agent) -> list[str]:
-    """Tags for the cluster's current seqno and lineage point."""
+    """Return the tags for the cluster's current seqno and lineage point."""
     return [f"seqno={int(agent.cluster.own.status('wsrep_last_committed'))}", f"point={last_point(agent)}"]
 
 
 def last_point(agent: Agent) -> str:
-    """The last bootstrap's lineage point, or `-`. Its data may hold part of a DDL statement in no log."""
+    """Return the last bootstrap's lineage point, or `-`.
+
+    Its data may hold part of a DDL statement in no log.
+    """
     return _lineage(agent.config).rpartition("/")[2]
 
 
@@ -77,7 +82,7 @@ def _lineage(config: Config) -> str:
 
 
 def present(agent: Agent, notes: Notes) -> Timeline:
-    """The timeline of this agent's member, as the notebook has it."""
+    """Return the timeline of this agent's member, as the notebook has it."""
     domain, local = map(
         int, agent.cluster.own.query("SELECT @@wsrep_gtid_domain_id, @@global.gtid_domain_id")[0]
     )
@@ -87,8 +92,11 @@ def present(agent: Agent, notes: Notes) -> Timeline:
 
 
 def checked(agent: Agent, notes: Notes, *, compares: bool = True) -> Timeline:
-    """The current timeline, after starting a new one if necessary. compares: also the members' GTIDs."""
-    with locked(agent.config.spool / "timeline.lock"):  # a backup and the archiver often ask together
+    """Return the current timeline, after starting a new one if necessary.
+
+    compares: also the members' GTIDs.
+    """
+    with locked(agent.config.spool / "timeline.lock"):  # a backup and the archiver often check at once
         return _checked(agent, agent.notebook.read() if compares else notes, compares=compares)
 
 
@@ -96,7 +104,7 @@ def _checked(agent: Agent, notes: Notes, *, compares: bool) -> Timeline:
     timeline, reason = present(agent, notes), ""
     seen, lineage = agent.config.spool / "history", _lineage(agent.config)
     if text_of(seen) != f"{shared(timeline.name)} {lineage}":
-        if has_left(agent.repository.open(), shared(timeline.name), lineage):
+        if has_diverged(agent.repository.open(), shared(timeline.name), lineage):
             reason = "the cluster went on from before transactions that are archived, as after a power cut"
         else:
             note(seen, f"{shared(timeline.name)} {lineage}")
@@ -111,7 +119,7 @@ def _checked(agent: Agent, notes: Notes, *, compares: bool) -> Timeline:
 
 
 def _own_numbers(agent: Agent) -> str:
-    """MEMBER@START. A member that restarts may have received another's data, and with it its GTIDs."""
+    """Return MEMBER@START. A member that restarts may have received another's data, and with it its GTIDs."""
     path, started = agent.config.backup_dir / "since", now() - int(agent.cluster.own.status("Uptime"))
     if abs(started - int(text_of(path) or 0)) > 3:
         path.parent.mkdir(exist_ok=True)
@@ -128,7 +136,9 @@ def _adopt_domain(agent: Agent, former: int) -> bool:
     if former:
         return False
     domain, members = cluster_domain(members_options(agent.config)), agent.cluster.everybody()
-    if not domain or not all(one.is_synced() and one.value(_IS_REPLICATED) == "0" for one in members):
+    if not domain or not all(
+        member.is_synced() and member.value(_IS_REPLICATED) == "0" for member in members
+    ):
         return False
     for member in members:
         member.query(f"SET GLOBAL wsrep_gtid_domain_id = {domain}")
@@ -142,7 +152,7 @@ def _adopt_domain(agent: Agent, former: int) -> bool:
 
 
 def highest(agent: Agent, domain: int) -> int:
-    """The last number that any member that answers has logged."""
+    """Return the last number that any member that answers has logged."""
     numbers = [0]
     for member in agent.cluster.everybody():
         with suppress(SqlError):
@@ -151,13 +161,15 @@ def highest(agent: Agent, domain: int) -> int:
 
 
 def _differs(agent: Agent) -> bool | None:
-    """Whether members' GTIDs differ; None if not all can be compared."""
+    """Return whether members' GTIDs differ; None if not all can be compared."""
     answers = peers.agreement(agent).values()
     return not all(answers) or (False if len(answers) == len(agent.cluster.others()) else None)
 
 
 def _can_align(notes: Notes) -> bool:
-    """False with a MariaDB version that has not passed a session's number on to the others (MDEV-32633)."""
+    """Return False with a MariaDB version that has not passed a session's number on to the others
+    (MDEV-32633).
+    """
     return server_version() not in notes["tried"].text.split()
 
 
@@ -168,8 +180,10 @@ def begin(agent: Agent, notes: Notes, reason: str) -> Timeline:
         return replacing(what, Note(agent.config.member, now(), text))
 
     def write(statements: str) -> None:
-        has_synced = bool(agent.whose_turn())
-        agent.cluster.anywhere(statements, only=lambda one: one.is_synced() if has_synced else one.serves())
+        has_synced = bool(agent.member_to_back_up())
+        agent.cluster.anywhere(
+            statements, only=lambda member: member.is_synced() if has_synced else member.serves()
+        )
 
     if _can_align(notes):
         unused = highest(agent, peers.write_marker(agent).gtid.domain) + 1_000_000
@@ -191,5 +205,5 @@ def begin(agent: Agent, notes: Notes, reason: str) -> Timeline:
         at = {now()}, note = '{new_id()}' WHERE what = 'line' AND note = {literal(notes["line"].text)};
         SET @begun = ROW_COUNT(); {rows} COMMIT"""
     )
-    say(f"{reason}: a backup follows")
+    log_line(f"{reason}: a backup follows")
     return present(agent, agent.notebook.read())

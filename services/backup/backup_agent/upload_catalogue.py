@@ -24,12 +24,15 @@ class Uploads(NamedTuple):
     size: int = 0
 
     def continues(self, other: "Uploads") -> bool:
-        """Whether this backup is a later state of the other backup's files."""
+        """Return whether this backup is a later state of the other backup's files."""
         return self.number > other.number and self.volumes >= other.volumes
 
 
 def read_uploads(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> Uploads | None:
-    """None for any other snapshot, including a snapshot that the operator has tagged `uploads`."""
+    """Parse a backup of the uploads.
+
+    Returns None for any other snapshot, including one that the operator has tagged `uploads`.
+    """
     if not {"uploads", "number", "volumes", "keep"} <= set(tags):
         return None
     summary = snapshot.get("summary") or {}
@@ -44,6 +47,8 @@ def read_uploads(snapshot: Mapping[str, Any], tags: Mapping[str, str]) -> Upload
 
 
 def last_states(backups: Sequence[Uploads]) -> list[Uploads]:
-    """The backups that no other backup continues, newest first: of this volume, and of each lost volume."""
-    found = (one for one in backups if not any(other.continues(one) for other in backups))
+    """Return the backups that no other backup continues, newest first: of this volume, and of each lost
+    volume.
+    """
+    found = (backup for backup in backups if not any(other.continues(backup) for other in backups))
     return sorted(found, reverse=True)

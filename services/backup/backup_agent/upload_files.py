@@ -41,7 +41,9 @@ class Unpacked:
 
 
 def unpack(stream: IO[bytes], root: Path, mark: str) -> Unpacked:
-    """A file whose name is taken by other content gets `mark` before its extension.
+    """Unpack the stream below `root`.
+
+    A file whose name is taken by other content gets `mark` before its extension.
 
     Raises BackupError or OSError.
     """
@@ -92,22 +94,25 @@ def _place(entry: tarfile.TarInfo, content: IO[bytes] | None, root: Path, mark: 
 
 
 def _marked(name: str, mark: str) -> str:
-    """A name has at most 255 bytes. Its end is kept, where the sizes of an image differ."""
+    """Return the name with the mark, in at most 255 bytes.
+
+    Its end is kept, where the sizes of an image differ.
+    """
     path = PurePosixPath(name)
     return os.fsdecode(os.fsencode(f"{path.stem}{mark}{path.suffix}")[-255:])
 
 
 @contextmanager
 def _directory(root: Path, names: Sequence[str]) -> Iterator[int]:
-    """Raises NotADirectoryError for a symbolic link on the way."""
+    """Yield a descriptor of the directory. Raises NotADirectoryError for a symbolic link on the way."""
     opened = [os.open(root, os.O_DIRECTORY)]
     try:
         for name in names:
             opened.append(os.open(name, os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=opened[-1]))
         yield opened[-1]
     finally:
-        for one in opened:
-            os.close(one)
+        for descriptor in opened:
+            os.close(descriptor)
 
 
 def _create(entry: tarfile.TarInfo, content: IO[bytes] | None, name: str, parent: int) -> None:

@@ -15,12 +15,12 @@ from .agent import Agent
 from .clocks import RUNBOOK, TOLERANCE, is_future
 from .config import Config
 from .errors import OMITTED, BackupError
-from .health import room_left
+from .health import free_space
 from .repository import SourceRepository, summary_of
 from .restic import ResticError, end
 from .schedule import Notes, clock_offsets, latest_due
 from .sql import SqlError
-from .system import locked, new_id, note, now, output_of, say, text_of
+from .system import locked, log_line, new_id, note, now, output_of, text_of
 from .upload_catalogue import Uploads, last_states
 from .upload_files import CutOffError, Unpacked, unpack
 
@@ -48,20 +48,25 @@ def poll(agent: Agent) -> float:
         try:
             _take(agent)
         except (BackupError, OSError) as exc:
-            say(f"the backup of the uploads failed: {exc}")
+            log_line(f"the backup of the uploads failed: {exc}")
             return max(_RETRY_SECONDS, time.monotonic() - began)
     return _POLL_SECONDS
 
 
 def is_due(notes: Notes, subject: str, schedule: str, at: int) -> bool:
-    """Goes by the time in the row's text, since other agents redate the row if this clock is ahead."""
+    """Return whether a backup is due, by the time in the row's text, since other agents redate the row if
+    this clock is ahead.
+    """
     last = notes["uploads"]
     is_old = last.number < latest_due(at, schedule) or is_future(last.number, at)
     return is_old or last.reason != subject or "nouploads" in notes
 
 
 def _is_unused(config: Config) -> bool:
-    """Docker fills a volume from WordPress's image only while it is empty, so WordPress goes first."""
+    """Return whether WordPress has not used the volume yet.
+
+    Docker fills it from the image only while it is empty, so WordPress goes first.
+    """
     return config.uploads_dir.stat().st_uid == 0 and not any(config.uploads_dir.iterdir())
 
 
@@ -84,7 +89,7 @@ def _take(agent: Agent) -> None:
         if not (volumes := _volumes(config)):
             _mark(config, volumes := frozenset([new_id()]))
         subject, earlier = _subject(config), agent.repository.owned().uploads
-        if lost := [one.id[:8] for one in last_states(earlier) if not one.volumes <= volumes]:
+        if lost := [backup.id[:8] for backup in last_states(earlier) if not backup.volumes <= volumes]:
             notebook.write("lostuploads", " ".join(lost))
         else:
             notebook.delete("lostuploads")
@@ -93,13 +98,13 @@ def _take(agent: Agent) -> None:
         notebook.write("nouploads", str(exc))
         raise
     notebook.write("uploads", f"{now()} {subject}", instead_of="nouploads")
-    say(f"the uploads are in backup {snapshot[:8]}")
+    log_line(f"the uploads are in backup {snapshot[:8]}")
 
 
 def _save(agent: Agent, volumes: frozenset[str], earlier: Sequence[Uploads]) -> str:
-    """Returns the snapshot's ID."""
+    """Save the uploads, and return the snapshot's ID."""
     config, repository, shortage = agent.config, agent.repository, _shortage(agent)
-    number = max((one.number for one in earlier), default=0) + 1
+    number = max((backup.number for backup in earlier), default=0) + 1
     tags = ["uploads", f"number={number}", f"volumes={'+'.join(sorted(volumes))}", f"keep={config.keep}"]
     words = [*repository.backup_words(tags), f"--exclude={config.uploads_dir / MARKER}"]
     if shortage():
@@ -124,8 +129,11 @@ def _save(agent: Agent, volumes: frozenset[str], earlier: Sequence[Uploads]) -> 
 
 
 def _clocks_agree(agent: Agent) -> bool:
-    """Locks expire by the clock. Cleanups pause if the members' clocks differ, but know no other clock."""
-    agreeing = [abs(one) <= TOLERANCE for one in clock_offsets(agent.cluster.standings()).values()]
+    """Return whether this clock agrees with the members'.
+
+    Locks expire by the clock, and cleanups only compare the members' clocks.
+    """
+    agreeing = [abs(offset) <= TOLERANCE for offset in clock_offsets(agent.cluster.standings()).values()]
     if agreeing and not any(agreeing):
         message = f"the clock of the server with the uploads differs from the members' clocks: see {RUNBOOK}"
         raise BackupError(message)
@@ -133,14 +141,17 @@ def _clocks_agree(agent: Agent) -> bool:
 
 
 def _shortage(agent: Agent) -> Callable[[], str]:
-    """A function that says if the repository's disk is nearly full. The rest is for the binary log."""
+    """Return a function that reports whether the repository's disk is nearly full.
+
+    The rest is for the binary log.
+    """
     again, advice = 0.0, ""
 
     def read() -> str:
         nonlocal again, advice
         if time.monotonic() >= again:
             with suppress(SqlError):
-                advice = room_left(agent.notebook.read(), now())[1]
+                advice = free_space(agent.notebook.read(), now())[1]
             again = time.monotonic() + 10
         return advice
 
@@ -148,27 +159,35 @@ def _shortage(agent: Agent) -> Callable[[], str]:
 
 
 def _volumes(config: Config) -> frozenset[str]:
-    """Empty for a new volume. The site can replace the file, so nothing but IDs is taken from it."""
+    """Return the volume IDs in the marker; none for a new volume.
+
+    The site can replace the file, so nothing but IDs is taken from it.
+    """
     marker = config.uploads_dir / MARKER
     text = text_of(marker) if marker.is_file() else ""
     return frozenset(re.findall(r"^volume ([0-9a-f]{8})$", text, re.MULTILINE))
 
 
 def _mark(config: Config, volumes: frozenset[str]) -> None:
-    lines = ["The backups recognise this volume by this file.", *(f"volume {one}" for one in sorted(volumes))]
+    lines = [
+        "The backups recognise this volume by this file.",
+        *(f"volume {volume}" for volume in sorted(volumes)),
+    ]
     note(config.uploads_dir / MARKER, "\n".join(lines), durably=True)
 
 
 def _subject(config: Config) -> str:
-    """Changes with the volume or the repository, which makes a backup due."""
+    """Return a text that changes with the volume or the repository, which makes a backup due."""
     parts = [*sorted(_volumes(config)), text_of(config.secret("place")), config.switch]
     return hashlib.sha256(" ".join(parts).encode()).hexdigest()[:16]
 
 
 def chosen(backups: Sequence[Uploads], wanted: str, until: str) -> list[Uploads]:
-    """The backups to restore. wanted: the start of an ID. until: a Unix time. Either may be `-`."""
-    found = [one for one in backups if until == "-" or one.at <= int(until)]
-    found = last_states(found) if wanted == "-" else [one for one in found if one.id.startswith(wanted)]
+    """Return the backups to restore. wanted: the start of an ID. until: a Unix time. Either may be `-`."""
+    found = [backup for backup in backups if until == "-" or backup.at <= int(until)]
+    found = (
+        last_states(found) if wanted == "-" else [backup for backup in found if backup.id.startswith(wanted)]
+    )
     if not found or (wanted != "-" and len(found) > 1):
         which = f" with the ID {wanted}" if wanted != "-" else " from before that moment" * (until != "-")
         message = f"the repository has no backup of the uploads{which}; see `galera-swarm backups`"
@@ -184,13 +203,15 @@ def restore(agent: Agent, wanted: str, until: str) -> None:
         with agent.reading():
             backups = agent.repository.catalogue().uploads
             restored = chosen(backups, wanted, until)
-            for one in restored:
-                at = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(one.at))
-                say(f"restores the uploads of {at} UTC, from backup {one.id[:8]}")
-                _report(one, _fetch(agent, one))
+            for backup in restored:
+                at = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(backup.at))
+                log_line(f"restores the uploads of {at} UTC, from backup {backup.id[:8]}")
+                _report(backup, _fetch(agent, backup))
         output_of("sync", "--file-system", config.uploads_dir)
         own = _volumes(config)
-        regained = frozenset().union(*(one.volumes for one in last_states(backups) if one in restored))
+        regained = frozenset().union(
+            *(backup.volumes for backup in last_states(backups) if backup in restored)
+        )
         if regained <= own:
             return
         _mark(config, regained.union(own or [new_id()]))
@@ -223,10 +244,10 @@ def _fetch(agent: Agent, backup: Uploads) -> Unpacked:
 
 
 def _report(backup: Uploads, found: Unpacked) -> None:
-    say(f"{found.added} files were added, and {found.present} were already there")
+    log_line(f"{found.added} files were added, and {found.present} were already there")
     if found.differing:
-        say(
+        log_line(
             f"{OMITTED}{len(found.differing)} files differ from the backup and were kept:"
-            f" {', '.join(ascii(one) for one in found.differing[:_NAMED])}. Where a file was in the way,"
+            f" {', '.join(ascii(name) for name in found.differing[:_NAMED])}. Where a file was in the way,"
             f" the backup's version is beside it, with .from-{backup.id[:8]} in its name"
         )

@@ -10,7 +10,7 @@ from urllib.parse import quote
 from services.agent_common.masking import without_secrets
 
 from .catalogue import RESTORED, Backup, Catalogue
-from .plan import NEWEST, Target, gap_after, shortfall, walk, when
+from .plan import NEWEST, Target, gap_after, shortfall, utc_text, walk
 
 
 class Reach(NamedTuple):
@@ -25,7 +25,7 @@ class Reach(NamedTuple):
 
 
 def checksummed(catalogue: Catalogue, backup: Backup) -> Target:
-    """The transaction at which a backup's checksums were taken, or its own if there are none."""
+    """Return the transaction at which a backup's checksums were taken, or its own if there are none."""
     rows = catalogue.rows_of(backup)
     if rows and rows.gtid:
         return Target(gtid=rows.gtid, foreign=rows.foreign)
@@ -33,9 +33,9 @@ def checksummed(catalogue: Catalogue, backup: Backup) -> Target:
 
 
 def successor(catalogue: Catalogue, backup: Backup) -> Backup | None:
-    """The next backup of its timeline, if the archive leads there."""
+    """Return the next backup of its timeline, if the archive leads there."""
     later = catalogue.backups[catalogue.backups.index(backup) + 1 :]
-    if following := next((one for one in later if one.line == backup.line), None):
+    if following := next((candidate for candidate in later if candidate.line == backup.line), None):
         end = checksummed(catalogue, following)
         route = walk(catalogue, backup, end)
         return None if shortfall(route, end) or route.unknown(end) else following
@@ -43,7 +43,10 @@ def successor(catalogue: Catalogue, backup: Backup) -> Backup | None:
 
 
 def end_of(catalogue: Catalogue, backup: Backup) -> Target:
-    """Where the backup's window ends. A gap is reported by itself, and must not fail a test as well."""
+    """Return where the backup's window ends.
+
+    A gap is reported by itself, and must not fail a test as well.
+    """
     if following := successor(catalogue, backup):
         return checksummed(catalogue, following)
     if skip := walk(catalogue, backup).unknown():
@@ -54,7 +57,7 @@ def end_of(catalogue: Catalogue, backup: Backup) -> Target:
 
 
 def is_proven(catalogue: Catalogue, backup: Backup) -> bool:
-    """Whether a test has replayed the backup's whole window. An empty window needs no test."""
+    """Return whether a test has replayed the backup's whole window. An empty window needs no test."""
     result, following = catalogue.test_result_of(backup), successor(catalogue, backup)
     if result and result.failed:
         return False
@@ -68,13 +71,16 @@ def is_proven(catalogue: Catalogue, backup: Backup) -> bool:
 
 
 def is_open(catalogue: Catalogue, backup: Backup) -> bool:
-    """Whether the backup's window still needs a test. After a final failure it is tested only on request."""
+    """Return whether the backup's window still needs a test.
+
+    After a final failure it is tested only on request.
+    """
     result = catalogue.test_result_of(backup)
     return not (result and result.failed and not result.is_retried) and not is_proven(catalogue, backup)
 
 
 def reaches(catalogue: Catalogue) -> dict[str, Reach]:
-    """Each backup's Reach, by its ID. A backup's log continues through the windows of later ones."""
+    """Return each backup's Reach, by its ID. A backup's log continues through the windows of later ones."""
     found: dict[str, Reach] = {}
     for backup in reversed(catalogue.backups):
         result, following = catalogue.test_result_of(backup), successor(catalogue, backup)
@@ -93,12 +99,14 @@ def reaches(catalogue: Catalogue) -> dict[str, Reach]:
 
 
 def failure_tag(reason: str) -> str:
-    """The tag of a `proof` snapshot whose window has failed."""
+    """Return the tag of a `proof` snapshot whose window has failed."""
     return f"failed={quote(without_secrets(reason)[:400], errors='replace')}"
 
 
 def gap_of(catalogue: Catalogue, backup: Backup) -> str:
-    """Why some moments before the next backup cannot be restored; empty if all can, or its log expired."""
+    """Return why some moments before the next backup cannot be restored; empty if all can, or its log
+    expired.
+    """
     route, later = walk(catalogue, backup), catalogue.backups[catalogue.backups.index(backup) + 1 :]
     skip = route.unknown()
     if not later:
@@ -108,7 +116,7 @@ def gap_of(catalogue: Catalogue, backup: Backup) -> str:
     # A restore ends a timeline on purpose. Releases without markers did not record that.
     identity = later[0].line.partition(".")[0]
     is_restored = identity.startswith(RESTORED) and not backup.line.startswith(identity)
-    if is_restored or not any(one.marker for one in route.logs):
-        catalogue = Catalogue(logs=[one for one in catalogue.logs if one.line == backup.line])
+    if is_restored or not any(log.marker for log in route.logs):
+        catalogue = Catalogue(logs=[log for log in catalogue.logs if log.line == backup.line])
     gap = gap_after(catalogue, route)
-    return gap and f"{gap}; moments from {when(later[0].at)} on can be restored"
+    return gap and f"{gap}; moments from {utc_text(later[0].at)} on can be restored"

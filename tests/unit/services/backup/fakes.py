@@ -87,12 +87,12 @@ class FakeMember:
         """Simulates an SST: the log starts again, and lists only the cluster's domain."""
         self.files.clear()
         self.seqno += 2
-        self.logged = {(one.domain, one.server): one for one in (*listed, Gtid(1, 1, self.number))}
+        self.logged = {(gtid.domain, gtid.server): gtid for gtid in (*listed, Gtid(1, 1, self.number))}
         self.rotate()
 
     def _flush(self) -> None:
         name, before, gtids = self.files[-1]
-        logged = (made.transaction(one, self.contents.get(one, b"rows")) for one in gtids)
+        logged = (made.transaction(gtid, self.contents.get(gtid, b"rows")) for gtid in gtids)
         (self.volume / name).write_bytes(made.log(before, logged))
         os.utime(self.volume / name, ns=(0, system.now() * 10**9 + next(_TICKS)))
 
@@ -114,7 +114,9 @@ class FakeMember:
     def value(self, statements: str, seconds: float = 0) -> str:
         self.query(statements)
         if name := re.search(r"BINLOG_GTID_POS\(_utf8mb4 X'(\w+)'", statements):
-            return next(before for one, before, _ in self.files if one.encode().hex() == name[1].lower())
+            return next(
+                before for file_name, before, _ in self.files if file_name.encode().hex() == name[1].lower()
+            )
         if "Binlog Dump" in statements:
             return str(int(self.is_followed))
         if "galera_swarm_replication" in statements:
@@ -161,7 +163,7 @@ class FakeCluster:
     own: FakeMember
 
     def others(self) -> list[FakeMember]:
-        return [one for one in self.own.world.members if one is not self.own]
+        return [member for member in self.own.world.members if member is not self.own]
 
     def everybody(self) -> list[FakeMember]:
         return [*self.others(), self.own]
@@ -174,8 +176,13 @@ class FakeCluster:
 
     def standings(self, seconds: float = 0) -> list[Standing]:
         return [
-            Standing(one.name, f"{one.joined:08x}-c6f2-11f0-9d6e", one.state, one.ahead - self.own.ahead)
-            for one in self.everybody()
+            Standing(
+                member.name,
+                f"{member.joined:08x}-c6f2-11f0-9d6e",
+                member.state,
+                member.ahead - self.own.ahead,
+            )
+            for member in self.everybody()
         ]
 
 
@@ -248,7 +255,7 @@ class FakeRepository:
 
     def exclusively(self, *words: str, seconds: float = 0) -> str:
         self.commands.append(words)
-        self.snapshots = [one for one in self.snapshots if one["id"] not in words]
+        self.snapshots = [snapshot for snapshot in self.snapshots if snapshot["id"] not in words]
         return next(self.pruned, "") if words[0] == "prune" else ""
 
 
@@ -275,7 +282,7 @@ class World:
                 member.commit(member.number + 1)
 
     def replicate(self, origin: FakeMember, statements: str) -> None:
-        jump = [int(one) for one in re.findall(r"wsrep_gtid_seq_no = (\d+)", statements)]
+        jump = [int(number) for number in re.findall(r"wsrep_gtid_seq_no = (\d+)", statements)]
         self.jumps += jump
         self.writers.add(origin.name)
         for member in self.members:

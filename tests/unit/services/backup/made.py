@@ -73,6 +73,6 @@ DESCRIPTION = binlog.MAGIC + event(binlog.FORMAT, b"format")
 def log(before: str, transactions: Iterable[bytes] = (), *, is_closed: bool = True) -> bytes:
     """A file. before: the position at its start."""
     listed = parse_gtids(before)
-    body = struct.pack("<I", len(listed)) + b"".join(struct.pack("<IIQ", *one) for one in listed)
+    body = struct.pack("<I", len(listed)) + b"".join(struct.pack("<IIQ", *fields) for fields in listed)
     start = DESCRIPTION + event(binlog.GTID_LIST, body) + event(binlog.CHECKPOINT, b"log.000001")
     return start + b"".join(transactions) + (event(ROTATE, b"next") if is_closed else b"")

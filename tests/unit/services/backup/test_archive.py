@@ -162,7 +162,7 @@ def test_the_start_is_found_without_reading_all_files() -> None:
             assert number > 999_900
             yield LogFile(name=str(number), before=number)
 
-    assert [one.before for one in files_after(endless(), 999_985)] == [999_980, 999_990, 1_000_000]
+    assert [file.before for file in files_after(endless(), 999_985)] == [999_980, 999_990, 1_000_000]
 
 
 def test_no_file_leads_into_one_that_repeats_numbers() -> None:
@@ -171,16 +171,16 @@ def test_no_file_leads_into_one_that_repeats_numbers() -> None:
         LogFile(name="b", before=15, repeats=True),
         LogFile(name="a", before=0),
     ]
-    assert [one.name for one in files_after(files, 5)] == ["b", "c"]
+    assert [file.name for file in files_after(files, 5)] == ["b", "c"]
 
 
 @given(made.histories())
 def test_gaps_are_exactly_what_is_missing_between_the_oldest_backup_and_the_newest_log(
     found: Catalogue,
 ) -> None:
-    for line in {one.line for one in found.backups}:
+    for line in {entry.line for entry in found.backups}:
         logs = [log for log in found.logs if log.line == line]
-        start = min(one.gtid.number for one in found.backups if one.line == line)
+        start = min(entry.gtid.number for entry in found.backups if entry.line == line)
         numbers = range(start + 1, max((log.last for log in logs), default=0) + 1)
         missing = [n for n in numbers if not any(log.first < n <= log.last for log in logs)]
         assert [n for gap in gaps(found, line, 0) for n in range(gap.after + 1, gap.until + 1)] == missing

@@ -38,7 +38,9 @@ def test_overlapping_logs_give_each_replicated_transaction_once_and_byte_for_byt
     for domain, rows, is_ddl in written:
         numbers[domain] += 1
         logged.append(transaction(f"{domain}-1-{numbers[domain]}", rows, is_ddl=is_ddl))
-        positions.append(",".join(f"{one}-1-{number}" for one, number in numbers.items() if number))
+        positions.append(
+            ",".join(f"{domain_id}-1-{number}" for domain_id, number in numbers.items() if number)
+        )
     backup = data.draw(st.integers(0, len(logged)))
     files, covered = [], backup
     while covered < len(logged):  # each file is another member's, and may begin earlier

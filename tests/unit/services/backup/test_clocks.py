@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from services.agent_common.gtid import Gtid
 from services.backup.backup_agent import daemon, health, tidy
 from services.backup.backup_agent.catalogue import Backup, Catalogue, Keep, Log, rank_tags
-from services.backup.backup_agent.plan import NEWEST, PlanError, Target, described, plan
+from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, Standing, archivers
 from tests.unit.services.backup.fakes import FakeClock, World
@@ -46,8 +46,8 @@ def test_the_newest_state_is_the_same_whichever_entries_are_misdated(
 ) -> None:
     found = Catalogue()
     entries: list[Backup | Log] = [*true.backups, *true.logs]
-    for index, one in enumerate(sorted(entries, key=lambda one: one.at)):
-        found = appended(found, replace(one, at=START + one.at + 3 * index + error * (index in misdated)))
+    for index, entry in enumerate(sorted(entries, key=lambda entry: entry.at)):
+        found = appended(found, replace(entry, at=START + entry.at + 3 * index + error * (index in misdated)))
     assert newest(found) == newest(true)
 
 
@@ -56,8 +56,8 @@ def advanced(found: Catalogue, step: int, error: int, keep: Keep) -> Catalogue:
     now = START + step * STEP + error
     found = appended(found, Log(id=f"l{step}", at=now - 9, line="x.1.s", first=step - 1, last=step))
     if step % 4 == 0:
-        one = Backup(id=f"b{step}", name=f"n{step}", at=now - 5, line="x.1.s", gtid=Gtid(1, 1, step))
-        found = appended(found, one)
+        taken = Backup(id=f"b{step}", name=f"n{step}", at=now - 5, line="x.1.s", gtid=Gtid(1, 1, step))
+        found = appended(found, taken)
     if step < 55:  # the first cleanup follows two weeks of history
         return found
     return without(found, expired(found, keep, now=now, since=0, running_from=0, doubts_clock=True))
@@ -76,8 +76,8 @@ def test_retention_keeps_what_it_would_with_a_right_clock_and_resumes(
         for number in range(step - window, step + 1) if step >= begin else ():
             plan(found, "-", Target(gtid=Gtid(1, 1, number)))
         if step < begin + window:
-            earlier = {one.id for one in true.backups if one.gtid.number < begin}
-            assert earlier <= {one.id for one in found.backups}
+            earlier = {entry.id for entry in true.backups if entry.gtid.number < begin}
+            assert earlier <= {entry.id for entry in found.backups}
     assert len(found.logs) <= window + 5
     assert len(found.backups) <= 2 * sum(keep) + 2
 
@@ -116,7 +116,7 @@ def test_a_record_from_the_future_neither_stops_backups_nor_repeats_them(
     poll(world)
     world.notes[row] = world.notes.get(row, Note("m", 0, "1"))._replace(at=clock.now + YEAR)
     poll(world)
-    assert [key for key, one in world.notes.items() if one.at > clock.now] == ["born"] * (row == "born")
+    assert [key for key, note in world.notes.items() if note.at > clock.now] == ["born"] * (row == "born")
     world.notes.pop("job", None)  # the fake's claims do not expire
     count = len(poll(world))
     clock.now += DAY
@@ -126,7 +126,7 @@ def test_a_record_from_the_future_neither_stops_backups_nor_repeats_them(
 def test_nothing_from_the_future_is_good() -> None:
     notes = Notes({key: Note("m", START + YEAR) for key in ("born", "full", "proof")})
     lines = health.of_backups(notes, START, schedule="0 3 * * *", verify="0 5 * * *")
-    assert {one.state for one in [*lines, health.of_archive(notes, START, START + YEAR, "")]} == {"late"}
+    assert {line.state for line in [*lines, health.of_archive(notes, START, START + YEAR, "")]} == {"late"}
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,9 @@ def test_nothing_from_the_future_is_good() -> None:
     [((0, 0, 50), "3"), ((0, 0, DAY), "2"), ((DAY, DAY, 0), "2"), ((0, DAY), "2"), ((0, DAY, YEAR), "3")],
 )
 def test_only_a_majority_takes_the_turn_from_a_member(clocks: tuple[int, ...], turn: str) -> None:
-    assert archivers([Standing(str(n), str(n), 4, one) for n, one in enumerate(clocks, start=1)])[0] == turn
+    assert (
+        archivers([Standing(str(n), str(n), 4, ahead) for n, ahead in enumerate(clocks, start=1)])[0] == turn
+    )
 
 
 @pytest.mark.parametrize("error", ERRORS)
@@ -145,7 +147,7 @@ def test_skew_is_reported_and_nothing_is_pruned_or_unlocked(world: World, error:
     daemon.unlock(agent)
     assert not tidy.tidy(agent)
     assert [call[0] for call in repository.method_calls] == ["owned"]
-    lines = {one.what: one for one in daemon.health_now(agent)}
+    lines = {line.what: line for line in daemon.health_now(agent)}
     assert (lines["clock"].state, lines["clock"].trouble[:21]) == ("failed", "the clock of galera-3")
     assert ("backup" in lines) == (n == 1)
 
@@ -169,4 +171,4 @@ def test_the_newest_state_has_the_date_that_was_written_last() -> None:
     found = catalogue(f"""b full at=9000 gtid=1-1-0 line=x.1.s
         x logs first=0 last=9 line=x.1.s at={YEAR}
         y logs first=9 last=18 line=x.1.s at=20000 rank={YEAR + 1}""")
-    assert described(found, plan(found, "-", NEWEST))[-1] == "until 20000 1-1-18"
+    assert plan_lines(found, plan(found, "-", NEWEST))[-1] == "until 20000 1-1-18"

@@ -13,8 +13,8 @@ from services.backup.backup_agent import health, member_log, peers, take, timeli
 from services.backup.backup_agent.archive import Archiver
 from services.backup.backup_agent.catalogue import Keep, Owner
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.owner import ForeignError, require_own, seen_by
-from services.backup.backup_agent.plan import NEWEST, PlanError, Target, described, plan
+from services.backup.backup_agent.owner import ForeignError, require_own, without_other_stacks
+from services.backup.backup_agent.plan import NEWEST, PlanError, Target, plan, plan_lines
 from services.backup.backup_agent.retention import expired
 from services.backup.backup_agent.schedule import Note, Notes, may_retry
 from services.backup.backup_agent.sql import SqlError
@@ -43,7 +43,7 @@ def state(world: World, clock: FakeClock) -> str:
 
 def test_a_restore_test_ends_at_a_gap() -> None:
     store = catalogue(STORE)
-    assert [windows.end_of(store, one).gtid for one in store.backups] == [
+    assert [windows.end_of(store, entry).gtid for entry in store.backups] == [
         Gtid(1, 1, 20),
         Gtid(1, 1, 35),
         None,
@@ -175,7 +175,7 @@ def test_a_gap_between_timelines_is_refused_and_listed(line: str, stays_listed: 
         plan(found := catalogue(store), "-", NEWEST)
     assert windows.gap_of(found, found.backups[0])
     found = catalogue(f"{store}\nb full name=b at=800 gtid=1-1-1500 line={line}")
-    assert [bool(windows.gap_of(found, one)) for one in found.backups] == [stays_listed, False]
+    assert [bool(windows.gap_of(found, entry)) for entry in found.backups] == [stays_listed, False]
 
 
 @pytest.mark.parametrize(
@@ -189,9 +189,12 @@ def test_a_stack_that_shared_the_repository_is_neither_pruned_nor_restored(first
         s4 full name=running line=y.1.t
         p1 full name=p1 at=4 line=x.1.s
         p2 full name=p2 at=5 line=x.1.s""")
-    gone = expired(seen_by(found, "s"), Keep(1, 0, 0, 0), now=10**7, since=0, running_from=10**7)
+    gone = expired(without_other_stacks(found, "s"), Keep(1, 0, 0, 0), now=10**7, since=0, running_from=10**7)
     assert gone - {"p0"} == {"p1"}
-    assert [plan(seen_by(found, switch), "-", NEWEST).backup.id for switch in "st"] == ["p2", "s1"]
+    assert [plan(without_other_stacks(found, switch), "-", NEWEST).backup.id for switch in "st"] == [
+        "p2",
+        "s1",
+    ]
 
 
 @pytest.mark.parametrize("is_blocked", [False, True])
@@ -220,13 +223,13 @@ def test_a_gap_is_crossed_only_from_a_named_backup_and_with_a_warning(target: Ta
     found = catalogue(STORE)
     with pytest.raises(PlanError, match=r"gap after 1970-01-01 00:03:20 .* --to 1-1-20"):
         plan(found, "-", target)
-    assert "lacks transactions 21 to 22" in " ".join(described(found, plan(found, "a", target), target))
+    assert "lacks transactions 21 to 22" in " ".join(plan_lines(found, plan(found, "a", target), target))
 
 
 def test_moments_on_both_sides_of_a_gap_stay_restorable() -> None:
     found = catalogue(STORE)
     assert [plan(found, "-", Target(moment=at)).backup.id for at in (200, 300)] == ["a", "b"]
-    assert [bool(windows.gap_of(found, one)) for one in found.backups] == [True, False, False]
+    assert [bool(windows.gap_of(found, entry)) for entry in found.backups] == [True, False, False]
     assert windows.reaches(found)["a"].restorable == 200
     assert expired(found, Keep(1, 1, 0, 0), now=500, since=0, running_from=0) == set()
 
@@ -246,12 +249,12 @@ def test_moments_on_both_sides_of_a_gap_stay_restorable() -> None:
     ],
 )
 def test_whose_repository_it_is(store: str, is_ours: bool) -> None:
-    asked = catalogue(store), Owner(0, "u", "s"), Notes(line=Note("m", 1, "ours")), "s3 bucket"
+    arguments = catalogue(store), Owner(0, "u", "s"), Notes(line=Note("m", 1, "ours")), "s3 bucket"
     if is_ours:
-        require_own(*asked)
+        require_own(*arguments)
     else:
         with pytest.raises(ForeignError, match="--take-over"):
-            require_own(*asked)
+            require_own(*arguments)
 
 
 def test_a_new_stack_does_not_guess_between_two_that_shared_the_repository() -> None:
@@ -259,8 +262,10 @@ def test_a_new_stack_does_not_guess_between_two_that_shared_the_repository() -> 
         s1 full name=s1 at=2 gtid=1-1-1 line=y.1.t
         s2 full name=s2 at=4 gtid=1-1-1 line=y.1.t
         l logs at=5 first=0 last=9 line=y.1.t"""
-    assert plan(seen_by(catalogue(successive), "new"), "-", NEWEST).backup.id == "s2"
-    found = seen_by(catalogue(f"{successive}\np2 full name=p2 at=3 gtid=1-1-1 line=x.1.s"), "new")
+    assert plan(without_other_stacks(catalogue(successive), "new"), "-", NEWEST).backup.id == "s2"
+    found = without_other_stacks(
+        catalogue(f"{successive}\np2 full name=p2 at=3 gtid=1-1-1 line=x.1.s"), "new"
+    )
     with pytest.raises(PlanError, match=r"--backup s2 --to 1-1-9 .* or --backup p2 --to 1-1-1 "):
         plan(found, "-", NEWEST)
     assert plan(found, "p2", NEWEST).backup.id == "p2"
@@ -271,7 +276,7 @@ def test_inherited_backups_stay_visible_if_their_stack_still_writes_after_a_take
         o owner turn=2 uuid=u switch=new
         b full at=2 line=y.1.new
         l logs at=3 first=0 last=1 line=x.1.old""")
-    assert seen_by(found, "new") == found
+    assert without_other_stacks(found, "new") == found
 
 
 @pytest.mark.parametrize(("then", "expected"), [("an unlogged row", "failed"), ("a failed upload", "good")])

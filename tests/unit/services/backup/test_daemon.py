@@ -44,7 +44,7 @@ def poll(world: World) -> list[str]:
     """Polls every agent once. Returns the members that have been backed up."""
     for n in (1, 2, 3):
         daemon.Scheduler(world.agent(n)).poll()
-    return [one.member for one in world.repository.catalogue().backups]
+    return [entry.member for entry in world.repository.catalogue().backups]
 
 
 def test_the_first_backup_and_its_restore_test_start_at_once(
@@ -118,16 +118,16 @@ def test_low_disk_space_is_recorded_until_it_changes(world: World) -> None:
     agent = world.agent(1)
     for percent, is_noted in ((101, True), (0, False)):
         config = replace(agent.config, store_dir=world.root, free_percent=percent)
-        daemon.watch_room(replace(agent, config=config))
+        daemon.watch_space(replace(agent, config=config))
         assert ("beside galera-1, has only" in world.notes["room"].text) == is_noted
 
 
 def test_a_report_of_low_space_that_commits_late_is_withdrawn(world: World, clock: FakeClock) -> None:
     agent = world.agent(1)
     agent = replace(agent, config=replace(agent.config, store_dir=world.root, free_percent=0))
-    daemon.watch_room(agent)
+    daemon.watch_space(agent)
     world.notes["room"] = Note("galera-1", clock.now, "0 the disk is full")
-    daemon.watch_room(agent)
+    daemon.watch_space(agent)
     assert "room" not in world.notes
 
 
@@ -145,7 +145,7 @@ def test_a_restore_keeps_what_the_stack_knows_of_its_repository(world: World, cl
 
 @pytest.mark.parametrize(
     ("event", "member"),
-    [("synced", "galera-2"), *((one, "galera-1") for one in ("hours", "gap", "due", "asked", "gone"))],
+    [("synced", "galera-2"), *((case, "galera-1") for case in ("hours", "gap", "due", "asked", "gone"))],
 )
 def test_a_scheduled_backup_spares_the_writer_during_an_sst(
     world: World, clock: FakeClock, event: str, member: str
@@ -178,7 +178,7 @@ def test_retention_runs_after_the_agent_died_during_the_checksums(
     shutil.rmtree(world.agent(3).config.spool)
     poll(world)
     poll(world)
-    assert [one[0] for one in world.repository.commands].count("prune") == 1
+    assert [command[0] for command in world.repository.commands].count("prune") == 1
 
 
 def test_a_backup_without_checksums_says_what_it_has_left_out(world, monkeypatch, capsys):
@@ -188,7 +188,7 @@ def test_a_backup_without_checksums_says_what_it_has_left_out(world, monkeypatch
 
 
 def states(world: World) -> dict[str, str]:
-    return {one.what: one.state for one in daemon.health_now(world.agent(3))}
+    return {line.what: line.state for line in daemon.health_now(world.agent(3))}
 
 
 def test_backups_that_fail_late_are_reported_and_pause_unless_there_is_a_gap(
@@ -282,7 +282,7 @@ def test_an_index_that_outgrows_the_memory_is_reported(world: World, mib: int, s
 def test_late_work_that_still_runs_says_so(world: World, clock: FakeClock, claim: str, what: str) -> None:
     clock.now += 3 * 86400
     world.notes[claim] = Note("galera-3", clock.now)
-    assert [one.what for one in daemon.health_now(world.agent(3)) if "is running" in one.trouble] == [what]
+    assert [line.what for line in daemon.health_now(world.agent(3)) if "is running" in line.trouble] == [what]
 
 
 @pytest.mark.parametrize(("has_gap", "state"), [(False, "none"), (True, "failed")])

@@ -16,8 +16,8 @@ from tests.unit.services.backup.test_continuity import blocked, skip, state
 def degraded(world: World, clock: FakeClock, states: tuple[int, ...]) -> list[Archiver]:
     back_up(world, clock)
     archivers = rounds(world, clock, 4)
-    for member, one in zip(world.members, states, strict=True):
-        member.state = one
+    for member, member_state in zip(world.members, states, strict=True):
+        member.state = member_state
     return rounds(world, clock, 1, archivers)
 
 
@@ -77,7 +77,7 @@ def test_an_unlogged_write_among_ddl_is_one_gap_and_the_archive_catches_up(
     for _ in range(8):
         ddl_without_effect(world)
         rounds(world, clock, 1, archivers)
-    unknown = {one.after for log in world.repository.catalogue().logs for one in log.unknown}
+    unknown = {skipped.after for log in world.repository.catalogue().logs for skipped in log.unknown}
     assert (unknown, state(world, clock)) == ({unlogged - 1}, "failed")
     assert reach(world) == world.members[0].number
 
@@ -127,7 +127,7 @@ def test_a_log_that_keeps_expiring_before_it_is_archived_is_reported(
     for _ in range(6):
         world.commit()
         rounds(world, clock, 1, archivers)
-    assert [one.state for one in daemon.health_now(world.agent(1)) if one.what == "log"] in (
+    assert [line.state for line in daemon.health_now(world.agent(1)) if line.what == "log"] in (
         ["late"],
         ["failed"],
     )

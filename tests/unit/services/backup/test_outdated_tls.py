@@ -46,15 +46,15 @@ def test_an_expired_certificate(tmp_path: Path, address: str, is_ours: bool, is_
         tls = OutdatedTls("127.0.0.1", listener.getsockname()[1], tmp_path / "ca", tmp_path / "login")
         with socket.create_connection(("127.0.0.1", int(tls.options[-1].partition("=")[2]))) as client:
 
-            def ask(number: int, payload: bytes) -> bytes:
+            def exchange(number: int, payload: bytes) -> bytes:
                 client.sendall(packet(number, payload))
                 return client.recv(999)
 
             assert client.recv(99) == packet(0, GREETING + b"\xff\xf7")
             if is_accepted:
-                answers = [ask(1, LOGIN), ask(3, b"hash"), ask(0, b"query")]
+                answers = [exchange(1, LOGIN), exchange(3, b"hash"), exchange(0, b"query")]
                 assert answers == [packet(2, b"\xfe"), packet(4, b"\0"), packet(1, b"row")]
             else:
-                assert b"certificate verify failed" in ask(1, LOGIN)
+                assert b"certificate verify failed" in exchange(1, LOGIN)
     sent = [packet(2, b"\0\x08" + LOGIN[2:]), packet(4, b"hash"), packet(0, b"query")]
     assert received.result() == (sent if is_accepted else [])

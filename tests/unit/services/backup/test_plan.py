@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from services.agent_common.gtid import Gtid
 from services.backup.backup_agent.catalogue import Catalogue, read_catalogue
 from services.backup.backup_agent.errors import BackupError
-from services.backup.backup_agent.plan import PlanError, Target, described, parse_target, plan
+from services.backup.backup_agent.plan import PlanError, Target, parse_target, plan, plan_lines
 from services.backup.backup_agent.rebuild import alternative
 from tests.unit.services.backup.made import catalogue, histories, snapshot
 
@@ -56,11 +56,11 @@ dd full line=y.40.s at=3000 gtid=40-40-3 foreign=0-8-700+1-1-20
 def way(store: str, wanted: str, target: str) -> str:
     found = catalogue(store)
     try:
-        lines = described(found, plan(found, wanted, parse_target(target)))
+        lines = plan_lines(found, plan(found, wanted, parse_target(target)))
     except PlanError as exc:
         return str(exc)
     return ", ".join(
-        [" ".join(lines[0].split()[:2]), *(one for one in lines[1:] if not one.startswith("space"))]
+        [" ".join(lines[0].split()[:2]), *(line for line in lines[1:] if not line.startswith("space"))]
     )
 
 
@@ -126,17 +126,17 @@ def test_a_transaction_is_planned_for_exactly_if_a_backup_and_logs_hold_all_befo
         return all(any(log.first < n <= log.last for log in logs) for n in range(start + 1, number + 1))
 
     possible = [
-        one
-        for one in found.backups
-        if one.gtid.number <= number
-        and holds([log for log in found.logs if log.line == one.line], one.gtid.number)
+        entry
+        for entry in found.backups
+        if entry.gtid.number <= number
+        and holds([log for log in found.logs if log.line == entry.line], entry.gtid.number)
     ]
     if not possible:
         with pytest.raises(PlanError):
             plan(found, "-", Target(gtid=Gtid(1, 1, number)))
         return
     lines = {log.line for log in found.logs if log.first < number <= log.last}
-    if len(lines | {one.line for one in found.backups if one.gtid.number == number}) > 1:
+    if len(lines | {entry.line for entry in found.backups if entry.gtid.number == number}) > 1:
         with pytest.raises(PlanError, match="is ambiguous"):
             plan(found, "-", Target(gtid=Gtid(1, 1, number)))
         return
@@ -155,7 +155,7 @@ def test_snapshots_of_every_release_and_foreign_snapshots_are_read() -> None:
         {"id": "d" * 64, "time": "2026-01-01T00:00:00Z", "paths": ["/etc"]},
     ]
     found = read_catalogue(json.dumps(listed))
-    assert [(one.short, one.path, one.size, one.gtid.number) for one in found.backups] == [
+    assert [(entry.short, entry.path, entry.size, entry.gtid.number) for entry in found.backups] == [
         ("aaaaaaaa", "/galera.xbstream", 700, 0),
         ("bbbbbbbb", "/galera.xbstream.zst", 900, 4),
     ]
@@ -170,7 +170,7 @@ def test_an_unreadable_list_is_not_mistaken_for_an_empty_one(text: str) -> None:
 
 def test_a_damaged_backup_names_its_neighbour_as_an_alternative() -> None:
     found, alone = catalogue(STORE), catalogue(LATE)
-    assert [alternative(found, one).split()[4] for one in found.backups] == ["bb,", "aa,", "bb,"]
+    assert [alternative(found, entry).split()[4] for entry in found.backups] == ["bb,", "aa,", "bb,"]
     assert alternative(alone, alone.backups[0]) == "there is no other one in the repository"
 
 

@@ -153,7 +153,9 @@ def test_the_results_of_a_former_repository_are_not_reported(
 ) -> None:
     """Another agent has created the repository, so that this agent finds it in place."""
     listed = [snapshot("1", "full", "at=1", "gtid=1-1-1", "line=x.1.s", "name=a")] if has_backup else []
-    program("restic", f"echo '{json.dumps([one | {'hostname': agent.config.cluster} for one in listed])}'")
+    program(
+        "restic", f"echo '{json.dumps([entry | {'hostname': agent.config.cluster} for entry in listed])}'"
+    )
     agent.config.secret("place").write_text("7 db-1:/b")
     for what, text in {"line": "x", "place": place, "full": "", "proof": ""}.items():
         agent.notebook.write(what, text)
@@ -161,7 +163,7 @@ def test_the_results_of_a_former_repository_are_not_reported(
     agent.repository.open()
     notes = agent.notebook.read()
     lines = health.of_backups(notes, notes["place"].at, schedule="0 3 * * *", verify="0 5 * * *")
-    assert [one.state for one in lines] == states
+    assert [line.state for line in lines] == states
     assert notes.has_gap == (states[0] == "none")
 
 
@@ -326,9 +328,9 @@ def test_a_running_job_is_reused_and_one_with_other_arguments_replaces_it(
     job = tmp_path / "jobs" / "fetch"
     for words in ("early", "early", "late"):
         jobs.start(job, [words])
-        assert wait_for(lambda: jobs.look(job, 2) == f"running\n{words[1:]}\n".encode(), 60)  # noqa: B023
+        assert wait_for(lambda: jobs.read_output(job, 2) == f"running\n{words[1:]}\n".encode(), 60)  # noqa: B023
     (tmp_path / "over").touch()
-    assert wait_for(lambda: jobs.look(job, 1) == b"lost\nlate\n", 60)
+    assert wait_for(lambda: jobs.read_output(job, 1) == b"lost\nlate\n", 60)
     assert (tmp_path / "started").read_text() == "early\nlate\n"
 
 

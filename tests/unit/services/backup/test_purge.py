@@ -40,7 +40,7 @@ def test_the_archive_continues_after_all_have_purged(
 ) -> None:
     for n in (1, 2, 3):
         purge.watch(world.agent(n))
-    assert all(one.purged for one in world.members)
+    assert all(member.purged for member in world.members)
     world.members[2].state = 2 if changes_member else 4
     rounds(world, clock, 2, archivers)
     assert (reach(world), "gap" in world.notes) == (world.members[0].number, False)
@@ -84,5 +84,5 @@ def test_in_doubt_the_log_stays(world: World, clock: FakeClock, disk: SimpleName
             path.write_bytes(path.read_bytes().replace(token, b"x" * len(token)))
     purge.watch(world.agent(1))
     assert not world.members[0].purged
-    warns = any(one.what == "binlog" for one in daemon.health_now(world.agent(1)))
+    warns = any(line.what == "binlog" for line in daemon.health_now(world.agent(1)))
     assert warns == (case not in ("room", "small"))

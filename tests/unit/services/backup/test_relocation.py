@@ -81,7 +81,7 @@ def test_what_may_reach_outside_is_refused(text: str, words: str) -> None:
 def test_any_name_is_one_token_and_any_string_hides_its_content(name: str, text: str) -> None:
     string = "'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
     found = list(tokens(f"{string} {identifier(name)}.x"))
-    assert [one.value for one in found] == [string, name, ".", "x"]
+    assert [token.value for token in found] == [string, name, ".", "x"]
 
 
 def test_a_table_keeps_only_the_foreign_keys_within_the_copy() -> None:

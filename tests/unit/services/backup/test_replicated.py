@@ -48,7 +48,7 @@ class History:
         self._numbers, self._server = {(0, 70): 500, (0, 71): 20, (7, 70): 0, (7, 71): 0}, 70
 
     def step(self, what: str) -> None:
-        world, youngest = self.world, max(self.world.members, key=lambda one: one.joined)
+        world, youngest = self.world, max(self.world.members, key=lambda member: member.joined)
         number = youngest.number
         if what == "own":
             world.commit()
@@ -70,11 +70,11 @@ class History:
         elif what == "rotate":
             youngest.rotate()
         elif what == "turn":
-            min(world.members[1:], key=lambda one: one.joined).joined = youngest.joined + 1
+            min(world.members[1:], key=lambda member: member.joined).joined = youngest.joined + 1
         else:
             for member in world.members if what == "all sst" else [youngest]:
                 member.receive_data()
-        self.order += [Gtid(1, 1, one) for one in range(number + 1, youngest.number + 1)]
+        self.order += [Gtid(1, 1, seqno) for seqno in range(number + 1, youngest.number + 1)]
 
     def _back_up(self) -> None:
         self.clock.now += 1
@@ -96,7 +96,7 @@ class History:
         )
         if target.gtid and not selection.is_done:
             raise PlanError(str(target.gtid))
-        later = [one.gtid for one in binlog.transactions(made.DESCRIPTION + replayed)]
+        later = [transaction.gtid for transaction in binlog.transactions(made.DESCRIPTION + replayed)]
         return self.order[: self.backups[route.backup.id]] + later
 
 
@@ -143,7 +143,7 @@ def test_whatever_is_lost_a_restore_is_exact_or_refused(steps: list[str]) -> Non
 def test_an_idle_cluster_with_a_foreign_domain_is_not_archived_every_time(tmp_path: Path) -> None:
     with pytest.MonkeyPatch.context() as patched:
         history = lived(str(tmp_path), patched, ["0"], rounds=8)
-        assert [str(one) for one in history.order] == ["0-70-503", "1-1-101", "1-1-102"]
+        assert [str(gtid) for gtid in history.order] == ["0-70-503", "1-1-101", "1-1-102"]
 
 
 def test_the_archive_goes_on_while_the_cluster_takes_no_writes(tmp_path: Path) -> None:

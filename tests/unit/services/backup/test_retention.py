@@ -20,8 +20,8 @@ def gone(found: Catalogue, keep: Keep, now: int, since: int = 0) -> set[str]:
 
 def without(found: Catalogue, ids: set[str]) -> Catalogue:
     return Catalogue(
-        backups=[one for one in found.backups if one.id not in ids],
-        logs=[one for one in found.logs if one.id not in ids],
+        backups=[entry for entry in found.backups if entry.id not in ids],
+        logs=[log for log in found.logs if log.id not in ids],
     )
 
 
@@ -37,14 +37,14 @@ def is_restorable(found: Catalogue, moment: int) -> bool:
 def test_every_moment_of_the_window_stays_restorable_through_daily_cleanup(
     found: Catalogue, keep: Keep
 ) -> None:
-    entries = sorted([*found.backups, *found.logs], key=lambda one: one.at)
+    entries = sorted([*found.backups, *found.logs], key=lambda entry: entry.at)
     removed: set[str] = set()
-    for now in (one.at for one in found.backups):
-        so_far = without(found, {one.id for one in entries if one.at > now})
+    for now in (entry.at for entry in found.backups):
+        so_far = without(found, {entry.id for entry in entries if entry.at > now})
         removed |= gone(without(so_far, removed), keep, now)
         left, cutoff = without(so_far, removed), now - max(keep.daily, 1) * DAY
         assert so_far.backups[-keep.last :] == left.backups[-keep.last :]
-        for moment in {cutoff, *(one.at + shift for one in entries for shift in (-1, 0, 1))}:
+        for moment in {cutoff, *(entry.at + shift for entry in entries for shift in (-1, 0, 1))}:
             if cutoff <= moment <= now:
                 assert is_restorable(left, moment) == is_restorable(so_far, moment), moment
 
@@ -67,8 +67,8 @@ def daily(days: int, tags: str = "") -> str:
 def test_the_default_policy_after_a_hundred_days() -> None:
     found = catalogue(daily(100))
     left = without(found, gone(found, Keep(3, 7, 4, 6), 100 * DAY + 60))
-    assert [int(one.id[1:]) for one in left.backups] == [30, 58, 80, 87, 89, *range(93, 101)]
-    assert [int(one.id[1:]) for one in left.logs] == list(range(93, 101))
+    assert [int(entry.id[1:]) for entry in left.backups] == [30, 58, 80, 87, 89, *range(93, 101)]
+    assert [int(log.id[1:]) for log in left.logs] == list(range(93, 101))
 
 
 def test_the_backup_that_follows_a_gap_stays_though_a_later_one_is_of_the_same_day() -> None:

@@ -128,7 +128,7 @@ NOW, DAILY = 10 * DAY + 7 * 3600, expanded("0 0 * * *")
 )
 def test_what_status_reads(rows: Notes, backup: tuple[str, str], test: tuple[str, str]) -> None:
     lines = health.of_backups(rows, NOW, schedule=DAILY, verify=DAILY)
-    assert [(one.state, one.trouble) for one in read_health("\n".join(map(str, lines)))] == [backup, test]
+    assert [(line.state, line.trouble) for line in read_health("\n".join(map(str, lines)))] == [backup, test]
 
 
 @pytest.mark.parametrize(

@@ -89,7 +89,7 @@ def test_the_target_before_a_statement_is_the_last_replayed_transaction_of_any_d
         made.log("", [made.transaction("2-1-4"), ddl("1-1-12"), ddl("0-7-90")]),
     ]
     log = catalogue.logs[1]
-    found = [before(catalogue, log, one) for one in statements(files, log.replays)]
+    found = [before(catalogue, log, statement) for statement in statements(files, log.replays)]
     assert found == ["@149", "1-1-11", "0-7-55", "1-1-12"]
 
 

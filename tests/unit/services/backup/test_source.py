@@ -26,7 +26,7 @@ def source(directory: Path, clusters: str, wanted: str = "") -> Repository:
 
 @pytest.mark.parametrize(("clusters", "wanted"), [("shop", ""), ("blog shop", "shop")])
 def test_the_backups_of_the_one_or_the_named_cluster(tmp_path: Path, clusters: str, wanted: str) -> None:
-    assert [one.id for one in source(tmp_path, clusters, wanted).catalogue().backups] == ["shop"]
+    assert [entry.id for entry in source(tmp_path, clusters, wanted).catalogue().backups] == ["shop"]
     assert "backup_source_repository" in (tmp_path / "calls").read_text()
 
 

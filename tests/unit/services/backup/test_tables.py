@@ -29,10 +29,10 @@ class FakeMember:
                     yield ["d", f"t{n}", f"c{place}", "NEVER", "float", "0", str(place)]
             return
         offsets = []
-        for one in statements:
-            offsets += ["400"] * one.count("SHOW STATUS")
-            if index := re.match(r"SELECT (\d+)", one):
-                self.last_sum = one
+        for statement in statements:
+            offsets += ["400"] * statement.count("SHOW STATUS")
+            if index := re.match(r"SELECT (\d+)", statement):
+                self.last_sum = statement
                 yield [index[1], "1", self.rows, "0"]
         offsets[self._replaced] = "900"
         yield from (["Binlog_snapshot_position", offset] for offset in offsets)

@@ -42,7 +42,7 @@ def check(world: World) -> str:
     ],
 )
 def test_a_bootstrap_from_before_a_snapshot_leaves_the_timeline(lineage: str, left: bool) -> None:
-    assert timeline.has_left(catalogue(STORE), "x.1.s", lineage) == left
+    assert timeline.has_diverged(catalogue(STORE), "x.1.s", lineage) == left
 
 
 def test_leaving_the_timeline_starts_a_new_one_once(world: World) -> None:
@@ -94,7 +94,7 @@ def test_an_alignment_that_fails_is_tried_once_per_mariadb_version(
     name = check(world)
     assert name.split(".")[2] == "galera-3@1700000000"
     assert "MariaDB 11.4.3 cannot align them" in world.notes["apart"].text
-    line = timeline.noted_as(world.agent(3).config, name.partition(".")[0])
+    line = timeline.shared_name(world.agent(3).config, name.partition(".")[0])
     world.notes["full"] = Note("galera-3", clock.now + 1, f"1-1-5 11.4.3 {line}")
     for _ in range(4):
         clock.now += 3700

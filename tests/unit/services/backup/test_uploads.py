@@ -50,7 +50,7 @@ def listed(history: str) -> Catalogue:
 def test_what_is_restored_and_what_expires(history: str, restored: str, gone: str) -> None:
     found = listed(history)
     assert found == Catalogue(uploads=found.uploads), "the database's backups see nothing of them"
-    assert [one.id for one in chosen(found.uploads, "-", "-")] == list(restored)
+    assert [entry.id for entry in chosen(found.uploads, "-", "-")] == list(restored)
     assert expired(found, Keep(1, 2, 0, 0), now=100 * DAY, since=0, running_from=0) == set(gone)
 
 
@@ -129,7 +129,7 @@ class TestUnpacking:
         whole = archive("d/", "d/a", "d/b")
         with pytest.raises(CutOffError):
             unpack(io.BytesIO(whole[:4000]), tmp_path, ".old")
-        assert [one.name for one in (tmp_path / "d").iterdir()] == ["a"]
+        assert [path.name for path in (tmp_path / "d").iterdir()] == ["a"]
         assert unpack(io.BytesIO(whole), tmp_path, ".old") == Unpacked(added=1, present=1)
 
     def test_nothing_is_replaced_or_written_outside(self, tmp_path: Path) -> None:

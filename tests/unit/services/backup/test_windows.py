@@ -38,8 +38,8 @@ def test_how_far_each_backup_leads(
 ) -> None:
     found = catalogue(STORE + results)
     reaches = [windows.reaches(found)[name] for name in "abc"]
-    assert "".join(one.id for one in found.backups if windows.is_open(found, one)) == still_open
-    assert [one[:3] for one in reaches] == list(zip([400] * 3, restorable, proven, strict=True))
+    assert "".join(entry.id for entry in found.backups if windows.is_open(found, entry)) == still_open
+    assert [reach[:3] for reach in reaches] == list(zip([400] * 3, restorable, proven, strict=True))
 
 
 @pytest.mark.parametrize("result", [B, BROKEN])
