@@ -10,6 +10,8 @@ import pytest
 
 from components.ground import Ground, ServiceHost
 from components.stack import Onlooker, PlanCallback, deploy
+from providers.patience import Patience
+from providers.pki import ExpiryLooks
 from providers.ssh import Login
 from settings import Problem, Settings, lines, load, parse, release_series
 from settings.checks import Check
@@ -105,3 +107,8 @@ def test_lines_has_the_names_of_release_series() -> None:
         assert getattr(lines, name) is getattr(release_series, name)
     assert lines.Line is release_series.Series
     assert (former_checks.CHECKS, former_checks.maintained) == (checks.CHECKS, checks.maintained)
+
+
+def test_expiry_checks_have_their_former_names() -> None:
+    former: dict[str, Any] = {"server": FakeArgument(), "member": "etcd-1", "doors": {}, "missing": None}
+    assert not ExpiryLooks(patience=Patience(60), who="etcd-1", kind="member").only_renewal_lacks(**former)

@@ -46,7 +46,7 @@ NAMES_IN = {
     "status/upkeep.py": r"running\.told",
     "tests/e2e/services/test_aerospike.py": '"told "',
     "tests/faults/storm/supervised.py": "vote born",
-    "tests/unit/components/test_former_names.py": r'[Oo]nlooker|"told"',
+    "tests/unit/components/test_former_names.py": r'[Oo]nlooker|"told"|"doors"',
     "tests/unit/components/test_stack_order.py": r"\bwaves\b",
     "tests/unit/providers/swarm/test_running_service.py": r"\bProof\b|as_proof",
 }
