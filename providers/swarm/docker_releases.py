@@ -5,17 +5,20 @@ from collections.abc import Mapping
 
 
 def numbers_of(version: str) -> tuple[int, ...]:
-    """(26, 1, 5) of "26.1.5+dfsg1"."""
+    """Return the numbers of a version, such as (26, 1, 5) for "26.1.5+dfsg1"."""
     return tuple(int(part) for part in re.findall(r"\d+", version)[:3])
 
 
 def loses_names(version: str) -> bool:
-    """Whether it can forget DNS names of running containers after a network outage (moby/moby#53141)."""
+    """Return whether it can forget DNS names of running containers after a network outage
+    (moby/moby#53141).
+    """
     return (29,) <= numbers_of(version) < (29, 8)
 
 
 def needs_alpn(version: str) -> bool:
-    """Whether it can join, or be promoted, only through a manager that offers ALPN in its TLS handshake.
+    """Return whether it can join, or be promoted, only through a manager that offers ALPN in its TLS
+    handshake.
 
     Earlier releases stop offering ALPN when their certificate changes, until they restart
     (moby/swarmkit#3189).
@@ -24,12 +27,12 @@ def needs_alpn(version: str) -> bool:
 
 
 def derives_other_keys(version: str) -> bool:
-    """Whether its IPsec keys differ from those of all other releases (moby commit 51664a25d7)."""
+    """Return whether its IPsec keys differ from those of all other releases (moby commit 51664a25d7)."""
     numbers = numbers_of(version)
     return numbers in ((25, 0, 13), (25, 0, 14), (28, 2, 2)) or (29,) <= numbers <= (29, 2, 0)
 
 
 def cut_off_by_encryption(versions: Mapping[str, str]) -> list[str]:
-    """The servers that derive other IPsec keys than the rest."""
+    """Return the servers that derive other IPsec keys than the rest."""
     odd = [name for name, version in versions.items() if derives_other_keys(version)]
     return odd if len(odd) < len(versions) else []

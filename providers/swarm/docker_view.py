@@ -52,12 +52,12 @@ class Node:
 
     @property
     def server(self) -> str:
-        """The server's name, from the node's label or else its hostname."""
+        """Return the server's name, from the node's label or else its hostname."""
         return self.labels.get(SERVER_LABEL) or self.hostname
 
     @property
     def is_raft_member(self) -> bool:
-        """Whether the node has a vote among the managers.
+        """Return whether the node has a vote among the managers.
 
         A manager that never finished joining has none, and a demoted manager keeps it for some seconds.
         """
@@ -77,7 +77,7 @@ class Service:
 
 
 def local_swarm(session: Session) -> LocalSwarm | None:
-    """The server's own view of the swarm; None if Docker does not answer."""
+    """Return the server's own view of the swarm; None if Docker does not answer."""
     done = session.run("docker info --format '{{json .Swarm}}'", timeout_seconds=READ_SECONDS)
     if not done.ok or not done.stdout.strip().startswith("{"):
         return None
@@ -85,7 +85,7 @@ def local_swarm(session: Session) -> LocalSwarm | None:
 
 
 def parse_local_swarm(text: str) -> LocalSwarm:
-    """From the JSON of `docker info`'s swarm section."""
+    """Parse the JSON of `docker info`'s swarm section."""
     info = json.loads(text)
     swarm_id = (info.get("Cluster") or {}).get("ID") or None
     state = str(info.get("LocalNodeState") or "inactive")
@@ -102,7 +102,9 @@ def parse_local_swarm(text: str) -> LocalSwarm:
 
 
 def docker_swarm(session: Session) -> LocalSwarm:
-    """Like `local_swarm`, but raises SwarmError if Docker does not answer."""
+    """Return the server's view of the swarm as `local_swarm` does, but raise SwarmError if Docker does not
+    answer.
+    """
     local = local_swarm(session)
     if local is None:
         message = f"Docker does not answer on {session.name}: see `systemctl status docker` there"
@@ -111,7 +113,7 @@ def docker_swarm(session: Session) -> LocalSwarm:
 
 
 def nodes(manager: Session) -> list[Node]:
-    """All nodes of the swarm."""
+    """Return all nodes of the swarm."""
     output = must_when_led(
         manager,
         "nodes=$(docker node ls -q) && docker node inspect $nodes",
@@ -122,12 +124,12 @@ def nodes(manager: Session) -> list[Node]:
 
 
 def node_by_id(manager: Session, node_id: str) -> Node | None:
-    """One node, or None if the swarm does not know it."""
+    """Return one node, or None if the swarm does not know it."""
     return next((node for node in nodes(manager) if node.node_id == node_id), None)
 
 
 def running_tasks(manager: Session, node_id: str) -> list[str]:
-    """Names of the tasks that have not ended on a node."""
+    """Return the names of the tasks that have not ended on a node."""
     output = must_when_led(
         manager,
         f"docker node ps {node_id} --format '{{{{.Name}}}} {{{{.CurrentState}}}}'",
@@ -139,7 +141,7 @@ def running_tasks(manager: Session, node_id: str) -> list[str]:
 
 
 def services_of_cluster(manager: Session) -> dict[str, list[Service]]:
-    """The services of all Galera members, by the name of their cluster."""
+    """Return the services of all Galera members, by the name of their cluster."""
     listed = f"docker service ls --filter label={CLUSTER_LABEL}"
     # `service ls` counts a task as running until its node reports the exit, which a dead node never does.
     output = must_when_led(
@@ -171,7 +173,7 @@ _LIVE = frozenset({"New", "Pending", "Assigned", "Accepted", "Preparing", "Ready
 
 
 def parse_node(item: Mapping[str, Any]) -> Node:
-    """From `docker node inspect`."""
+    """Parse the output of `docker node inspect`."""
     spec, status, manager = item["Spec"], item.get("Status") or {}, item.get("ManagerStatus") or {}
     description = item.get("Description") or {}
     return Node(
@@ -188,5 +190,5 @@ def parse_node(item: Mapping[str, Any]) -> Node:
 
 
 def wanted_tasks(replicas: str) -> int:
-    """The desired number of tasks in Docker's `2/3`, here 3; 0 if it is missing."""
+    """Return the desired number of tasks in Docker's `2/3`, here 3; 0 if it is missing."""
     return int(replicas.partition("/")[2] or 0)

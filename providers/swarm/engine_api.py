@@ -14,7 +14,7 @@ from providers.swarm.errors import SwarmError
 
 
 def post(session: Session, path: str, body: Mapping[str, Any], *, timeout_seconds: float) -> tuple[int, str]:
-    """The HTTP status and Docker's message, which is empty on success.
+    """Return the HTTP status and Docker's message, which is empty on success.
 
     Raises SwarmError if the response is not HTTP.
     """
@@ -27,7 +27,7 @@ def post(session: Session, path: str, body: Mapping[str, Any], *, timeout_second
 
 
 def get(session: Session, path: str, *, timeout_seconds: float) -> Mapping[str, Any]:
-    """The JSON response, for queries that the Docker CLI has no option for.
+    """Return the JSON response, for queries that the Docker CLI has no option for.
 
     Raises SwarmError if Docker does not answer, or returns an error.
     """
@@ -39,7 +39,7 @@ def get(session: Session, path: str, *, timeout_seconds: float) -> Mapping[str, 
 
 
 def _request(session: Session, head: str, payload: str, timeout_seconds: float) -> tuple[int, str]:
-    """The status and the body of the response."""
+    """Return the status and the body of the response."""
     request = f"{head}\r\nHost: docker\r\nConnection: close\r\n\r\n{payload}"
     done = session.run(
         "docker system dial-stdio", stdin=request, timeout_seconds=timeout_seconds, close_stdin=False

@@ -30,7 +30,7 @@ Answer = str | Doubt | None
 
 
 def answers(servers: Sequence[Mapping[str, Any]], who: str) -> list[Answer]:
-    """Each server's answer. Retries while any is in doubt and none reports a swarm.
+    """Return each server's answer. Retries while any is in doubt and none reports a swarm.
 
     Managers that were just frozen, restarted or cut off have no leader for some seconds, and no swarm id.
     """
@@ -38,7 +38,7 @@ def answers(servers: Sequence[Mapping[str, Any]], who: str) -> list[Answer]:
         return []
     patience = Patience(SERVER_PATIENCE_SECONDS)
     for _ in patience.pauses():
-        given = _ask_all(servers)
+        given = _query_all(servers)
         doubts = reasons(given)
         if not doubts or any(isinstance(answer, str) for answer in given):
             break
@@ -48,12 +48,12 @@ def answers(servers: Sequence[Mapping[str, Any]], who: str) -> list[Answer]:
 
 
 def reasons(given: Sequence[Answer]) -> list[str]:
-    """The reasons of all doubts among the answers."""
+    """Return the reasons of all doubts among the answers."""
     return [answer.reason for answer in given if isinstance(answer, Doubt)]
 
 
 def existing_swarm(servers: Sequence[Mapping[str, Any]], who: str) -> str | None:
-    """The id of the swarm that the servers manage; None if they manage none.
+    """Return the id of the swarm that the servers manage; None if they manage none.
 
     Raises SwarmError if they manage several, or if a server is in doubt and no other one reports a swarm.
     """
@@ -77,16 +77,16 @@ def existing_swarm(servers: Sequence[Mapping[str, Any]], who: str) -> str | None
 
 
 def none_has_one(servers: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether every server answers and reports that it manages no swarm."""
-    return all(answer is None for answer in _ask_all(servers))
+    """Return whether every server answers and reports that it manages no swarm."""
+    return all(answer is None for answer in _query_all(servers))
 
 
-def _ask_all(servers: Sequence[Mapping[str, Any]]) -> list[Answer]:
+def _query_all(servers: Sequence[Mapping[str, Any]]) -> list[Answer]:
     with ThreadPoolExecutor(max_workers=len(servers)) as pool:
-        return list(pool.map(_ask, servers))
+        return list(pool.map(_query, servers))
 
 
-def _ask(ssh: Mapping[str, Any]) -> Answer:
+def _query(ssh: Mapping[str, Any]) -> Answer:
     try:
         with reach(ssh, _ANSWER_SECONDS) as server:
             return _answer(server)

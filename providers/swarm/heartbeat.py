@@ -1,4 +1,4 @@
-"""How long the swarm waits for a silent node before it stops that node's tasks.
+"""How long the swarm waits for an unreachable node before it stops that node's tasks.
 
 A node is down after three missed heartbeats, which is at least two periods after its link failed. A leader
 that is cut off keeps leading for up to 20 s (two Raft election timeouts). With Docker's period of 5 s it
@@ -28,7 +28,10 @@ _PATIENCE_SECONDS = 60.0
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmHeartbeatArgs:
-    """managers: SSH to the managers, asked in this order. seconds: the shortest period that is accepted."""
+    """The heartbeat period to enforce.
+
+    managers: SSH to the managers, asked in this order. seconds: the shortest period that is accepted.
+    """
 
     swarm_id: pulumi.Input[str]
     managers: Sequence[SshInputs]
@@ -50,7 +53,7 @@ class SwarmHeartbeatProvider(StatelessProvider):
         return UpdateResult(outs=_raise_period(self.taken_over(_olds, _news)))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """A period that was shortened shows as a change."""
+        """Read the period. One that was shortened shows as a change."""
         try:
             with any_manager(props["managers"], patience_seconds=1.0) as (manager, _):
                 seconds = min(_period(manager), whole(props, "seconds"))

@@ -22,7 +22,10 @@ PATIENCE_SECONDS = 30.0
 
 @dataclass(frozen=True, kw_only=True)
 class HostNetworkArgs:
-    """swarm_id: each swarm has its own id for the network. managers: SSH to the managers, tried in order."""
+    """The swarm whose `host` network is looked up.
+
+    swarm_id: each swarm has its own id for the network. managers: SSH to the managers, tried in order.
+    """
 
     swarm_id: pulumi.Input[str]
     managers: Sequence[SshInputs]

@@ -40,12 +40,12 @@ def split(image: str) -> tuple[str, str, str]:
 
 
 def registry_named(host: str) -> str:
-    """The registry, as `split` gives it, of images whose names begin with this host."""
+    """Return the registry, as `split` gives it, of images whose names begin with this host."""
     return split(f"{host}/name")[0]
 
 
 def missing(images: Iterable[str], patience_seconds: float = PATIENCE_SECONDS) -> list[str]:
-    """The images that their registries report as missing."""
+    """Return the images that their registries report as missing."""
     found: dict[str, bool] = {}
 
     def check(image: str) -> None:
@@ -63,7 +63,7 @@ def missing(images: Iterable[str], patience_seconds: float = PATIENCE_SECONDS) -
 
 
 def is_missing(address: str, name: str, tag: str, patience_seconds: float = PATIENCE_SECONDS) -> bool:
-    """Whether the registry reports that the tag does not exist; False if it gives no clear answer."""
+    """Return whether the registry reports that the tag does not exist; False if it gives no clear answer."""
     url = f"{address}/v2/{name}/manifests/{tag}"
     try:
         status, challenge = _head(url, "", patience_seconds)
@@ -95,7 +95,7 @@ def _head(url: str, token: str, patience_seconds: float) -> tuple[int, str]:
 
 
 def _token(address: str, name: str, challenge: str, patience_seconds: float) -> str:
-    """An anonymous token; empty if the challenge points outside the registry's domain."""
+    """Return an anonymous token; empty if the challenge points outside the registry's domain."""
     parameters = dict(re.findall(r'(\w+)="([^"]*)"', challenge))
     realm = parameters.get("realm", "")
     if not challenge.lower().startswith("bearer") or not _same_domain(realm, address):
@@ -111,7 +111,7 @@ def _token(address: str, name: str, challenge: str, patience_seconds: float) -> 
 
 
 def _same_domain(realm: str, address: str) -> bool:
-    """Whether both URLs share scheme and domain, as auth.docker.io and registry-1.docker.io do."""
+    """Return whether both URLs share scheme and domain, as auth.docker.io and registry-1.docker.io do."""
     there, here = urllib.parse.urlsplit(realm), urllib.parse.urlsplit(address)
     if there.scheme != here.scheme or not there.hostname or not here.hostname:
         return False

@@ -59,8 +59,8 @@ class Joiner:
     encrypted: bool = False
 
     @property
-    def doors(self) -> list[Mapping[str, Any]]:
-        """The SSH targets of all servers that may be managers, the joiner last."""
+    def manager_targets(self) -> list[Mapping[str, Any]]:
+        """Return the SSH targets of all servers that may be managers, the joiner last."""
         others = [ssh for ssh in self.managers if not same_server(ssh, self.ssh)]
         return [*others, self.ssh] if self.role == "manager" else others
 
@@ -77,7 +77,7 @@ def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
     with (
         reach(joiner.ssh, SERVER_PATIENCE_SECONDS) as server,
         any_manager(
-            joiner.doors,
+            joiner.manager_targets,
             patience_seconds=MANAGER_PATIENCE_SECONDS,
             swarm_id=joiner.swarm_id,
             expected=True,
@@ -95,9 +95,12 @@ def joined(joiner: Joiner) -> Iterator[tuple[Session, str]]:
 
 
 def _remove_nameless(manager: Session) -> None:
-    """Docker repeats a slow join request, and each creates a node. Another joiner's node is named soon."""
+    """Remove nodes without a name.
+
+    Docker repeats a slow join request, and each creates a node. Another joiner's node is named soon.
+    """
     patience = Patience(2 * ATTEMPT_SECONDS)
-    for node in (one for one in nodes(manager) if not one.server):
+    for node in (node for node in nodes(manager) if not node.server):
         if all((now := node_by_id(manager, node.node_id)) and not now.server for _ in patience.pauses()):
             remove_node(manager, node)
 
@@ -151,7 +154,7 @@ def await_(condition: Callable[[], bool], seconds: float) -> bool:
 
 
 def _adopt(server: Session, manager: Session, view: LocalSwarm) -> str | None:
-    """The node id if the server is in this swarm; else None, after leaving any stale membership."""
+    """Return the node id if the server is in this swarm; else None, after leaving any stale membership."""
     local = docker_swarm(server)
     if local.state == "inactive":
         return None
@@ -183,24 +186,24 @@ def _remove_predecessors(manager: Session, hostname: str, keep: str | None) -> N
     keep: the id of the server's own node, if it has one.
     """
 
-    def namesakes() -> list[Node]:
+    def same_name() -> list[Node]:
         return [node for node in nodes(manager) if node.server == hostname and node.node_id != keep]
 
-    if not await_(lambda: all(node.state == "down" for node in namesakes()), NOTICED_SECONDS):
-        alive = ", ".join(f"{node.node_id} at {node.address or 'a worker'}" for node in namesakes())
+    if not await_(lambda: all(node.state == "down" for node in same_name()), NOTICED_SECONDS):
+        alive = ", ".join(f"{node.node_id} at {node.address or 'a worker'}" for node in same_name())
         message = (
             f"the swarm already has an active node named {hostname} ({alive}): take it out with `docker node"
             " rm --force` if its server is gone, or give the server another name"
         )
         raise SwarmError(message)
-    for node in namesakes():
+    for node in same_name():
         remove_node(manager, node)
 
 
 def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
-    """Retries until the deadline, because a manager may be busy with another membership change."""
+    """Join, retrying until the deadline, because a manager may be busy with another membership change."""
     address = _address(manager, view, joiner)
-    token = joiner.token or _ask_token(manager)
+    token = joiner.token or _fetch_token(manager)
     without_alpn: set[str] = set()
     deadline = time.monotonic() + JOIN_SECONDS
     while True:
@@ -227,12 +230,12 @@ def _join(server: Session, manager: Session, view: LocalSwarm, joiner: Joiner) -
             without_alpn.add(address)
             address = _another_address(manager, joiner.hostname, without_alpn)
         if "token" in message.lower() or "fingerprint" in message:  # a token names the swarm's CA
-            token = _ask_token(manager)
+            token = _fetch_token(manager)
         time.sleep(1.0)
 
 
 def _address(manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
-    """The declared join address if it belongs to another manager, else the connected manager's."""
+    """Return the declared join address if it belongs to another manager, else the connected manager's."""
     addresses = view.managers
     own = f"{joiner.advertise_address}:"
     if joiner.join_address in addresses.values() and not joiner.join_address.startswith(own):
@@ -245,7 +248,7 @@ def _address(manager: Session, view: LocalSwarm, joiner: Joiner) -> str:
 
 
 def _another_address(manager: Session, hostname: str, without_alpn: set[str]) -> str:
-    """A manager that may still offer ALPN (see `needs_alpn`). Raises SwarmError if there is none."""
+    """Return a manager that may still offer ALPN (see `needs_alpn`). Raises SwarmError if there is none."""
     for node in nodes(manager):
         if node.reachable and node.address not in without_alpn:
             return node.address
@@ -257,14 +260,14 @@ def _another_address(manager: Session, hostname: str, without_alpn: set[str]) ->
     raise SwarmError(message)
 
 
-def _ask_token(manager: Session) -> str:
+def _fetch_token(manager: Session) -> str:
     return must_when_led(
         manager, "docker swarm join-token -q worker", doing="asking for the join token"
     ).strip()
 
 
 def _join_failure(server: Session, joiner: Joiner, address: str, reason: str) -> str:
-    """Docker's error, plus the one cause that it never names: a closed port."""
+    """Return Docker's error, plus the one cause that it never names: a closed port."""
     host, _, port = address.rpartition(":")
     probe = f"timeout 3 bash -c '</dev/tcp/{host}/{port}'"
     try:
@@ -280,5 +283,5 @@ def _join_failure(server: Session, joiner: Joiner, address: str, reason: str) ->
 
 
 def label_of(hostname: str, labels: Mapping[str, str]) -> dict[str, str]:
-    """All labels of a node: its server's name, and the declared ones."""
+    """Return all labels of a node: its server's name, and the declared ones."""
     return {**{str(key): str(value) for key, value in labels.items()}, SERVER_LABEL: hostname}

@@ -54,7 +54,7 @@ class Leaver:
 
     @property
     def others(self) -> list[Mapping[str, Any]]:
-        """The managers without the leaver itself."""
+        """Return the managers without the leaver itself."""
         return [ssh for ssh in self.managers if not same_server(ssh, self.ssh)]
 
 
@@ -82,7 +82,7 @@ def dissolve(ssh: Mapping[str, Any], swarm_id: str) -> None:
 
 
 def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
-    """None once the server has left; otherwise why it is unreachable."""
+    """Make the last node leave. Returns None once it has left, or else why it is unreachable."""
     try:
         with reach(ssh, PATIENCE_SECONDS) as server:
             local = local_swarm(server)
@@ -99,7 +99,10 @@ def _leave_as_last(ssh: Mapping[str, Any], swarm_id: str) -> str | None:
 
 
 def _await_shutdown(server: Session) -> None:
-    """Leaving the swarm would kill a member whose service is removed, but which still flushes its data."""
+    """Wait for the members' shutdown.
+
+    Leaving the swarm would kill a member whose service is removed, but which still flushes its data.
+    """
     command = f"{_IN_MEMBERS} sh -c '{SHUTTING_DOWN}'"
     while not await_(lambda: not server.run(command, timeout_seconds=LEAVE_SECONDS).stdout, 10):
         print(f"{server.name}: waiting for a member's shutdown", file=sys.stderr, flush=True)
@@ -118,7 +121,10 @@ def _is_ready(leaver: Leaver) -> bool:
 
 
 def _refuse_while_awaited(leaver: Leaver) -> None:
-    """Its member's service may be gone already, while its volume holds the newest transactions."""
+    """Refuse while peers wait for this server.
+
+    Its member's service may be gone already, while its volume holds the newest transactions.
+    """
     for ssh in leaver.others:
         with suppress(SshError), reach(ssh, PATIENCE_SECONDS) as peer:
             if reason := peer.run(_WAITS_FOR_PEERS, timeout_seconds=30).stdout.strip():
@@ -130,7 +136,10 @@ def _refuse_while_awaited(leaver: Leaver) -> None:
 
 
 def _try_leave(leaver: Leaver, *, alone: bool) -> str | None:
-    """None once the node has left, else why nothing was reachable. alone: leave even without a manager."""
+    """Try to leave.
+
+    Returns None once the node has left, else why nothing was reachable. alone: leave even without a manager.
+    """
     try:
         with membership_lock([*leaver.others, leaver.ssh]):
             return _leave_locked(leaver, alone=alone)

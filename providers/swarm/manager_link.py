@@ -20,7 +20,7 @@ _LOCK_FILE = "/run/galera-swarm-membership.lock"
 
 @contextmanager
 def reach(ssh: Mapping[str, Any] | Target, patience_seconds: float) -> Iterator[Session]:
-    """A session to a server given as `ssh` input or as a target."""
+    """Yield a session to a server given as `ssh` input or as a target."""
     target = ssh if isinstance(ssh, Target) else Target.from_inputs(ssh)
     with connect(target, deadline_seconds=patience_seconds) as session:
         yield session
@@ -34,7 +34,7 @@ def any_manager(
     swarm_id: str | None = None,
     expected: bool = False,
 ) -> Iterator[tuple[Session, LocalSwarm]]:
-    """A session to the first server that is a manager (of the given swarm), trying them in order.
+    """Yield a session to the first server that is a manager (of the given swarm), trying them in order.
 
     expected: also retry servers that answer but are not managers, because one is about to be promoted.
     Raises NoManagerError, with the reason for each server, after `patience_seconds`.
@@ -79,9 +79,9 @@ def membership_lock(servers: Sequence[Mapping[str, Any]]) -> Iterator[None]:
                 return
 
 
-def same_server(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
-    """Whether two `ssh` inputs have the same host and port."""
-    return (one["host"], int(one.get("port") or 22)) == (other["host"], int(other.get("port") or 22))
+def same_server(ssh: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    """Return whether two `ssh` inputs have the same host and port."""
+    return (ssh["host"], int(ssh.get("port") or 22)) == (other["host"], int(other.get("port") or 22))
 
 
 def _manager(

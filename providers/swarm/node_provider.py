@@ -131,7 +131,10 @@ class SwarmNodeProvider(StatelessProvider):
         )
 
     def _read_alone(self, id_: str, props: dict[str, Any], exc: Exception) -> ReadResult:
-        """With no manager reachable, ask the server itself; failing that, keep the recorded state."""
+        """Query the server itself, since no manager is reachable.
+
+        If that fails too, keep the recorded state.
+        """
         try:
             with reach(props["ssh"], 3.0) as server:
                 if docker_swarm(server).node_id != id_:
@@ -152,7 +155,7 @@ class SwarmNode(ResourceOf[SwarmNodeArgs], module="swarm", name="SwarmNode"):
 
 
 def _has_left(node: Node, props: Mapping[str, Any]) -> bool:
-    """Whether the server answers, and is no longer the node that the managers still list."""
+    """Return whether the server answers, and is no longer the node that the managers still list."""
     if node.state == "ready" and (node.reachable or not node.is_raft_member):
         return False
     with suppress(SwarmError, SshError), reach(props["ssh"], 3.0) as server:
@@ -161,7 +164,7 @@ def _has_left(node: Node, props: Mapping[str, Any]) -> bool:
 
 
 def _change_role(node_id: str, props: Mapping[str, Any]) -> None:
-    managers, role = _joiner(props).doors, _role(props)
+    managers, role = _joiner(props).manager_targets, _role(props)
     others = [ssh for ssh in managers if not same_server(ssh, props["ssh"])]
     with (
         membership_lock([*others, props["ssh"]]),
@@ -197,7 +200,7 @@ def _manager(
     props: Mapping[str, Any], patience_seconds: float = MANAGER_PATIENCE_SECONDS
 ) -> AbstractContextManager[tuple[Session, LocalSwarm]]:
     swarm_id = props.get("swarm_id") or None
-    return any_manager(_joiner(props).doors, patience_seconds=patience_seconds, swarm_id=swarm_id)
+    return any_manager(_joiner(props).manager_targets, patience_seconds=patience_seconds, swarm_id=swarm_id)
 
 
 def _role(props: Mapping[str, Any]) -> Role:

@@ -26,7 +26,10 @@ PULL_SECONDS = 900.0
 
 @dataclass(frozen=True, kw_only=True)
 class PinnedImageArgs:
-    """image: name and tag, or a reference that is pinned already. servers: asked in this order."""
+    """The image to pin.
+
+    image: name and tag, or a reference that is pinned already. servers: asked in this order.
+    """
 
     image: str
     servers: Sequence[SshInputs]
@@ -44,7 +47,7 @@ class PinnedImageProvider(StatelessProvider):
         return CreateResult(str(props["image"]), outs=_resolved(props))
 
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> UpdateResult:
-        """The image has changed, so resolve it again."""
+        """Resolve the changed image again."""
         return UpdateResult(outs=_resolved(_news))
 
 
@@ -58,7 +61,7 @@ class PinnedImage(ResourceOf[PinnedImageArgs], module="swarm", name="PinnedImage
 
 
 def pinned(image: str, repo_digests: Sequence[str]) -> str:
-    """The reference with the digest from its own repository, ignoring the image's other names."""
+    """Return the reference with the digest from its own repository, ignoring the image's other names."""
     if "@" in image:
         return image
     last = image.rsplit("/", 1)[-1]

@@ -59,7 +59,7 @@ def _has_vote(node: Node, among: Mapping[str, Node]) -> bool:
 
 
 def _own_id(ssh: Mapping[str, Any]) -> str | None:
-    """The node id that the server itself reports; None if it reports none."""
+    """Return the node id that the server itself reports; None if it reports none."""
     try:
         with reach(ssh, PATIENCE_SECONDS) as server:
             local = local_swarm(server)
@@ -69,7 +69,7 @@ def _own_id(ssh: Mapping[str, Any]) -> str | None:
 
 
 def _known_nodes(manager: Session) -> list[Node]:
-    """All nodes, once none is in the state "unknown", as all are right after an election."""
+    """Return all nodes, once none is in the state "unknown", as all are right after an election."""
     await_(lambda: all(node.state != "unknown" for node in nodes(manager)), NOTICED_SECONDS)
     return nodes(manager)
 

@@ -48,7 +48,10 @@ Proof = ReadinessCheck
 
 @dataclass(frozen=True, kw_only=True)
 class RunningServiceArgs(ReadinessCheck):
-    """service: its name in the swarm. triggers: values that change when its containers restart or scale."""
+    """The service to wait for.
+
+    service: its name in the swarm. triggers: values that change when its containers restart or scale.
+    """
 
     service: str
     triggers: Sequence[pulumi.Input[Any]] = field(default_factory=tuple)
@@ -96,12 +99,12 @@ class Restarts:
         self._ended: defaultdict[str, set[str]] = defaultdict(set)
 
     def seen(self, view: ServiceView) -> int:
-        """The highest number of crashes so far in any one slot."""
+        """Return the highest number of crashes so far in any one slot."""
         if self._before is None:
-            self._before = {one.task for one in view.ended}
-        for one in view.ended:
-            if one.task not in self._before:
-                self._ended[one.place].add(one.task)
+            self._before = {task.task for task in view.ended}
+        for task in view.ended:
+            if task.task not in self._before:
+                self._ended[task.place].add(task.task)
         return max(map(len, self._ended.values()), default=0)
 
 
@@ -142,8 +145,11 @@ class _Wait:
         raise SwarmError(message + self._diagnostics())
 
     def _lacking(self, view: ServiceView) -> str:
-        """What the service still lacks; empty if it is ready. Raises SwarmError if waiting cannot help."""
-        self._patience.saw("tasks", (view.update, [(one.task, one.state) for one in view.tasks]))
+        """Return what the service still lacks; empty if it is ready.
+
+        Raises SwarmError if waiting cannot help.
+        """
+        self._patience.saw("tasks", (view.update, [(task.task, task.state) for task in view.tasks]))
         restarts = self._restarts.seen(view)
         if restarts > self._most:
             remedy = "fix the error in its log, in its command, environment or files"
@@ -162,9 +168,11 @@ class _Wait:
         return view.missing() or self._unsteady(view, restarts)
 
     def _unsteady(self, view: ServiceView, restarts: int) -> str:
-        """Why to keep waiting for newly started containers, when only their uptime shows that they work."""
+        """Return why to keep waiting for newly started containers, when only their uptime shows that they
+        work.
+        """
         now = self._patience.elapsed
-        self._since = {one.task: self._since.get(one.task, now) for one in view.running}
+        self._since = {task.task: self._since.get(task.task, now) for task in view.running}
         needed = STEADY_SECONDS * (restarts + (not view.has_health_check))
         if all(now - since >= needed for since in self._since.values()):
             return ""
@@ -178,12 +186,12 @@ class _Wait:
         return self._manager
 
     def _diagnostics(self) -> str:
-        """The tasks and the end of a log, to append to an error message."""
+        """Return the tasks and the end of a log, to append to an error message."""
         if self._view is None or self._manager is None:
             return ""
         ended = self._view.ended[-1:]
-        shown = [*ended, *(one for one in self._view.tasks if one.is_wanted and one not in ended)]
-        lines = [f"task {one.place or one.task}: {one}" for one in shown[:_LOG_LINES]]
+        shown = [*ended, *(task for task in self._view.tasks if task.is_wanted and task not in ended)]
+        lines = [f"task {task.place or task.task}: {task}" for task in shown[:_LOG_LINES]]
         if shown:
             lines += _log(self._manager, shown[0].task)
         return "".join(f"\n  {line}" for line in lines)
@@ -199,7 +207,7 @@ def _outputs(view: ServiceView) -> dict[str, Any]:
 
 
 def _log(manager: Session, task: str) -> list[str]:
-    """The last lines of a task's log, from whichever server has them."""
+    """Return the last lines of a task's log, from whichever server has them."""
     command = f"timeout {_LOG_SECONDS} docker service logs --raw --tail {_LOG_LINES} {shlex.quote(task)} 2>&1"
     try:
         return manager.run(command, timeout_seconds=READ_SECONDS).stdout.splitlines()[-_LOG_LINES:]

@@ -39,7 +39,9 @@ class ServiceTask:
 
 @dataclass(frozen=True, kw_only=True)
 class ServiceView:
-    """wanted: the number of tasks. update: the state of the last update, if any. reason: Docker's message.
+    """A service and its tasks.
+
+    wanted: the number of tasks. update: the state of the last update, if any. reason: Docker's message.
 
     has_health_check: in the spec; a health check of the image is not visible. tasks: oldest first.
     """
@@ -53,35 +55,37 @@ class ServiceView:
 
     @property
     def running(self) -> list[ServiceTask]:
-        """The tasks that run with the current spec."""
-        return [one for one in self.tasks if one.runs and one.is_current]
+        """Return the tasks that run with the current spec."""
+        return [task for task in self.tasks if task.runs and task.is_current]
 
     @property
     def ended(self) -> list[ServiceTask]:
-        """The tasks of the current spec that exited on their own, within the swarm's task history."""
-        return [one for one in self.tasks if one.has_ended and one.is_current]
+        """Return the tasks of the current spec that exited on their own, within the swarm's task history."""
+        return [task for task in self.tasks if task.has_ended and task.is_current]
 
     @property
     def stopped(self) -> str:
-        """Why the swarm has stopped rolling out the current spec; empty if it continues or is done."""
+        """Return why the swarm has stopped rolling out the current spec; empty if it continues or is done."""
         if self.update in ("", "completed", *_UNDER_WAY):
             return ""
-        if self.update == "paused" and all(one.is_current for one in self.tasks if one.is_wanted):
+        if self.update == "paused" and all(task.is_current for task in self.tasks if task.is_wanted):
             return ""
         where = f"see `docker service ps {self.service}` on a manager"
         return f"{self.service}: its update is {self.update} ({self.reason}); {where}"
 
     def missing(self, wanted: int | None = None) -> str:
-        """Empty once `wanted` tasks run (by default the spec's number); otherwise a progress text."""
+        """Return an empty string once `wanted` tasks run (by default the spec's number), or else a progress
+        text.
+        """
         number, running = self.wanted if wanted is None else wanted, len(self.running)
         if self.update in _UNDER_WAY:
             return f"its update is under way, {running} of {number} replicas are new{self._errors()}"
         return f"{running} of {number} replicas run{self._errors()}" if running < number else ""
 
     def _errors(self) -> str:
-        """The errors of the pending tasks, or else of the last task that exited."""
-        waiting = {one.error for one in self.tasks if one.is_wanted and one not in self.running} - {""}
-        errors = sorted(waiting) or [one.error for one in self.ended[-1:] if one.error]
+        """Return the errors of the pending tasks, or else of the last task that exited."""
+        waiting = {task.error for task in self.tasks if task.is_wanted and task not in self.running} - {""}
+        errors = sorted(waiting) or [task.error for task in self.ended[-1:] if task.error]
         return f" ({'; '.join(errors)})" if errors else ""
 
 
@@ -95,7 +99,7 @@ def service_view(manager: Session, service: str) -> ServiceView:
     return ServiceView(
         service=service,
         # For a global service, the swarm creates all tasks at once, one per node.
-        wanted=sum(one.is_wanted for one in seen)
+        wanted=sum(task.is_wanted for task in seen)
         if replicated is None
         else int(replicated.get("Replicas") or 0),
         update=str(status.get("State") or ""),

@@ -16,20 +16,21 @@ SILENT_VARIABLE, SILENT_ARE_GONE = "GALERA_SWARM_SILENT", "gone"
 
 
 def silent_are_gone() -> bool:
-    """Whether unreachable servers have been declared permanently lost."""
+    """Return whether unreachable servers have been declared permanently lost."""
     return os.environ.get(SILENT_VARIABLE) == SILENT_ARE_GONE
 
 
-def await_answer(who: str, undone: str, ask: Callable[[], str | None]) -> None:
-    """Retry `ask` until it succeeds; try only once if unreachable servers are declared lost.
+def await_answer(who: str, undone: str, attempt: Callable[[], str | None]) -> None:
+    """Retry `attempt` until it succeeds; try only once if unreachable servers are declared lost.
 
-    ask: does the work, and returns None or why nothing answered. undone: describes the failure in messages.
-    Raises SwarmError after SILENCE_SECONDS, since the servers may be running behind a network failure.
+    attempt: does the work, and returns None or why nothing answered. undone: describes the failure in
+    messages. Raises SwarmError after SILENCE_SECONDS, since the servers may be running behind a network
+    failure.
     """
     are_gone = silent_are_gone()
 
     def poll() -> NotYet | None:
-        reason = ask()
+        reason = attempt()
         if reason is not None and are_gone:
             print(f"warning: {who} {undone}: {reason}", file=sys.stderr)
         return None if reason is None or are_gone else NotYet(reason)

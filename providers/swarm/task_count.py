@@ -25,7 +25,9 @@ PATIENCE_SECONDS = 60.0
 
 @dataclass(frozen=True, kw_only=True)
 class TaskCountArgs:
-    """service: its name in the swarm. managers: SSH to the managers, asked in this order.
+    """The service whose tasks are counted.
+
+    service: its name in the swarm. managers: SSH to the managers, asked in this order.
 
     spec: changes whenever the service is changed for another reason than its number of tasks.
     """
@@ -76,7 +78,9 @@ class TaskCount(ResourceOf[TaskCountArgs], module="swarm", name="TaskCount"):
 
 
 def seat_label(service: str) -> str:
-    """The node label that marks the seats of a service: the servers that may run one of its members."""
+    """Return the node label that marks the seats of a service: the servers that may run one of its
+    members.
+    """
     return f"galera-swarm.seat.{service}"
 
 
@@ -95,6 +99,8 @@ def _counted(props: dict[str, Any], *, is_new: bool = False) -> dict[str, Any]:
 
 
 def tasks_of(listing: str, service: str) -> int:
-    """The desired number in a line like `galera 2/3 (max 1 per node)`; 1 if the service is not listed."""
+    """Return the desired number in a line like `galera 2/3 (max 1 per node)`; 1 if the service is
+    not listed.
+    """
     counts: Mapping[str, str] = dict(line.split()[:2] for line in listing.splitlines() if line.strip())
     return max(1, wanted_tasks(counts.get(service, "")))

@@ -38,7 +38,8 @@ class TaskView:
 
 
 def task_view(manager: Session, service: str, node_id: str = "") -> TaskView:
-    """The newest task that should run. With `node_id`, that node's, which is current only after the update.
+    """Return the newest task that should run. With `node_id`, that node's, which is current only after the
+    update.
 
     Raises NoServiceError if there is no such service, SwarmError if the manager cannot report it.
     """
@@ -68,7 +69,7 @@ def task_view(manager: Session, service: str, node_id: str = "") -> TaskView:
 def service_and_tasks(
     manager: Session, service: str, narrowed: str = ""
 ) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    """The `inspect` output of a service and its tasks, oldest first. `narrowed` holds task filters.
+    """Return the `inspect` output of a service and its tasks, oldest first. `narrowed` holds task filters.
 
     Raises NoServiceError if there is no such service, SwarmError if the manager cannot report it.
     """
@@ -91,7 +92,7 @@ def service_and_tasks(
 
 
 def replicas(manager: Session, service: str) -> int:
-    """How many tasks a service wants. Raises CommandFailedError if there is no such service."""
+    """Return how many tasks a service wants. Raises CommandFailedError if there is no such service."""
     output = must_when_led(
         manager,
         f"docker service inspect {shlex.quote(service)} --format '{{{{.Spec.Mode.Replicated.Replicas}}}}'",
@@ -102,7 +103,7 @@ def replicas(manager: Session, service: str) -> int:
 
 
 def spec_digest(manager: Session, service: str) -> str:
-    """A digest of the service's whole spec in the swarm; empty if it cannot be read."""
+    """Return a digest of the service's whole spec in the swarm; empty if it cannot be read."""
     done = manager.run(
         f"docker service inspect --format '{{{{json .Spec}}}}' {shlex.quote(service)}",
         timeout_seconds=READ_SECONDS,
@@ -114,19 +115,19 @@ def spec_digest(manager: Session, service: str) -> str:
 
 
 def same_spec(template: Mapping[str, Any], task: Mapping[str, Any]) -> bool:
-    """Whether a task matches the template in all fields whose change would restart it."""
+    """Return whether a task matches the template in all fields whose change would restart it."""
     return all(_normalised(template.get(key)) == _normalised(task.get(key)) for key in _RESTARTING)
 
 
 def made_by(service: Mapping[str, Any], task: Mapping[str, Any]) -> bool:
-    """Whether a running task was created from its service's current spec, including the ports."""
+    """Return whether a running task was created from its service's current spec, including the ports."""
     spec = service["Spec"]
     has_ports = same_ports(spec, task.get("Status") or {}) or _follows_update(service, task)
     return same_spec(spec["TaskTemplate"], task.get("Spec") or {}) and has_ports
 
 
 def same_ports(spec: Mapping[str, Any], status: Mapping[str, Any]) -> bool:
-    """Whether the host ports of a running task are its service's; its own spec does not show them.
+    """Return whether the host ports of a running task are its service's; its own spec does not show them.
 
     The task's status names one port for each port of the container, even if there are several.
     """
@@ -143,7 +144,7 @@ def _host_ports(holder: Mapping[str, Any] | None) -> set[tuple[Any, ...]]:
 
 
 def _follows_update(service: Mapping[str, Any], task: Mapping[str, Any]) -> bool:
-    """Whether a task that reports no ports has the service's current ones.
+    """Return whether a task that reports no ports has the service's current ones.
 
     After a server was frozen or killed and the leader changed, surviving tasks are reported without their
     ports. `UpdatedAt` does not settle it, because a new leader also touches services.
@@ -185,7 +186,10 @@ def _normalised(value: Any) -> Any:
 
 
 def log_tail(server: Session, service: str, lines: int = 8) -> str:
-    """The end of the newest log, indented for an error message. Swarm's next container has none yet."""
+    """Return the end of the newest log, indented for an error message.
+
+    Swarm's next container has none yet.
+    """
     logs = f'docker logs --tail {lines} "$c" 2>&1 | grep . && break'
     command = f"for c in $({list_containers(service, stopped=True)}); do {logs}; done"
-    return "".join(f"\n  {one}" for one in server.run(command, timeout_seconds=30).stdout.splitlines())
+    return "".join(f"\n  {line}" for line in server.run(command, timeout_seconds=30).stdout.splitlines())

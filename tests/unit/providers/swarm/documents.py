@@ -57,15 +57,17 @@ def task(
     }
 
 
-def output(one: dict[str, Any], *tasks: dict[str, Any]) -> str:
+def output(document: dict[str, Any], *tasks: dict[str, Any]) -> str:
     """The output of both commands, concatenated."""
-    return json.dumps([one], indent=4) + "\n" + (json.dumps(list(tasks), indent=4) + "\n" if tasks else "")
+    return (
+        json.dumps([document], indent=4) + "\n" + (json.dumps(list(tasks), indent=4) + "\n" if tasks else "")
+    )
 
 
 def ended(
     name: str, error: str = "task: non-zero exit (1)", state: str = "failed", **spec: Any
 ) -> dict[str, Any]:
     """A task that exited on its own, and that the swarm has shut down."""
-    one = task(name, state, **spec) | {"DesiredState": "shutdown"}
-    one["Status"]["Err"] = error
-    return one
+    document = task(name, state, **spec) | {"DesiredState": "shutdown"}
+    document["Status"]["Err"] = error
+    return document

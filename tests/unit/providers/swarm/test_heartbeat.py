@@ -30,17 +30,17 @@ class FakeManager(Session):
 
 @pytest.fixture
 def manager(monkeypatch: pytest.MonkeyPatch) -> FakeManager:
-    one = FakeManager()
+    fake = FakeManager()
 
     @contextmanager
     def any_manager(*_: object, **__: object) -> Iterator[tuple[FakeManager, None]]:
-        if not one.answers:
+        if not fake.answers:
             message = "no manager answers"
             raise NoManagerError(message)
-        yield one, None
+        yield fake, None
 
     monkeypatch.setattr(heartbeat, "any_manager", any_manager)
-    return one
+    return fake
 
 
 @pytest.mark.parametrize(("before", "after"), [(5, 15), (15, 15), (60, 60)])

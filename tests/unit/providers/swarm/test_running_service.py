@@ -29,8 +29,8 @@ CHECKED: dict[str, Any] = {
 GONE = Completed(exit_status=1, stdout="[]\n", stderr="Status: Error: no such service: shop")
 
 
-def reply(one: dict[str, Any], *tasks: dict[str, Any]) -> Completed:
-    return Completed(exit_status=0, stdout=documents.output(one, *tasks), stderr="")
+def reply(document: dict[str, Any], *tasks: dict[str, Any]) -> Completed:
+    return Completed(exit_status=0, stdout=documents.output(document, *tasks), stderr="")
 
 
 class FakeManager(Session):
@@ -102,7 +102,7 @@ def crashing(every: float, state: str = "running", **template: Any) -> Callable[
     def answer(now: float) -> Completed:
         died = int(now // every)
         # The swarm forgets older ones.
-        past = [ended(f"t{one}", **template) for one in range(max(0, died - 4), died)]
+        past = [ended(f"t{number}", **template) for number in range(max(0, died - 4), died)]
         latest = task(f"t{died}", state, "2026-01-01T00:01:00Z", **template)
         return reply(service(**template), *past, latest)
 
@@ -201,7 +201,7 @@ def test_a_port_in_use_by_another_program_is_reported(swarm: FakeSwarm) -> None:
     error = "starting container failed: listen tcp4 0.0.0.0:9090: bind: address already in use"
 
     def answer(now: float) -> Completed:
-        past = [ended(f"t{one}", error) for one in range(int(now))]
+        past = [ended(f"t{number}", error) for number in range(int(now))]
         return reply(service(), *past, task(f"t{int(now)}", "starting"))
 
     swarm.answer = answer
@@ -228,8 +228,8 @@ def test_the_number_of_restarts_is_configurable(swarm: FakeSwarm) -> None:
 
 
 def test_many_containers_may_crash_once_each(swarm: FakeSwarm) -> None:
-    def second(slot: int, one: dict[str, Any]) -> dict[str, Any]:
-        return one | {"Slot": slot}
+    def second(slot: int, document: dict[str, Any]) -> dict[str, Any]:
+        return document | {"Slot": slot}
 
     first = [second(n, task(f"a{n}", "starting", **CHECKED)) for n in range(9)]
     failed = [second(n, ended(f"a{n}", **CHECKED)) for n in range(9)]

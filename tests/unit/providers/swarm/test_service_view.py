@@ -14,24 +14,24 @@ OLD: dict[str, Any] = {"ContainerSpec": {"Image": "mariadb:10.6"}}
 NO_NODE = "no suitable node (insufficient resources on 3 nodes)"
 
 
-def seen(one: dict[str, Any], *tasks: dict[str, Any]) -> ServiceView:
-    return service_view(FakeManager(documents.output(one, *tasks)), "shop")
+def seen(document: dict[str, Any], *tasks: dict[str, Any]) -> ServiceView:
+    return service_view(FakeManager(documents.output(document, *tasks)), "shop")
 
 
 def pending() -> dict[str, Any]:
-    one = task("p", "pending")
-    one["Status"]["Err"] = NO_NODE
-    return one
+    document = task("p", "pending")
+    document["Status"]["Err"] = NO_NODE
+    return document
 
 
-def let_go(one: dict[str, Any]) -> dict[str, Any]:
-    return one | {"DesiredState": "shutdown"}
+def let_go(document: dict[str, Any]) -> dict[str, Any]:
+    return document | {"DesiredState": "shutdown"}
 
 
 def other_ports() -> dict[str, Any]:
-    one = service()
-    one["Spec"]["EndpointSpec"]["Ports"][0]["PublishedPort"] = 3307
-    return one
+    document = service()
+    document["Spec"]["EndpointSpec"]["Ports"][0]["PublishedPort"] = 3307
+    return document
 
 
 @pytest.mark.parametrize(
@@ -80,9 +80,9 @@ def test_a_global_service_wants_the_tasks_that_the_swarm_created() -> None:
     [("paused", [task("a"), task("b", **OLD)]), ("rollback_completed", [task()]), ("rollback_paused", [])],
 )
 def test_a_stopped_update_is_reported_with_its_reason(update: str, tasks: list[dict[str, Any]]) -> None:
-    one = service(update)
-    one["UpdateStatus"]["Message"] = "update paused due to failure of task x"
-    message = seen(one, *tasks).stopped
+    document = service(update)
+    document["UpdateStatus"]["Message"] = "update paused due to failure of task x"
+    message = seen(document, *tasks).stopped
     assert message.startswith(f"shop: its update is {update} (update paused due to failure of task x)")
     assert "docker service ps shop" in message
 

@@ -87,9 +87,9 @@ def test_the_swarm_of_the_other_managers_is_joined_and_never_doubled(cloud: Fake
 
 
 def test_an_unreachable_manager_may_hold_the_swarm(cloud: FakeCloud) -> None:
-    first, silent = cloud.server(1), cloud.server(2, is_up=False)
+    first, unreachable = cloud.server(1), cloud.server(2, is_up=False)
     with pytest.raises(SwarmError, match="may hold the swarm cannot be checked"):
-        created(first, silent)
+        created(first, unreachable)
     assert cloud.commands("swarm init") == []
 
 

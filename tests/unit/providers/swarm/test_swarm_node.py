@@ -200,9 +200,9 @@ def test_a_first_server_that_is_being_replaced_is_not_joined_through(cloud: Fake
 
 
 def test_no_reachable_manager_is_reported_with_each_reason(cloud: FakeCloud) -> None:
-    one, two = cloud.server(1, is_up=False), cloud.server(2)
+    first, two = cloud.server(1, is_up=False), cloud.server(2)
     with pytest.raises(SwarmError, match=r"no SSH session to 10\.140\.0\.1; 10\.140\.0\.2: not a manager"):
-        SwarmNodeProvider().create(props(cloud.server(9), [one, two]))
+        SwarmNodeProvider().create(props(cloud.server(9), [first, two]))
 
 
 def test_labels_change_in_place(cloud: FakeCloud) -> None:

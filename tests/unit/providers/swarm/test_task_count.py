@@ -30,14 +30,14 @@ class FakeManager(Session):
 
 @pytest.fixture
 def manager(monkeypatch: pytest.MonkeyPatch) -> FakeManager:
-    one = FakeManager()
+    fake = FakeManager()
 
     @contextmanager
     def any_manager(*_: object, **__: object) -> Iterator[tuple[FakeManager, None]]:
-        yield one, None
+        yield fake, None
 
     monkeypatch.setattr(task_count, "any_manager", any_manager)
-    return one
+    return fake
 
 
 @pytest.mark.parametrize(
@@ -97,10 +97,10 @@ def test_changed_manager_logins_are_stored_without_counting(
 
 def test_a_refresh_that_cannot_count_keeps_no_old_number(monkeypatch: pytest.MonkeyPatch) -> None:
     """Pulumi would have refreshed the service, and the next change would apply the old number."""
-    silent = SshError("no manager answers")
+    unreachable = SshError("no manager answers")
 
     def any_manager(*_: object, **__: object) -> None:
-        raise silent
+        raise unreachable
 
     monkeypatch.setattr(task_count, "any_manager", any_manager)
     with pytest.raises(SshError):

@@ -17,9 +17,9 @@ OTHER_PORT = [{"Protocol": "tcp", "TargetPort": 3306, "PublishedPort": 3307, "Pu
 
 
 def with_ports(ports: list[dict[str, Any]]) -> dict[str, Any]:
-    one = service()
-    one["Spec"]["EndpointSpec"]["Ports"] = ports
-    return one
+    document = service()
+    document["Spec"]["EndpointSpec"]["Ports"] = ports
+    return document
 
 
 @pytest.mark.parametrize(
@@ -136,14 +136,14 @@ def test_a_task_without_ports_is_judged_by_their_last_change(
     before: list[dict[str, Any]] | None, changed: str, update: dict[str, str], is_current: bool
 ) -> None:
     """Seen after one of three servers was killed, or two were frozen, and the leader changed."""
-    one, silent = service(), task(made="2026-01-01T00:00:01Z")
-    one |= {"UpdatedAt": changed, "UpdateStatus": update}
+    document, portless = service(), task(made="2026-01-01T00:00:01Z")
+    document |= {"UpdatedAt": changed, "UpdateStatus": update}
     if before is not None:
-        one["PreviousSpec"] = with_ports(before)["Spec"]
-    silent["Status"]["PortStatus"] = {}
-    assert task_view(FakeManager(documents.output(one, silent)), "galera-2").is_current is is_current
+        document["PreviousSpec"] = with_ports(before)["Spec"]
+    portless["Status"]["PortStatus"] = {}
+    assert task_view(FakeManager(documents.output(document, portless)), "galera-2").is_current is is_current
 
 
 def test_a_task_with_other_ports_is_never_current() -> None:
-    one = with_ports(OTHER_PORT) | {"UpdatedAt": "2026-01-01T00:00:00Z"}
-    assert not task_view(FakeManager(documents.output(one, task())), "galera-2").is_current
+    document = with_ports(OTHER_PORT) | {"UpdatedAt": "2026-01-01T00:00:00Z"}
+    assert not task_view(FakeManager(documents.output(document, task())), "galera-2").is_current
