@@ -38,7 +38,9 @@ FIGURES = Volume(name="backup-figures", target="/run/backup-figures")
 
 @dataclass(frozen=True, kw_only=True)
 class BackupArgs:
-    """hosts, members: the members' servers and names, in order. files: the members' configs and secrets.
+    """The backups' configuration and placement.
+
+    hosts, members: the members' servers and names, in order. files: the members' configs and secrets.
 
     image: the members'. tool_image: restic. agent_image: Python. store_image: restic's REST server.
     store_host: the server of a directory repository. schedule, verify: lists of numbers (settings/cron.py).
@@ -98,7 +100,7 @@ class Backup(pulumi.ComponentResource):
         self._before_agents = list(args.database)
         tools = self._installed = {
             host.hostname: self._tools(host)
-            for host in {one.hostname: one for one in self._all_hosts()}.values()
+            for host in {candidate.hostname: candidate for candidate in self._all_hosts()}.values()
         }
         files = [*args.files, self._scripts(), *self._store(tools), *self._source(tools)]
         # With a former directory still served, an agent would take that repository for the new one.
@@ -189,7 +191,7 @@ class Backup(pulumi.ComponentResource):
         )
 
     def _store(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
-        """The agents' secrets for the repository: its location, password and access credentials."""
+        """Return the agents' secrets for the repository: its location, password and access credentials."""
         # The timeline ID (`line`) changes whenever backups are enabled, since the writes in between were not
         # archived.
         files = [
@@ -202,7 +204,7 @@ class Backup(pulumi.ComponentResource):
         return [*files, self._rest_server(_STORE, host, _directory(self._args.store, "/data"), tools[host])]
 
     def _source(self, tools: Mapping[str, BackupTools]) -> list[SwarmFile]:
-        """Like `_store`, for the read-only repository to restore from."""
+        """Return the secrets that `_store` does, for the read-only repository to restore from."""
         source, host = self._args.source, self._args.source_host
         if source is None or source.password is None:
             return []
@@ -215,15 +217,16 @@ class Backup(pulumi.ComponentResource):
         return [*files, self._rest_server(_SOURCE, host.hostname, volume, tools[host.hostname], "source_")]
 
     def _place(self) -> pulumi.Output[str]:
-        """Identifies the repository across runs: for a directory the server's ID, then a readable
-        location."""
+        """Return a text that identifies the repository across runs: for a directory the server's ID, then a
+        readable location.
+        """
         store, host = self._args.store, self._args.store_host
         if self._has_directory:
             return pulumi.Output.concat(host.server_id, f" {host.hostname}:{store.path}")
         return pulumi.Output.from_input(f"s3 {store.endpoint}/{store.bucket}/{store.prefix}")
 
     def _s3_files(self, store: BackupStore, prefix: str = "") -> list[SwarmFile]:
-        keys = [one.get_secret_value() if one else "" for one in (store.access_key, store.secret_key)]
+        keys = [key.get_secret_value() if key else "" for key in (store.access_key, store.secret_key)]
         lines = ["[default]", f"aws_access_key_id = {keys[0]}", f"aws_secret_access_key = {keys[1]}", ""]
         place = "/".join(
             part.strip("/")
@@ -305,7 +308,7 @@ class Backup(pulumi.ComponentResource):
     def _apart(
         self, name: str, role: str, host: ServiceHost, volume: Volume, files: Sequence[SwarmFile]
     ) -> SwarmService:
-        """Declare an agent that looks after another volume than a member's, on any server."""
+        """Declare an agent that watches another volume than a member's, on any server."""
         plain = self._beside_member(0, name, files, role)
         own = (
             {"GALERA_MEMBER": host.hostname} if role == "room" else {"GALERA_MEMBER": name, **self._policy()}
@@ -322,7 +325,9 @@ class Backup(pulumi.ComponentResource):
     def _beside_member(
         self, index: int, name: str, files: Sequence[SwarmFile], *arguments: str
     ) -> SwarmServiceArgs:
-        """The spec of a container with a member's image, files and volume, and access to the repository."""
+        """Return the spec of a container with a member's image, files and volume, and access to the
+        repository.
+        """
         args, source = self._args, self._args.source
         optional = {
             "BACKUP_S3_REGION": args.store.region,
@@ -358,12 +363,15 @@ class Backup(pulumi.ComponentResource):
 
 
 def agent_name(number: int) -> str:
-    """Name of the agent beside a member, and of its service: `backup-1` is beside `galera-1`."""
+    """Return the name of the agent beside a member, and of its service: `backup-1` is beside `galera-1`."""
     return f"backup-{number}"
 
 
 def _directory(store: BackupStore, target: str, *, read_only: bool = False) -> Volume:
-    """A volume keeps the options that it was created with, so its name depends on them."""
+    """Return the directory's volume.
+
+    A volume keeps the options that it was created with, so its name depends on them.
+    """
     return Volume(
         name=f"{_SOURCE if read_only else _STORE}-{hashlib.sha256(store.path.encode()).hexdigest()[:8]}",
         target=target,
@@ -372,6 +380,6 @@ def _directory(store: BackupStore, target: str, *, read_only: bool = False) -> V
 
 
 def _htpasswd(password: str) -> str:
-    """The REST server's only account. Plain SHA-1 is enough, since the password is long and random."""
+    """Return the REST server's only account. Plain SHA-1 is enough, since the password is long and random."""
     digest = hashlib.sha1(password.encode(), usedforsecurity=False).digest()
     return f"{_ACCOUNT}:{{SHA}}{base64.b64encode(digest).decode()}\n"

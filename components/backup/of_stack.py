@@ -86,8 +86,12 @@ def _export(settings: Settings, backup: Backup, store_host: str, source_host: st
         "backup",
         {
             "agents": [
-                {"member": one.name, "server": one.server.name, "service": agent_name(one.server.number)}
-                for one in settings.members
+                {
+                    "member": member.name,
+                    "server": member.server.name,
+                    "service": agent_name(member.server.number),
+                }
+                for member in settings.members
             ],
             "kind": section.to.kind,
             "place": f"{store_host}:{where}" if section.to.kind == "directory" else where,

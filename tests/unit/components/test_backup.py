@@ -50,7 +50,7 @@ def on(stacks: Stacks) -> FakeEngine:
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.first(3)
-    names = [one.name for one in engine.registered.values() if "backup" in one.name]
+    names = [resource.name for resource in engine.registered.values() if "backup" in resource.name]
     assert names == ["backup-agent-image"], "cluster-checks runs that image too"
     assert not [key for key in engine.outputs if "backup" in key]
 
@@ -78,7 +78,7 @@ def test_an_agent_beside_each_member_with_its_files_and_its_volume(on: FakeEngin
 def test_a_prover_beside_each_agent_with_its_files_and_its_members_volume(on: FakeEngine) -> None:
     provers = numbered(on, SERVICE, "backup-proof-#")
     for prover, agent in zip(provers, numbered(on, SERVICE, "backup-#"), strict=True):
-        own, other = (one.plain["taskSpec"] for one in (prover, agent))
+        own, other = (resource.plain["taskSpec"] for resource in (prover, agent))
         assert own["placement"] == other["placement"]
         assert own["restartPolicy"]["condition"] == "any", "it exits after each restore test"
         assert own["containerSpec"]["commands"] == [*other["containerSpec"]["commands"], "prover"]
@@ -89,17 +89,21 @@ def test_a_prover_beside_each_agent_with_its_files_and_its_members_volume(on: Fa
 def test_the_directory_is_behind_a_server_of_its_own(on: FakeEngine) -> None:
     store = on[SERVICE, "backup-store"].plain["taskSpec"]
     assert store["placement"]["constraints"] == ["node.labels.galera-swarm.server==db-4"]
-    assert [one.name for one in on.of_type(TOOLS) if one.plain["directory"]] == ["backup-tools-db-4"]
+    assert [resource.name for resource in on.of_type(TOOLS) if resource.plain["directory"]] == [
+        "backup-tools-db-4"
+    ]
 
 
 def test_passwords_and_keys_are_in_secrets_only(stacks: Stacks, on: FakeEngine) -> None:
     for engine in (on, stacks.deployed(S3)):
-        shown = json.dumps([one.plain for one in engine.of_type(SERVICE, CONFIG)], default=str)
+        shown = json.dumps([resource.plain for resource in engine.of_type(SERVICE, CONFIG)], default=str)
         assert "hush" not in shown
         assert "a-secret-key" not in shown
     there = stacks.deployed(S3)[SECRET, "backup-repository"].plain["data"]
     assert base64.b64decode(there) == b"s3:https://s3.example.com/shop/a/b"
-    assert not [one.name for one in stacks.deployed(S3).of_type(SERVICE) if one.name == "backup-store"]
+    assert not [
+        resource.name for resource in stacks.deployed(S3).of_type(SERVICE) if resource.name == "backup-store"
+    ]
 
 
 @pytest.mark.parametrize("kind", ["directory", "s3"])
@@ -110,7 +114,7 @@ def test_another_stacks_repository_reaches_the_agents_and_no_member(
     source = {**place, "password": "of-the-other-stack", "clusterName": "shop"}
     engine = stacks.deployed({**ON, "backup.restoreFrom": source}, previous=on)
     assert not [what for what in touched(engine) if what.startswith(f"{SERVICE} galera-")]
-    shown = json.dumps([one.plain for one in engine.of_type(SERVICE, CONFIG)], default=str)
+    shown = json.dumps([resource.plain for resource in engine.of_type(SERVICE, CONFIG)], default=str)
     assert "of-the-other-stack" not in shown
     assert "a-secret-key" not in shown
     agent = engine[SERVICE, "backup-1"].plain["taskSpec"]["containerSpec"]
@@ -163,8 +167,10 @@ def test_who_shares_a_disk_with_the_store_watches_its_room(stacks: Stacks, on: F
     beside = stacks.deployed({**ON, "backup.to.server": "db-2"})
     for engine, watching in ((on, []), (beside, ["backup-2"])):
         mounts = {
-            one.name: [mount["target"] for mount in one.plain["taskSpec"]["containerSpec"]["mounts"]]
-            for one in numbered(engine, SERVICE, "backup-#")
+            resource.name: [
+                mount["target"] for mount in resource.plain["taskSpec"]["containerSpec"]["mounts"]
+            ]
+            for resource in numbered(engine, SERVICE, "backup-#")
         }
         assert [name for name, targets in mounts.items() if "/opt/backup-store" in targets] == watching
 
@@ -176,7 +182,7 @@ def test_a_repository_on_a_server_without_a_member_is_watched_too(stacks: Stacks
         "/opt/restic",
         "/opt/backup-store",
     ]
-    assert "backup-disk" not in [one.name for one in stacks.deployed(S3).of_type(SERVICE)]
+    assert "backup-disk" not in [resource.name for resource in stacks.deployed(S3).of_type(SERVICE)]
 
 
 def test_the_agents_bundle_holds_a_package_that_runs_on_the_standard_library(
@@ -211,8 +217,10 @@ def test_only_in_a_new_stack_the_tools_and_repository_do_not_wait_for_the_member
     early = {"backup-store", *(f"backup-tools-db-{number}" for number in (1, 2, 3))}
     for engine, expected in ((new, early), (again(stacks, new, changes), set())):
         last = engine[SYNCED, "galera-3-synced"].urn
-        parts = [one for one in engine.of_type(SERVICE, TOOLS) if one.name.startswith("backup")]
-        assert {one.name for one in parts if last not in engine.before(one)} == expected
+        parts = [
+            resource for resource in engine.of_type(SERVICE, TOOLS) if resource.name.startswith("backup")
+        ]
+        assert {resource.name for resource in parts if last not in engine.before(resource)} == expected
 
 
 def test_agents_start_only_once_the_directory_is_served(stacks: Stacks) -> None:
@@ -240,5 +248,5 @@ def test_a_site_that_comes_later_gets_an_agent_beside_its_volume(stacks: Stacks)
 def test_backups_and_monitoring_restart_after_the_load_balancers(stacks: Stacks) -> None:
     engine = stacks.deployed(ON | {"loadBalancer.enabled": True, "monitoring.enabled": True})
     last = engine[SERVICE, "load-balancer-4"]
-    early = {one.name for one in engine.of_type(SERVICE) if last.urn not in engine.before(one)}
+    early = {resource.name for resource in engine.of_type(SERVICE) if last.urn not in engine.before(resource)}
     assert {name.partition("-")[0] for name in early} <= {"galera", "load", "cluster", "network"}
