@@ -131,7 +131,7 @@ class Consul(pulumi.ComponentResource):
         )
 
     def _shared_files(self) -> list[SwarmFile]:
-        """The files that are the same for every agent."""
+        """Return the files that are the same for every agent."""
         files = {
             script: SwarmFileArgs(
                 path=f"{INSIDE}/{script}", content=(_SERVICE_FILES / script).read_text(), mode=0o555
@@ -152,7 +152,10 @@ class Consul(pulumi.ComponentResource):
         return made
 
     def _token(self, name: str, purpose: str, rules: str) -> AclToken:
-        """An ACL token. Its public accessor ID is also derived from the seed, but does not reveal it."""
+        """Return an ACL token.
+
+        Its public accessor ID is also derived from the seed, but does not reveal it.
+        """
         accessor = pulumi.Output.unsecret(self._derived(f"accessor of {purpose}"))
         return {"name": name, "rules": rules, "accessor": accessor, "secret": self._derived(purpose)}
 
@@ -236,7 +239,10 @@ class Consul(pulumi.ComponentResource):
 
 
 def named_in_certificates(settings: Settings) -> dict[str, str]:
-    """The names in the agents' certificates, which cannot change while they run. Empty without Consul."""
+    """Return the names in the agents' certificates, which cannot change while they run.
+
+    Empty without Consul.
+    """
     consul = settings.consul
     return {"datacenter": consul.datacenter, "domain": consul.domain} if consul.enabled else {}
 

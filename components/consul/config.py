@@ -55,7 +55,7 @@ class AgentFacts:
 def agent_config(
     facts: AgentFacts, *, expected: int, datacenter: str, domain: str, ports: Ports, metrics: bool = False
 ) -> str:
-    """The agent's configuration without its secrets, as canonical JSON.
+    """Return the agent's configuration without its secrets, as canonical JSON.
 
     It names no peers: they are stored in the agent's volume (`AgentVolume`).
     metrics: also serve Prometheus. Without it the text is as in earlier releases, so that no agent restarts.
@@ -105,7 +105,7 @@ def agent_config(
 
 
 def agent_secrets(*, gossip_key: str, agent_token: str, dns_token: str) -> str:
-    """The secret part of the agent's configuration."""
+    """Return the secret part of the agent's configuration."""
     tokens = {
         "agent": agent_token,
         "config_file_service_registration": agent_token,
@@ -115,7 +115,7 @@ def agent_secrets(*, gossip_key: str, agent_token: str, dns_token: str) -> str:
 
 
 def agent_rules(node: str) -> str:
-    """ACL rules for an agent: write its own node and the database service, and read the others."""
+    """Return the ACL rules for an agent: write its own node and the database service, and read the others."""
     return (
         f'node "{node}" {{ policy = "write" }}\n'
         f'agent "{node}" {{ policy = "write" }}\n'
@@ -124,27 +124,27 @@ def agent_rules(node: str) -> str:
 
 
 def metrics_rules() -> str:
-    """ACL rules for Prometheus: read each agent's metrics."""
+    """Return the ACL rules for Prometheus: read each agent's metrics."""
     return 'agent_prefix "" { policy = "read" }\n'
 
 
 def dns_rules() -> str:
-    """ACL rules for DNS queries: read all nodes and services."""
+    """Return the ACL rules for DNS queries: read all nodes and services."""
     return 'node_prefix "" { policy = "read" }\nservice_prefix "" { policy = "read" }\n'
 
 
 def certificate_names(datacenter: str, domain: str, *, is_server: bool) -> list[str]:
-    """The names in an agent's certificate. Peers recognise a Consul server by the first."""
+    """Return the names in an agent's certificate. Peers recognise a Consul server by the first."""
     return [f"{'server' if is_server else 'client'}.{datacenter}.{domain}", "localhost"]
 
 
 def derived_uuid(seed: str, purpose: str) -> str:
-    """A token or accessor ID, determined by seed and purpose. It does not reveal the seed."""
+    """Return a token or accessor ID, determined by seed and purpose. It does not reveal the seed."""
     return str(uuid.UUID(bytes=_derived(seed, purpose)[:16], version=4))
 
 
 def derived_gossip_key(seed: str) -> str:
-    """32 bytes in base64."""
+    """Return the gossip key: 32 bytes in base64."""
     return base64.b64encode(_derived(seed, "gossip")).decode()
 
 

@@ -85,5 +85,5 @@ def test_tokens_follow_from_the_seed_and_differ_by_purpose(seed: str, purposes: 
     made = [derived_uuid(seed, purpose) for purpose in purposes]
     assert made == [derived_uuid(seed, purpose) for purpose in purposes]
     assert len(set(made)) == len(purposes)
-    assert all(uuid.UUID(one).version == 4 for one in made)
+    assert all(uuid.UUID(token).version == 4 for token in made)
     assert len(base64.b64decode(derived_gossip_key(seed))) == 32

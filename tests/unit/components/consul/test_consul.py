@@ -46,7 +46,11 @@ class OtherVolumes(World):
 def without(engine: FakeEngine, what: str) -> FakeEngine:
     """The same stack after a refresh that found this one gone."""
     left = copy.copy(engine)
-    left.registered = {urn: one for urn, one in engine.registered.items() if f"{one.type} {one.name}" != what}
+    left.registered = {
+        urn: resource
+        for urn, resource in engine.registered.items()
+        if f"{resource.type} {resource.name}" != what
+    }
     assert len(left.registered) == len(engine.registered) - 1
     return left
 
@@ -62,7 +66,9 @@ def five(stacks: Stacks) -> FakeEngine:
 
 
 def test_off_there_is_nothing_of_it_and_no_authority(stacks: Stacks) -> None:
-    assert [one.name for one in stacks.first(3).registered.values() if "consul" in one.name] == []
+    assert [
+        resource.name for resource in stacks.first(3).registered.values() if "consul" in resource.name
+    ] == []
     assert stacks.deployed(NO_TLS).of_type("galera-swarm:pki:CertificateAuthority") == []
 
 
@@ -126,7 +132,7 @@ def test_an_agent_leaves_before_its_service_and_its_volume_goes_after_it(three: 
 
 def test_a_server_asks_its_agent_only_when_consul_and_all_members_are_seen(three: FakeEngine) -> None:
     working = three[WORKING, "consul-working"]
-    assert {one.urn for one in three.of_type(SYNCED, WORKING_AGENT, ACL)} <= three.before(working)
+    assert {resource.urn for resource in three.of_type(SYNCED, WORKING_AGENT, ACL)} <= three.before(working)
     assert len(three.of_type(RESOLVER)) == 3
     for resolver in three.of_type(RESOLVER):
         assert working.urn in three.before(resolver)
@@ -200,10 +206,10 @@ def test_outputs_name_the_ports_and_hide_the_token(three: FakeEngine) -> None:
 
 def test_no_secret_of_it_travels_in_plain_text(three: FakeEngine) -> None:
     token = three.outputs["consulToken"].value
-    for one in three.registered.values():
-        open_parts = json.dumps(dict(one.inputs), default=lambda _: "hidden")
-        assert token not in open_parts, one.name
-        assert "hush-" not in open_parts, one.name
+    for resource in three.registered.values():
+        open_parts = json.dumps(dict(resource.inputs), default=lambda _: "hidden")
+        assert token not in open_parts, resource.name
+        assert "hush-" not in open_parts, resource.name
 
 
 def test_without_the_resolver_no_server_is_touched(stacks: Stacks) -> None:
