@@ -136,7 +136,8 @@ class WordPressSite(pulumi.ComponentResource):
         return [files_replica, others]
 
     def _volume(self, options: Mapping[str, str]) -> Volume:
-        """Docker keeps a volume's first options, so other options need another name.
+        """Return the uploads volume. Docker keeps a volume's first options, so other options need another
+        name.
 
         A deployed volume keeps its name. Releases up to 0.5.0 gave an NFS volume the plain name too.
         """
@@ -184,19 +185,19 @@ class WordPressSite(pulumi.ComponentResource):
 
 
 def _host_header(address: str, port: int) -> str:
-    """The Host header that a browser sends."""
+    """Return the Host header that a browser sends."""
     return address if port == 80 else f"{address}:{port}"
 
 
 def replicas_of(site: WordPress) -> dict[str, int]:
-    """The number of replicas, by service name."""
+    """Return the number of replicas, by service name."""
     if site.uploads.kind == "volume":
         return {FILES_SERVICE: 1, SERVICE: site.replicas - 1}
     return {SERVICE: site.replicas}
 
 
 def site_plan(settings: Settings) -> SitePlan | None:
-    """The load balancer's view of the site; None if WordPress is disabled."""
+    """Return the load balancer's view of the site; None if WordPress is disabled."""
     site = settings.wordpress
     if not site.enabled:
         return None
@@ -206,7 +207,10 @@ def site_plan(settings: Settings) -> SitePlan | None:
 
 
 def kept_uploads(settings: Settings) -> dict[str, str]:
-    """For the topology guard: the uploads' `kind`, and for a volume its `server`. Empty if disabled."""
+    """Return the uploads' `kind`, and for a volume its `server`, for the topology guard.
+
+    Empty if disabled.
+    """
     uploads = settings.wordpress.uploads
     if not settings.wordpress.enabled or uploads.kind is None:
         return {}
@@ -216,7 +220,7 @@ def kept_uploads(settings: Settings) -> dict[str, str]:
 
 
 def _uploads_server(settings: Settings) -> str:
-    """The server with the uploads volume."""
+    """Return the server with the uploads volume."""
     return settings.wordpress.uploads.server or settings.servers[0].name
 
 
@@ -253,7 +257,7 @@ def declare_wordpress(infra: Infrastructure, galera: Cluster, balancer: LoadBala
 
 
 def _database_of(infra: Infrastructure, galera: Cluster) -> SqlObjects:
-    """The site's own database, and its user."""
+    """Return the site's own database, and its user."""
     settings, site = infra.settings, infra.settings.wordpress
     return SqlObjects(
         "wordpress-sql",
@@ -275,8 +279,10 @@ def _database_of(infra: Infrastructure, galera: Cluster) -> SqlObjects:
 
 
 def _trust(infra: Infrastructure) -> DatabaseTrust | None:
-    """The site's TLS to the database. It verifies only if the user asks, since an expiry then takes it
-    down."""
+    """Return the site's TLS to the database.
+
+    It verifies only if the user asks, since an expiry then takes it down.
+    """
     tls = infra.settings.database.tls
     if tls.clients == "required":
         return DatabaseTrust(verifies=True, authority=trusted_by_clients(infra))

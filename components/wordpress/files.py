@@ -53,7 +53,7 @@ class SiteFiles:
         self._child = pulumi.ResourceOptions(parent=parent)
 
     def password(self, role: str) -> pulumi.Output[str]:
-        """A generated secret."""
+        """Return a generated secret."""
         return RandomPassword(f"{self._name}-{role}", RandomPasswordArgs(), self._child).result
 
     def every_replica(
@@ -65,7 +65,7 @@ class SiteFiles:
         files_server: str,
         trust: DatabaseTrust | None = None,
     ) -> list[SwarmFile]:
-        """The files that every replica gets.
+        """Return the files that every replica gets.
 
         database_host: host and port. addresses: those that the site answers to if it has no `url`.
         files_server: the server with the uploads volume, if any. trust: set if the site uses TLS.
@@ -115,7 +115,7 @@ class SiteFiles:
         ]
 
     def must_use(self, source: str) -> SwarmFile:
-        """One of our must-use plugins, for the replicas or sites that need it."""
+        """Return one of our must-use plugins, for the replicas or sites that need it."""
         return self._file(source, f"{_MUST_USE}/{source}")
 
     def _file(self, source: str, path: str, mode: int = 0o444) -> SwarmFile:
@@ -130,7 +130,7 @@ class SiteFiles:
 
 
 def _bucket(uploads: Uploads) -> dict[str, str]:
-    """The S3 settings for wp-config.php and the plugin, without the secret key."""
+    """Return the S3 settings for wp-config.php and the plugin, without the secret key."""
     return {
         "bucket": uploads.s3_bucket,
         "region": uploads.s3_region,

@@ -59,7 +59,7 @@ def spec(engine: FakeEngine, service: str) -> dict[str, Any]:
 
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.deployed({"loadBalancer": {"enabled": True}})
-    assert not any("wordpress" in one.name.lower() for one in engine.registered.values())
+    assert not any("wordpress" in resource.name.lower() for resource in engine.registered.values())
 
 
 def test_the_replica_with_the_files_is_pinned_and_the_others_are_elsewhere(on: FakeEngine) -> None:
@@ -102,8 +102,8 @@ def test_files_are_left_behind_only_when_that_is_asked_for(stacks: Stacks, on: F
 
 def test_replicas_are_alike_but_for_the_word_on_uploads(on: FakeEngine) -> None:
     files = {
-        service: {one["configName"] for one in spec(on, service)["containerSpec"]["configs"]}
-        | {one["secretName"] for one in spec(on, service)["containerSpec"]["secrets"]}
+        service: {config["configName"] for config in spec(on, service)["containerSpec"]["configs"]}
+        | {secret["secretName"] for secret in spec(on, service)["containerSpec"]["secrets"]}
         for service in ("wordpress", "wordpress-files")
     }
     assert files["wordpress-files"] < files["wordpress"]
@@ -113,13 +113,13 @@ def test_replicas_are_alike_but_for_the_word_on_uploads(on: FakeEngine) -> None:
 
 def test_secrets_are_files_of_the_web_server_alone(on: FakeEngine) -> None:
     secrets = spec(on, "wordpress")["containerSpec"]["secrets"]
-    assert {(one["fileName"], one["fileUid"], int(one["fileMode"])) for one in secrets} == {
+    assert {(secret["fileName"], secret["fileUid"], int(secret["fileMode"])) for secret in secrets} == {
         ("/run/secrets/wordpress_database_password", "33", 0o400),
         ("/run/secrets/wordpress_salt", "33", 0o400),
     }
     assert set(spec(on, "wordpress")["containerSpec"]["env"]) == {"PHP_INI_SCAN_DIR"}
-    for one in on.of_type(SECRET):
-        assert type(one.inputs["data"]).__name__ == "Secret"
+    for resource in on.of_type(SECRET):
+        assert type(resource.inputs["data"]).__name__ == "Secret"
 
 
 def test_the_site_gets_every_server_and_no_secret(on: FakeEngine) -> None:
@@ -140,7 +140,7 @@ def test_the_site_gets_every_server_and_no_secret(on: FakeEngine) -> None:
 def test_it_is_installed_behind_database_user_and_load_balancers(on: FakeEngine) -> None:
     check = on[READINESS_CHECK, "wordpress-installed"]
     before = on.before(check)
-    assert {one.urn for one in on.of_type(BALANCING)} <= before
+    assert {resource.urn for resource in on.of_type(BALANCING)} <= before
     assert on[DATABASE, "wordpress-sql-wordpress"].urn in before
     assert on[USER, "wordpress-sql-wordpress-any"].urn in before
     services = {on[SERVICE, name].urn for name in ("wordpress", "wordpress-files")}
@@ -155,7 +155,7 @@ def test_replicas_of_a_change_roll_one_service_after_the_other(on: FakeEngine) -
 
 def test_with_nfs_all_replicas_are_one_service_with_the_mount(stacks: Stacks) -> None:
     engine = stacks.deployed(ON_NFS)
-    assert "wordpress-files" not in {one.name for one in engine.of_type(SERVICE)}
+    assert "wordpress-files" not in {resource.name for resource in engine.of_type(SERVICE)}
     (mount,) = spec(engine, "wordpress")["containerSpec"]["mounts"]
     assert mount["volumeOptions"] == {
         "driverName": "local",
@@ -170,13 +170,13 @@ def test_with_nfs_all_replicas_are_one_service_with_the_mount(stacks: Stacks) ->
 
 def test_with_s3_all_replicas_are_one_service_and_the_key_is_a_secret_file(stacks: Stacks) -> None:
     engine = stacks.deployed(ON_S3)
-    assert "wordpress-files" not in {one.name for one in engine.of_type(SERVICE)}
+    assert "wordpress-files" not in {resource.name for resource in engine.of_type(SERVICE)}
     container = spec(engine, "wordpress")["containerSpec"]
     assert not container.get("mounts")
-    paths = {one["fileName"] for one in container["secrets"]}
+    paths = {secret["fileName"] for secret in container["secrets"]}
     assert "/run/secrets/wordpress_s3_secret_key" in paths
     assert "/var/www/html/wp-content/mu-plugins/uploads-on-s3.php" in {
-        one["fileName"] for one in container["configs"]
+        config["fileName"] for config in container["configs"]
     }
     given = base64.b64decode(opened(engine[CONFIG, "wordpress-site-json"].plain["data"])).decode()
     assert "hush-hush" not in given
@@ -258,5 +258,5 @@ def test_additional_lines_reach_every_replica_as_a_secret(stacks: Stacks) -> Non
     data = opened(engine[SECRET, "wordpress-extra-config"].plain["data"])
     assert base64.b64decode(data) == b"<?php define('KEY', 'hush');"
     for service in ("wordpress", "wordpress-files"):
-        paths = {one["fileName"] for one in spec(engine, service)["containerSpec"]["secrets"]}
+        paths = {secret["fileName"] for secret in spec(engine, service)["containerSpec"]["secrets"]}
         assert "/run/secrets/wordpress_extra_config" in paths
