@@ -35,7 +35,9 @@ def on(stacks: Stacks) -> FakeEngine:
 def test_off_it_leaves_no_trace(stacks: Stacks) -> None:
     engine = stacks.deployed(NO_TLS)
     assert not [
-        one.name for one in engine.registered.values() if "etcd" in one.name or "authority" in one.name
+        resource.name
+        for resource in engine.registered.values()
+        if "etcd" in resource.name or "authority" in resource.name
     ]
     assert not [key for key in engine.outputs if "etcd" in key]
 
@@ -78,8 +80,8 @@ def test_the_first_looks_at_every_server_before_it_begins(on: FakeEngine) -> Non
 def test_the_image_is_judged_before_any_member_is_touched(on: FakeEngine) -> None:
     release = on[RELEASE, "etcd-release"]
     assert release.plain["image"] == on[SERVICE, "etcd-1"].plain["taskSpec"]["containerSpec"]["image"]
-    for one in on.of_type(ADDED, SERVICE, MEMBER, RESTART_CHECK):
-        assert not one.name.startswith("etcd-") or release.urn in on.before(one), one.name
+    for resource in on.of_type(ADDED, SERVICE, MEMBER, RESTART_CHECK):
+        assert not resource.name.startswith("etcd-") or release.urn in on.before(resource), resource.name
 
 
 def test_ports_are_host_ports_at_fixed_addresses(on: FakeEngine) -> None:
@@ -98,25 +100,25 @@ def test_both_sides_show_a_certificate_for_their_own_addresses(on: FakeEngine) -
     for side in ("client-transport-security", "peer-transport-security"):
         assert settings[side]["client-cert-auth"] is True
     issued = numbered(on, CERTIFICATE, "etcd-#-certificate")
-    assert [one.plain["addresses"] for one in issued] == [
+    assert [resource.plain["addresses"] for resource in issued] == [
         [f"10.141.0.{number}", "127.0.0.1"] for number in (10, 11, 12)
     ]
-    assert {one.plain["authority_id"] for one in issued} == {
+    assert {resource.plain["authority_id"] for resource in issued} == {
         on[AUTHORITY, "authority"].outputs["authority_id"]
     }
 
 
 def test_keys_travel_as_secrets_only(on: FakeEngine) -> None:
-    names = {one.name for one in on.of_type(SECRET)}
+    names = {resource.name for resource in on.of_type(SECRET)}
     assert {f"etcd-{number}-key" for number in (1, 2, 3)} <= names
-    for one in on.of_type(SERVICE, ADDED, MEMBER):
-        private = {key: value for key, value in one.plain.items() if key not in ("ssh", "peers")}
-        assert "hush" not in json.dumps(private, default=str), one.name
+    for resource in on.of_type(SERVICE, ADDED, MEMBER):
+        private = {key: value for key, value in resource.plain.items() if key not in ("ssh", "peers")}
+        assert "hush" not in json.dumps(private, default=str), resource.name
 
 
 def test_the_guard_counts_members_as_voters(stacks: Stacks, on: FakeEngine) -> None:
     assert on[GUARD, "topology"].plain["voters"] == {"etcd": ["db-1", "db-2", "db-3"]}
-    assert {one.urn for one in on.of_type(MEMBER)} <= on.before(on[SETTLED, "topology-settled"])
+    assert {resource.urn for resource in on.of_type(MEMBER)} <= on.before(on[SETTLED, "topology-settled"])
     moved = {f"servers.overrides.db-{number}.datacenter": "dal13" for number in (1, 2)}
     with pytest.raises(RefusedError, match=r"2 of 3 etcd voters"):
         stacks.deployed(
@@ -127,8 +129,8 @@ def test_the_guard_counts_members_as_voters(stacks: Stacks, on: FakeEngine) -> N
 def test_growth_adds_two_and_touches_no_service_that_runs(stacks: Stacks, on: FakeEngine) -> None:
     grown = stacks.deployed({**ON, "etcd.members": 5}, previous=on)
     assert len(numbered(grown, SERVICE, "etcd-#")) == 5
-    for one in (*numbered(on, SERVICE, "etcd-#"), *numbered(on, ADDED, "etcd-#-seat")):
-        assert grown.registered[one.urn].operation == "same", one.name
+    for resource in (*numbered(on, SERVICE, "etcd-#"), *numbered(on, ADDED, "etcd-#-seat")):
+        assert grown.registered[resource.urn].operation == "same", resource.name
 
 
 def test_a_setting_rolls_through_file_and_service(stacks: Stacks, on: FakeEngine) -> None:
