@@ -55,17 +55,22 @@ _TEMPLATE = re.compile(r"^template:[ \t]*\n(?:[ \t]+[^\n]*\n|\n)*", re.MULTILINE
 
 
 def source() -> Path:
-    """The directory of the files: inside the installed package, or the checkout that this code runs from."""
+    """Return the directory of the files: inside the installed package, or the checkout that this code runs
+    from.
+    """
     return _IN_A_WHEEL if _IN_A_WHEEL.is_dir() else _PACKAGE.parent
 
 
 def project_files(root: Path) -> list[str]:
-    """The sorted paths of a project's files below `root`. Raises CommandError if git cannot list them."""
+    """Return the sorted paths of a project's files below `root`.
+
+    Raises CommandError if git cannot list them.
+    """
     return [path for path in own_files(root) if path.split("/")[0] in CARRIED]
 
 
 def program(root: Path, project: str) -> dict[str, File]:
-    """The files of a copied project of that name, by their paths."""
+    """Return the files of a copied project of that name, by their paths."""
     return {
         path: File(content(root, path, project), bool((root / path).stat().st_mode & 0o100))
         for path in project_files(root)
@@ -73,12 +78,12 @@ def program(root: Path, project: str) -> dict[str, File]:
 
 
 def own_files(root: Path) -> list[str]:
-    """The paths of all files below `root` that are the repository's own."""
+    """Return the paths of all files below `root` that are the repository's own."""
     return sorted(_tracked(root) if (root / ".git").exists() else _all_but_ignored(root))
 
 
 def content(root: Path, path: str, project: str) -> bytes:
-    """A file's content for a project of that name."""
+    """Return a file's content for a project of that name."""
     tracked = as_tracked(root, path)
     raw = (root / path).read_bytes() if tracked is None else tracked
     if path != "Pulumi.yaml":
@@ -88,7 +93,7 @@ def content(root: Path, path: str, project: str) -> bytes:
 
 
 def as_tracked(root: Path, path: str) -> bytes | None:
-    """A stack file as git has it, since the working copy may hold a developer's passwords.
+    """Return a stack file as git has it, since the working copy may hold a developer's passwords.
 
     None for other files, and outside a clone.
     """
@@ -98,7 +103,7 @@ def as_tracked(root: Path, path: str) -> bytes | None:
 
 
 def name_of(project: Path) -> str:
-    """The name in a project's Pulumi.yaml; empty when there is none."""
+    """Return the name in a project's Pulumi.yaml; empty when there is none."""
     try:
         found = _NAME.search((project / "Pulumi.yaml").read_text("utf-8-sig"))
     except FileNotFoundError:

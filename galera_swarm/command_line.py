@@ -54,7 +54,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def version() -> str:
-    """The installed version; in a checkout, which is not installed, that of its pyproject.toml."""
+    """Return the installed version; in a checkout, which is not installed, that of its pyproject.toml."""
     from importlib import metadata  # slow to load
 
     try:
@@ -184,7 +184,7 @@ def _project() -> Path | None:
 
 
 def _described() -> Path:
-    """The program whose commands are described. Outside a project, that of a new project."""
+    """Return the program whose commands are described. Outside a project, that of a new project."""
     project = _project()
     return pin.source(project) if project else carried.source()
 
@@ -196,7 +196,11 @@ def _overview() -> str:
     if starter:
         listed = subprocess.run([*starter, "--help"], stdout=subprocess.PIPE, text=True, check=False)
         parts.append(listed.stdout.rstrip())
-    targets = {one.name: one.meaning for one in commands(source).values() if one.here and one.name != "help"}
+    targets = {
+        target.name: target.meaning
+        for target in commands(source).values()
+        if target.here and target.name != "help"
+    }
     parts += [f"Make targets:\n{_table(targets)}"] if targets else []
     parts.append(
         "COMMAND --help shows its options. --stack NAME selects a stack (default: dev). Also: --version"

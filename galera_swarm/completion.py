@@ -45,7 +45,7 @@ INSTALL = {
 
 
 def candidates(words: Sequence[str], own: Mapping[str, str]) -> list[str]:
-    """Completions for the last word, each followed by a tab and its description.
+    """Return completions for the last word, each followed by a tab and its description.
 
     `own` are the commands that need no project, with their descriptions.
     """
@@ -59,7 +59,7 @@ def candidates(words: Sequence[str], own: Mapping[str, str]) -> list[str]:
     except CommandError:
         project, targets, starter = here, {}, None
     if not before:
-        known = {**own, **{one.name: one.meaning for one in targets.values() if one.here}}
+        known = {**own, **{target.name: target.meaning for target in targets.values() if target.here}}
         known.update(_of_tree(starter, before))
     elif before == ["completion"]:
         known = dict.fromkeys(SCRIPTS, "")

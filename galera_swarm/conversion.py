@@ -45,7 +45,10 @@ def _stays(path: str) -> bool:
 
 
 def _program(project: Path, before: Record) -> dict[str, File]:
-    """The unchanged files of a project. Raises CommandError if the user has changed the program itself."""
+    """Return the unchanged files of a project.
+
+    Raises CommandError if the user has changed the program itself.
+    """
     found = {path: record.digest_in(project, path) for path in before.files}
     unchanged = {path for path, digest in found.items() if digest in before.files[path]}
     own = {
@@ -72,7 +75,7 @@ def _is_program(path: str) -> bool:
 
 
 def _added(project: Path, before: Record) -> list[str]:
-    """The user's files in the program's directories. The program may import or deploy them."""
+    """Return the user's files in the program's directories. The program may import or deploy them."""
     tops = {path.split("/")[0] for path in before.files if "/" in path and _is_program(path)}
     files = [file for top in tops for file in (project / top).rglob("*") if not file.is_dir()]
     paths = [file.relative_to(project).as_posix() for file in files if "__pycache__" not in file.parts]

@@ -37,7 +37,7 @@ class MakeCommand:
 
     @property
     def meaning(self) -> str:
-        """The help text, with variables written as options and `make up` as `up`."""
+        """Return the help text, with variables written as options and `make up` as `up`."""
 
         def as_option(found: re.Match[str]) -> str:
             return f"{_option(found[1])} {found[2]}" if found[2] != "1" else _option(found[1])
@@ -45,12 +45,12 @@ class MakeCommand:
         return _VARIABLE.sub(as_option, self.words).replace("`make ", "`")
 
     def options(self) -> Iterator[tuple[str, str]]:
-        """Each option with an example value, which is empty for a switch."""
+        """Yield each option with an example value, which is empty for a switch."""
         for variable, example in self.variables.items():
             yield _option(variable), "" if example == "1" else example
 
     def values(self, words: Sequence[str]) -> dict[str, str]:
-        """The variables that a command line sets, as options or as NAME=value.
+        """Return the variables that a command line sets, as options or as NAME=value.
 
         Raises CommandError for an unknown argument.
         """
@@ -82,7 +82,7 @@ def _option(variable: str) -> str:
 
 
 def commands(project: Path) -> dict[str, MakeCommand]:
-    """The commands of the project in this directory, by name. Raises CommandError when it has none."""
+    """Return the commands of the project in this directory, by name. Raises CommandError when it has none."""
     makefile = project / "Makefile"
     if not makefile.is_file():
         message = f"{project} has no Makefile any more"
@@ -103,17 +103,19 @@ def commands(project: Path) -> dict[str, MakeCommand]:
 
 
 def tree(source: Path) -> list[str] | None:
-    """The command line that starts the command tree of this program; None if it is from before the tree."""
+    """Return the command line that starts the command tree of this program; None if it is from before the
+    tree.
+    """
     starter = source / "tools" / "cli"
     return [base_python(), str(starter)] if starter.is_file() else None
 
 
 def base_python() -> str:
-    """The base interpreter of the virtual environment that `galera-swarm` is installed in."""
+    """Return the base interpreter of the virtual environment that `galera-swarm` is installed in."""
     return str(getattr(sys, "_base_executable", None) or sys.executable)
 
 
 def stacks(project: Path) -> list[str]:
-    """The stacks that have a config file."""
+    """Return the stacks that have a config file."""
     files = sorted(project.glob("Pulumi.*.yaml"))
     return [file.name[len("Pulumi.") : -len(".yaml")] for file in files]

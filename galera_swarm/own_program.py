@@ -21,8 +21,10 @@ _VIRTUALENV = re.compile(r"""^[^#\n]*\bvirtualenv:[ \t]*["']?([^"'#,}\n]+)""", r
 
 
 def find(start: Path) -> Path | None:
-    """The nearest Pulumi project, if it uses galera-swarm but was not made by it."""
-    place = next((one for one in (start, *start.parents) if (one / "Pulumi.yaml").is_file()), None)
+    """Return the nearest Pulumi project, if it uses galera-swarm but was not made by it."""
+    place = next(
+        (directory for directory in (start, *start.parents) if (directory / "Pulumi.yaml").is_file()), None
+    )
     if place is None or (place / pin.DIRECTORY).exists() or (place / "tools" / "checkout.py").exists():
         return None
     files = (file for kind in ("*.py", "requirements*.txt", "pyproject.toml") for file in place.glob(kind))
@@ -51,7 +53,7 @@ def start(program: Path, words: list[str], started_in: str) -> NoReturn:
 
 
 def _environment(program: Path) -> Path | None:
-    """The virtual environment in Pulumi.yaml, or else `.venv`. None if the user's shell chooses it."""
+    """Return the virtual environment in Pulumi.yaml, or else `.venv`. None if the user's shell chooses it."""
     named = _VIRTUALENV.search((program / "Pulumi.yaml").read_text("utf-8-sig"))
     if named:
         return program / named[1].strip()

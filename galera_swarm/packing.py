@@ -40,7 +40,7 @@ class Wheel(NamedTuple):
 
 
 def pack(program: Mapping[str, File], version: str) -> Wheel:
-    """A wheel of this command and the files of a program. Equal files give an equal name."""
+    """Return a wheel of this command and the files of a program. Equal files give an equal name."""
     own = [
         file
         for file in (*_PACKAGE.glob("*.py"), _PACKAGE / "py.typed", *_PACKAGE.glob("template/*"))

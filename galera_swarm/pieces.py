@@ -50,7 +50,10 @@ def _open() -> None:
 
 
 def _warn_of_hidden_directories(program: Path) -> None:
-    """Python prefers our packages to a user's directory without `__init__.py`, whatever the path's order."""
+    """Warn of directories that our packages hide.
+
+    Python prefers ours to a user's directory without `__init__.py`, whatever the path's order.
+    """
     for name in (*_PACKAGES, *_BESIDE):
         if any((program / name).glob("*.py")) and not (program / name / "__init__.py").exists():
             fix = "rename yours" if name in _PACKAGES else f"create {name}/__init__.py"

@@ -36,7 +36,10 @@ class File(NamedTuple):
 
 
 def wheel_name(version: str, files: Mapping[str, File]) -> str:
-    """The name of the wheel with these files. It includes their digest, so pip tells two builds apart."""
+    """Return the name of the wheel with these files.
+
+    It includes their digest, so pip distinguishes two builds.
+    """
     digest = hashlib.sha256()
     for path, file in sorted(files.items()):
         digest.update(f"{path}\0{file.executable}\0{len(file.content)}\0".encode() + file.content)
@@ -44,12 +47,12 @@ def wheel_name(version: str, files: Mapping[str, File]) -> str:
 
 
 def version_of(wheel: str) -> str:
-    """The release in a wheel's name, without the digest."""
+    """Return the release in a wheel's name, without the digest."""
     return wheel.split("-")[1].partition("+")[0]
 
 
 def requirements(project: Path) -> str:
-    """The text of a project's requirements.txt with its line ends; empty if there is none."""
+    """Return the text of a project's requirements.txt with its line ends; empty if there is none."""
     try:
         raw = (project / REQUIREMENTS).read_bytes()
     except FileNotFoundError:
@@ -59,7 +62,7 @@ def requirements(project: Path) -> str:
 
 
 def pinned(project: Path) -> str | None:
-    """The name of the wheel that a project pins. Raises CommandError if it pins several."""
+    """Return the name of the wheel that a project pins. Raises CommandError if it pins several."""
     wheels = sorted(set(LINE.findall(requirements(project))))
     if len(wheels) > 1:
         message = f"{project / REQUIREMENTS} pins galera-swarm more than once: {' and '.join(wheels)}"
@@ -68,7 +71,7 @@ def pinned(project: Path) -> str | None:
 
 
 def source(project: Path) -> Path:
-    """The directory of the code that a project runs: the project itself, unless it is thin.
+    """Return the directory of the code that a project runs: the project itself, unless it is thin.
 
     Unpacks the pinned wheel on first use and after the pin has changed. Raises CommandError.
     """
@@ -90,7 +93,10 @@ def source(project: Path) -> Path:
 
 
 def contents(wheel: Path) -> dict[str, File]:
-    """The files of a pinned wheel, without its metadata. Raises CommandError unless they match its name."""
+    """Return the files of a pinned wheel, without its metadata.
+
+    Raises CommandError unless they match its name.
+    """
     # Imported here to keep `--help` fast.
     import zipfile
     import zlib

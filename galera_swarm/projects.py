@@ -24,7 +24,7 @@ _ON_EXISTING = """\
 
 
 def find(start: Path) -> Path:
-    """The project that a directory is in. Raises CommandError when it is in none."""
+    """Return the project that a directory is in. Raises CommandError when it is in none."""
     for directory in (start, *start.parents):
         marks = (f"{pin.DIRECTORY}/record.json", "tools/checkout.py")
         if (directory / "Pulumi.yaml").is_file() and any((directory / mark).is_file() for mark in marks):
@@ -135,7 +135,9 @@ def _write_version(
 
 
 def _refuse_a_pinned_command() -> None:
-    """The command in a project's wheel may hold only a part of a release, and hides the installed one."""
+    """Refuse to run from a project's wheel, which may hold only a part of a release, and hides the installed
+    command.
+    """
     if (carried.source() / pin.MARKER).exists():
         message = (
             f"this galera-swarm ({sys.prefix}) came from a project's pinned wheel, and only runs projects"
@@ -192,7 +194,7 @@ def _refuse_during_deployment(project: Path) -> None:
 
 
 def _is_engine(pid: int) -> bool:
-    """Whether this pid belongs to Pulumi. After a reboot it often belongs to another process."""
+    """Return whether this pid belongs to Pulumi. After a reboot it often belongs to another process."""
     try:
         return Path(f"/proc/{pid}/comm").read_text().strip() == "pulumi"
     except OSError:

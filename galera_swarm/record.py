@@ -31,7 +31,7 @@ class Record:
 
 
 def read(project: Path) -> Record | None:
-    """The record of a project; None when it has none. Raises CommandError when it cannot be read."""
+    """Return the record of a project; None when it has none. Raises CommandError when it cannot be read."""
     file = _file(project)
     try:
         raw = json.loads(file.read_text())
@@ -77,13 +77,13 @@ def replace(file: Path, content: bytes, *, executable: bool) -> None:
 
 
 def digest(content: bytes) -> str:
-    """The digest of a file's content, the same for both kinds of line ends."""
+    """Return the digest of a file's content, the same for both kinds of line ends."""
     text = content if b"\0" in content else content.replace(b"\r\n", b"\n")
     return hashlib.sha256(text).hexdigest()
 
 
 def digest_in(project: Path, path: str) -> str | None:
-    """The digest of a project's file; None if it does not exist.
+    """Return the digest of a project's file; None if it does not exist.
 
     A link, or a file below one, may lead out of the project. It counts as foreign and is never written.
     """
@@ -101,7 +101,10 @@ def digest_in(project: Path, path: str) -> str | None:
 
 
 def _key(is_thin: bool) -> str:
-    """Version 0.2.0 looks for `files`. Without that key, it refuses to update a thin project."""
+    """Return the key of the record's files.
+
+    Version 0.2.0 looks for `files`; without it, it refuses to update a thin project.
+    """
     return "written" if is_thin else "files"
 
 

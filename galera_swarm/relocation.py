@@ -43,7 +43,7 @@ _EDITS = (
 
 
 def relocated(program: dict[str, File]) -> dict[str, File]:
-    """A program that can run apart from its project. Raises CommandError for one that is not known."""
+    """Return a program that can run apart from its project. Raises CommandError for one that is not known."""
     if b"def project_of(" in program["tools/checkout.py"].content:
         return program
     edited = dict(program)

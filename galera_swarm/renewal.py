@@ -37,8 +37,9 @@ class Fate(enum.Enum):
 
 
 def fate(path: str, known: frozenset[str], mine: str | None, theirs: str | None) -> Fate:
-    """What happens to a file, from its digests: `known` in the record, `mine` on disk, `theirs` in the
-    version."""
+    """Return what happens to a file, from its digests: `known` in the record, `mine` on disk, `theirs` in the
+    version.
+    """
     if mine == theirs:
         return Fate.SAME
     if theirs is None:
@@ -65,11 +66,11 @@ class Renewal:
     fates: Mapping[str, Fate]
 
     def paths(self, *fates: Fate) -> list[str]:
-        """The files to which one of these happens."""
+        """Return the files to which one of these happens."""
         return [path for path, fate in self.fates.items() if fate in fates]
 
     def unmerged(self) -> list[str]:
-        """The edited files for which a new version has been saved, or will be."""
+        """Return the edited files for which a new version has been saved, or will be."""
         beside = [path for path in self.paths(Fate.YOURS) if (self.project / BESIDE / path).exists()]
         return sorted([*self.paths(Fate.BOTH), *beside])
 
@@ -108,7 +109,7 @@ class Renewal:
 
 
 def renewal(project: Path, before: Record, source: Path, version: str, name: str) -> Renewal:
-    """What the program in `source` would do to a copied project."""
+    """Return what the program in `source` would do to a copied project."""
     return renewal_to(project, before, carried.program(source, name), version, lambda _path: False)
 
 

@@ -21,7 +21,7 @@ _STACK_FILE = re.compile(r"Pulumi\.[^/]+\.ya?ml")
 
 
 def templates(before: Record, name: str) -> dict[str, File]:
-    """The files that only a thin project has. One that was converted keeps its `tools/setup`."""
+    """Return the files that only a thin project has. One that was converted keeps its `tools/setup`."""
     tools = ["tools/run", "tools/env", *({"tools/setup"} & before.files.keys())]
     return {
         ".gitignore": File((_TEMPLATE / "gitignore").read_bytes()),
@@ -32,13 +32,13 @@ def templates(before: Record, name: str) -> dict[str, File]:
 
 
 def files(program: Mapping[str, File], before: Record, name: str) -> dict[str, File]:
-    """What `new` and `update` write, apart from the pin. Only `new` writes a stack file."""
+    """Return what `new` and `update` write, apart from the pin. Only `new` writes a stack file."""
     shared = SHARED if before.version else (*SHARED, "Pulumi.dev.yaml")
     return {**templates(before, name), **{path: program[path] for path in shared}}
 
 
 def is_left_alone(path: str) -> bool:
-    """Whether a file belongs to the user even while it is unchanged."""
+    """Return whether a file belongs to the user even while it is unchanged."""
     return bool(_STACK_FILE.fullmatch(path)) or path in (".gitattributes", pin.REQUIREMENTS)
 
 

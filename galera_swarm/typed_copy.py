@@ -16,7 +16,9 @@ _IMPORT = re.compile(rf"^( *from )(?=(?:{_PACKAGES})[\w.]* import )".encode(), r
 
 
 def files(root: Path) -> dict[str, bytes]:
-    """The copy of the repository at `root`, and the stub that leads to it, by their paths in the wheel."""
+    """Return the copy of the repository at `root`, and the stub that leads to it, by their paths in the
+    wheel.
+    """
     modules = [path for path in carried.project_files(root) if re.fullmatch(rf"({_PACKAGES})/.*\.py", path)]
     return {
         "galera_swarm/__init__.pyi": b"from galera_swarm._typed.components.public import *\n",

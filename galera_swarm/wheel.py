@@ -40,7 +40,7 @@ class CarriedFiles(BuildHookInterface):  # type: ignore[misc]
     _written: tempfile.TemporaryDirectory[str] | None = None
 
     def _source(self, path: str) -> str:
-        """The file to pack for a path: the file itself, or a temporary copy of what git tracks."""
+        """Return the file to pack for a path: the file itself, or a temporary copy of what git tracks."""
         content = carried.as_tracked(Path(self.root), path)
         return str(Path(self.root) / path) if content is None else self._write(path, content)
 

@@ -171,8 +171,8 @@ def test_help_is_there_before_the_first_project(here: Path, capsys: pytest.Captu
 
 def test_every_command_of_the_real_makefile_is_there_with_the_words_of_make_help() -> None:
     listed = subprocess.run(["make", "help"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    for one in commands(ROOT).values():
-        assert f"  make {one.name:16} {one.words}\n" in listed
+    for target in commands(ROOT).values():
+        assert f"  make {target.name:16} {target.words}\n" in listed
 
 
 def test_make_help_needs_only_programs_that_macos_has(tmp_path: Path) -> None:
