@@ -45,6 +45,7 @@ def reset_script(hostname: str, root: str, *, stores: bool, disk: bool) -> str:
     """
     values: dict[str, str | int] = {
         "data_root": root,
+        "usual_root": DATA_ROOT,
         "daemon_json": "/etc/docker/daemon.json",
         "stop_program": STOP_PROGRAM,
         "stop_seconds": 600,

@@ -1,5 +1,6 @@
-"""What the reset of `rejoin` does with a damaged data disk: real ext4 on one server, without a stack."""
+"""What the reset of `rejoin` does with a damaged data disk: ext4 and btrfs on one server, without a stack."""
 
+import re
 import subprocess
 from collections.abc import Iterator
 
@@ -29,6 +30,27 @@ UNMOUNT = f"umount {DATA}"
 #: The kernel mounts a filesystem with this unknown feature only for reading.
 READABLE = f"{UNMOUNT}; debugfs -w -R 'feature FEATURE_R30' {DISK}"
 UNREADABLE = f"{UNMOUNT}; debugfs -w -R 'clri <2>' {DISK}"
+#: A power cut on a disk that drops writes can lose the newest tree root. The superblock names older ones.
+LOST_TREE_ROOT = f"""
+umount {DISK}; set -e
+apt-get install -y -qq --no-install-recommends btrfs-progs
+mkdir -p {DATA} && mkfs.btrfs -qf -b 256M {DISK}
+uuid=$(blkid -p -s UUID -o value {DISK})
+echo "UUID=$uuid {DATA} btrfs noatime,nofail,x-systemd.device-timeout=0 0 0" >/etc/fstab
+mount {DATA}
+for file in upload second third; do echo kept >{DATA}/$file; sync -f {DATA}; done
+{UNMOUNT}
+root=$(btrfs inspect-internal dump-super {DISK} | awk '$1 == "root" {{ print $2 }}')
+btrfs-map-logical -l "$root" {DISK} | while read -r _ _ _ _ _ offset _; do
+  dd if=/dev/zero of={DISK} bs=4096 seek=$((offset / 4096)) count=1 conv=notrunc,fsync
+done
+"""
+#: Only the newest kernels include `usebackuproot` in `rescue=all`. This gives it its meaning in Linux 6.
+FAKE_MOUNT = """#!/bin/bash
+exec /bin/mount "${@/rescue=all/rescue=nologreplay,rescue=ignorebadroots,rescue=ignoredatacsums}"
+"""
+#: What host preparation keeps of a Docker that it has installed.
+OUR_SETTINGS = "/var/lib/galera-swarm/daemon.json.working"
 
 
 @pytest.fixture(scope="module")
@@ -76,3 +98,39 @@ def test_a_disk_that_does_not_mount(server: str, *, damage: str, may_erase: bool
         assert done.returncode == bool(refusal), done.stderr
         assert refusal in done.stderr
         assert ("ext4" in bash(server, f"blkid -p {DISK}").stdout) == bool(refusal)
+
+
+def test_a_btrfs_that_mounts_from_an_older_tree_root_is_not_erased(server: str) -> None:
+    docker("exec", server, "sh", "-c", LOST_TREE_ROOT, timeout=300)
+    bash(server, f"install /dev/stdin /usr/local/sbin/mount <<'END'\n{FAKE_MOUNT}END")
+    try:
+        done = bash(server, reset_script(NAME, DATA, stores=False, disk=True))
+    finally:
+        docker("exec", server, "rm", "/usr/local/sbin/mount")
+    advice = re.search(r"can still be read with '(mount [^']*)'", done.stderr)
+    assert done.returncode == 1, done.stderr
+    assert advice, done.stderr
+    assert bash(server, f"{advice[1]} {DISK} /mnt && cat /mnt/upload; umount /mnt").stdout == "kept\n"
+
+
+@pytest.mark.parametrize(
+    ("also", "is_refused", "stays_moved"),
+    [
+        ("", True, True),
+        (f"mount --bind {DATA} /var/lib/docker", False, False),
+        ("mkdir -p /var/lib/galera-swarm/before; touch /var/lib/galera-swarm/before/engine", False, True),
+    ],
+    ids=["ours", "also-at-the-usual-place", "the-owners"],
+)
+def test_a_moved_data_root_is_not_left_behind(
+    server: str, *, also: str, is_refused: bool, stays_moved: bool
+) -> None:
+    docker("exec", server, "sh", "-c", f"{PREPARE}echo {{}} >{OUR_SETTINGS}; {also or 'true'}")
+    try:
+        done = bash(server, reset_script(NAME, DATA, stores=False, disk=False))
+        assert (done.returncode, "would be left behind" in done.stderr) == (is_refused,) * 2, done.stderr
+        assert ("swarm" in bash(server, f"ls {DATA}").stdout) == is_refused
+        assert (DATA in bash(server, "cat /etc/docker/daemon.json").stdout) == stays_moved
+    finally:
+        undo = f"rm -f {OUR_SETTINGS} /var/lib/galera-swarm/before/engine"
+        bash(server, f"{undo}; [ ! {DATA} -ef /var/lib/docker ] || umount /var/lib/docker")

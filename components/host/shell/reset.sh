@@ -11,6 +11,15 @@ refuse_locked_disk() {
   done < <(grep -s ^/ "$encrypted_mounts")
 }
 
+settings_are_ours() { [ -e "$state_dir/daemon.json.working" ] && [ ! -e "$state_dir/before/engine" ]; }
+
+# Our daemon.json names no directory, so Docker would start with empty or outdated volumes.
+refuse_moved_directory() {
+  settings_are_ours && grep -qs '"data-root"' "$daemon_json" && [ ! "$data_root" -ef "$usual_root" ] || return 0
+  fail "$daemon_json moves Docker to $data_root, whose volumes would be left behind when that file is restored;" \
+    "stop Docker, mount that directory at $usual_root (also in /etc/fstab), and remove data-root from the file"
+}
+
 # The containers that are not swarm tasks, by their files, which can be read while Docker is down.
 own_containers() {
   find "$data_root/containers" -maxdepth 2 -name config.v2.json -exec grep -q '"ID"' {} \; \
@@ -47,11 +56,12 @@ disk_is_mounted() {
   if disk_is_ours; then [ -e "$data_root/.galera-swarm-disk" ]; else mountpoint -q "$data_root"; fi
 }
 
-# These options skip the journal and damaged trees of ext4, XFS and btrfs.
+# These options skip the journal and damaged trees of ext4, XFS and btrfs. In most kernels `rescue=all` does not fall back to
+# an older tree root. The oldest know that option only without `rescue=`, and the newest take no list of values after it.
 refuse_readable_disk() {
   local options place="$state_dir/disk"
   mkdir -p "$place"
-  for options in ro ro,norecovery ro,rescue=all; do
+  for options in ro ro,norecovery ro,rescue=all ro,usebackuproot ro,rescue=usebackuproot,rescue=all; do
     logged mount -o "$options" "$1" "$place" || continue
     logged umount "$place"
     fail "$1 can still be read with 'mount -o $options', so it is not erased; repair its filesystem, or" \
@@ -110,6 +120,7 @@ delete_unfinished_volumes() {
 reset_node() {
   local working="$state_dir/daemon.json.working"
   refuse_locked_disk
+  refuse_moved_directory
   refuse_own_containers
   end_engine
   recover_disk
@@ -118,7 +129,7 @@ reset_node() {
   logged rm -rf "${data_root:?}/swarm" "$state_dir/node-paused" ||
     fail_with_log "cannot delete the swarm's state; check the filesystem of $data_root"
   delete_unfinished_volumes
-  if [ -e "$working" ] && [ ! -e "$state_dir/before/engine" ] && ! cmp -s "$working" "$daemon_json"; then
+  if settings_are_ours && ! cmp -s "$working" "$daemon_json"; then
     cp -b -S .before-rejoin "$working" "$daemon_json"
   fi
 }
