@@ -5,6 +5,7 @@ A program of its own is installed on the host and run at every boot before the e
 swaps their content and their places at the top of INPUT and DOCKER-USER in one transaction, and only ever
 closes: what it lets pass goes back to the rules of others. The engine never empties DOCKER-USER, so a restart
 of it changes nothing. Where the rules cannot be applied at a boot, the engine does not start.
+The service in `priority.py` runs the program every few seconds, which loads the rules again after a flush.
 
 An existing server with nft gets the same rules in a table of their own, which firewalld never empties.
 """

@@ -2,8 +2,11 @@
 
 A swarm service has no CPU weight (a reservation only places tasks), and Pulumi's Docker provider cannot set
 its OOM score. A program on each server therefore sets both whenever such a container starts.
+
+The same program loads the firewall's rules again after another tool has flushed them.
 """
 
+from components.host.firewall import PROGRAM_PATH as FIREWALL
 from components.host.script import Part, shell, standalone
 
 SERVICE = "galera-swarm-priority"
@@ -13,13 +16,22 @@ COMMANDS = ("/opt/galera-swarm.sh", "/opt/galera-swarm/serve")
 CPU_SHARES = 16384
 #: With -1000, a member that reaches its own memory limit would hang instead of being killed.
 OOM_SCORE = -900
+#: Seconds between two checks of the firewall's rules.
+FIREWALL_SECONDS = 5
 
 
 def program() -> str:
     return standalone(
         "#!/bin/bash",
         "# Overwritten by galera-swarm.",
-        values={"service": SERVICE, "commands": COMMANDS, "cpu_shares": CPU_SHARES, "oom_score": OOM_SCORE},
+        values={
+            "service": SERVICE,
+            "commands": COMMANDS,
+            "cpu_shares": CPU_SHARES,
+            "oom_score": OOM_SCORE,
+            "firewall": FIREWALL,
+            "firewall_seconds": FIREWALL_SECONDS,
+        },
         body="priority_program",
     )
 

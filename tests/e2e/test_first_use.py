@@ -193,8 +193,9 @@ def test_patch_upgrades_docker_26_to_28(site: Site) -> None:
         # With a direct rule, firewalld 2 empties iptables as the earlier releases always do.
         (
             "db-3",
+            # The lock keeps the rules from returning before their loss is seen.
             "firewall-cmd --direct --add-rule ipv4 filter INPUT 0 -p tcp --dport 9 -j DROP;"
-            " firewall-cmd --reload; ! iptables -S | grep GALERA",
+            " flock /var/lib/galera-swarm sh -c 'firewall-cmd --reload; ! iptables -S | grep GALERA'",
         ),
     ],
     ids=["ufw off", "ufw on", "firewalld", "firewalld with a direct rule"],

@@ -13,12 +13,9 @@ complain() {
 interface_of() {
   [ -n "$2" ] || return 0
   name="$(ip -o addr show to "$2" 2>/dev/null | awk '{ print $2; exit }')"
-  if [ -n "$name" ]; then
-    mkdir -p "$state"
-    echo "$name" >"$state/interface.$1"
-  else
-    name="$(cat "$state/interface.$1" 2>/dev/null || true)"
-  fi
+  last="$(cat "$state/interface.$1" 2>/dev/null || true)"
+  name="${name:-$last}"
+  [ "$name" = "$last" ] || echo "$name" >"$state/interface.$1" # a full disk must not keep the ports open
   [ -n "$name" ] || complain "no interface carries the $1 address $2; look at 'ip addr' and run again"
   echo "$name"
 }
@@ -119,7 +116,32 @@ if [ "${1:-start}" = boot ]; then
   exec sh "$0"
 fi
 
-[ "${1:-start}" != remove ] || closes=no public_address='' private_address=''
+# The rules as the kernel has them, without those of others.
+loaded_rules() {
+  for command in iptables ip6tables; do
+    "$command" -w 10 -S | grep -e GALERA-SWARM -e '-j DOCKER-USER$' || true
+  done
+  [ -z "${peer_ports:-}" ] || nft list table inet galera-swarm || true
+} 2>/dev/null
+
+# Two runs at once could leave the older rules. Any user can hold this lock, so it only delays a run.
+mkdir -p "$state"
+exec 8<"$state"
+flock -w 10 8 || true
+
+# `keep CHECKSUM` loads the rules again unless they still have the checksum that its last run printed.
+case "${1:-start}" in
+  keep)
+    [ "$closes" = yes ] && [ ! -e "$state/firewall.removed" ] || exit 0
+    if [ "$(loaded_rules | cksum)" = "${2:-}" ]; then echo "$2" && exit 0; fi
+    case "${2:-}" in [0-9]*) echo "galera-swarm: firewall: the rules were changed or flushed; loading them again" >&2 ;; esac
+    ;;
+  remove)
+    closes=no public_address='' private_address=''
+    touch "$state/firewall.removed" || true
+    ;;
+  *) rm -f "$state/firewall.removed" ;;
+esac
 public="$(interface_of public "$public_address")"
 private="$(interface_of private "$private_address")"
 
@@ -131,4 +153,10 @@ if ip6tables -w 10 -S INPUT >/dev/null 2>&1; then
 -p udp -m udp --sport 547 --dport 546"
 elif [ -n "$public" ] && ! ipv6_is_off; then
   complain "ip6tables fails, and $public would stay open over IPv6; look at 'ip6tables -S', or switch IPv6 off there"
+fi
+
+# The other tool may still be at work, so a checksum counts only when two loads in a row have given it.
+if [ "${1:-start}" = keep ]; then
+  checksum="$(loaded_rules | cksum)"
+  if [ "${2:-}" = "new $checksum" ]; then echo "$checksum"; else echo "new $checksum"; fi
 fi

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # the names are assigned from the plan, in front of this part
-# Raises the CPU weight and lowers the OOM score of members and load balancers. Its values stand above it.
+# Raises the CPU weight and lowers the OOM score of members and load balancers, and keeps the firewall's rules loaded.
+# Its values stand above it.
 
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
@@ -28,8 +29,17 @@ protect() { # PID
   for child in $children; do protect "$child" || true; done
 }
 
+keep_firewall() {
+  local checksum=''
+  while :; do
+    checksum="$(timeout 60 "$firewall" keep "$checksum")"
+    sleep "$firewall_seconds"
+  done
+}
+
 # A call to a stopped Docker would start it through its socket unit.
 run() {
+  keep_firewall &
   while :; do
     if grep -qsx dockerd "/proc/$(cat /run/docker.pid 2>/dev/null)/comm"; then
       started_containers | while read -r container; do prefer "$container"; done

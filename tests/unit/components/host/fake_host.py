@@ -62,6 +62,10 @@ class FakeHost(Namespaces):
         (self.room / "program").write_text(program)
         self.run("host", f"sh {self.room}/program {argument}")
 
+    def keep(self, checksum: str) -> "subprocess.CompletedProcess[str]":
+        """One of the checks that the service on each server makes with the program."""
+        return self.run("host", f"sh {self.room}/program keep '{checksum.strip()}'")
+
     def answers(self, where: str, address: str, ports: Collection[int], source: str = "") -> set[int]:
         """Those of the ports that take a connection from there, which comes from the address `source`."""
         return {port for _, port in self.reached(where, [(address, port) for port in ports], source)}
