@@ -57,7 +57,7 @@ class Departure:
         self._clear(addresses)
 
     def _is_there(self) -> bool:
-        """Whether the node answers, or is still part of the remaining nodes' cluster."""
+        """Return whether the node answers, or is still part of the remaining nodes' cluster."""
         views = self.nodes.views()
         if self.leaver in views:
             return True
@@ -74,7 +74,7 @@ class Departure:
             lambda views: disagreement(views, self.nodes.silent, names),
         )
         try:
-            self.nodes.tell(self.leaver, "quiesce")
+            self.nodes.run(self.leaver, "quiesce")
         except RefusedError as exc:
             if exc.code != ENTERPRISE_ONLY and "enterprise" not in exc.reason.lower():
                 raise AerospikeError(self._failed(f"does not quiesce: {exc}")) from exc
@@ -90,7 +90,7 @@ class Departure:
             raise
 
     def _rely_on_other_copies(self) -> None:
-        """For Community Edition: refuse if this node holds the only replica of any record."""
+        """Refuse, in Community Edition, if this node holds the only replica of any record."""
         try:
             factors = {
                 name: number(facts, "effective_replication_factor", 1)
@@ -107,16 +107,16 @@ class Departure:
                 raise AerospikeError(self._failed(message))
 
     def _namespaces(self) -> dict[str, dict[str, str]]:
-        """The leaving node's namespaces with their statistics. Raises InfoError or SshError."""
-        names = [name for name in self.nodes.tell(self.leaver, "namespaces").split(";") if name]
-        return {name: pairs(self.nodes.tell(self.leaver, f"namespace/{name}")) for name in names}
+        """Return the leaving node's namespaces with their statistics. Raises InfoError or SshError."""
+        names = [name for name in self.nodes.run(self.leaver, "namespaces").split(";") if name]
+        return {name: pairs(self.nodes.run(self.leaver, f"namespace/{name}")) for name in names}
 
     def _recluster(self, names: Sequence[str]) -> None:
         """Send `recluster` to every node, since only the principal accepts it, and any node may be that."""
         answered = []
         for name in names:
             try:
-                answered.append(self.nodes.tell(name, "recluster"))
+                answered.append(self.nodes.run(name, "recluster"))
             except (InfoError, SshError) as exc:
                 answered.append(str(exc))
         if "ok" not in answered:
@@ -136,7 +136,7 @@ class Departure:
     def _undo_quiesce(self, names: Sequence[str]) -> None:
         """Revert a handover that cannot finish, as far as the nodes answer."""
         try:
-            self.nodes.tell(self.leaver, "quiesce-undo")
+            self.nodes.run(self.leaver, "quiesce-undo")
             self._recluster(names)
         except (InfoError, SshError, AerospikeError) as exc:
             print(f"warning: {self.leaver} stays quiesced: {exc}", file=sys.stderr)
@@ -161,7 +161,7 @@ class Departure:
             return None  # Its server went away, and the container with it.
 
     def _addresses(self) -> list[str]:
-        """The node's IP addresses, which other nodes may have as seeds."""
+        """Return the node's IP addresses, which other nodes may have as seeds."""
         template = "{{range .NetworkSettings.Networks}}{{println .IPAddress}}{{end}}"
         try:
             server = self.nodes.session(self.leaver)
@@ -181,7 +181,7 @@ class Departure:
             commands = [f"tip-clear:host-port-list={','.join(mine)}"] if mine else []
             for command in [*commands, "services-alumni-reset"]:
                 try:
-                    self.nodes.tell(name, command)
+                    self.nodes.run(name, command)
                 except RefusedError:
                     continue  # The discovery agent has already done it.
                 except (InfoError, SshError) as exc:
@@ -213,7 +213,7 @@ class Departure:
 
 
 def _containers(server: Session, service: str) -> str:
-    """A message that names the service's running containers on its server; empty if there are none."""
+    """Return a message that names the service's running containers on its server; empty if there are none."""
     done = server.run(list_containers(service), timeout_seconds=DOCKER_SECONDS)
     found = done.stdout.split()
     return f"container {' '.join(found)} still runs" if found else ""

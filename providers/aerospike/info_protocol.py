@@ -26,7 +26,7 @@ class Stream(Protocol):
         """Send everything."""
 
     def recv(self, size: int, /) -> bytes:
-        """At most so many bytes; none at the end."""
+        """Return at most this many bytes; none at the end."""
 
 
 class InfoError(Exception):
@@ -43,7 +43,7 @@ class RefusedError(InfoError):
 
 
 def request(commands: Sequence[str]) -> bytes:
-    """The bytes that ask for these commands. Raises ValueError for one that is not a single line."""
+    """Return the bytes that ask for these commands. Raises ValueError for one that is not a single line."""
     for command in commands:
         if not command or "\n" in command or "\t" in command:
             message = f"not an info command: {command!r}"
@@ -52,12 +52,15 @@ def request(commands: Sequence[str]) -> bytes:
 
 
 def framed(body: bytes) -> bytes:
-    """A body behind its header."""
+    """Return a body behind its header."""
     return bytes((VERSION, TYPE_INFO)) + len(body).to_bytes(6, "big") + body
 
 
 def body_length(header: bytes) -> int:
-    """The length that a header announces. Raises InfoError for anything that is no header of an answer."""
+    """Return the length that a header announces.
+
+    Raises InfoError for anything that is no header of an answer.
+    """
     if len(header) != HEADER_BYTES:
         message = f"the answer was cut off after {len(header)} of {HEADER_BYTES} bytes of its header"
         raise InfoError(message)
@@ -72,7 +75,7 @@ def body_length(header: bytes) -> int:
 
 
 def answers(body: bytes) -> dict[str, str]:
-    """The value of each command. Raises InfoError for a line that is no answer."""
+    """Return the value of each command. Raises InfoError for a line that is no answer."""
     try:
         text = body.decode()
     except UnicodeDecodeError as exc:
@@ -105,7 +108,7 @@ def ask(stream: Stream, *commands: str) -> dict[str, str]:
 
 
 def checked(command: str, value: str) -> str:
-    """The value. Raises RefusedError where it is the node's word for an error."""
+    """Return the value. Raises RefusedError where it is the node's word for an error."""
     head, _, rest = value.partition(":")
     if head.lower() in ("error", "fail"):
         code, _, reason = rest.partition(":")
@@ -118,12 +121,14 @@ def checked(command: str, value: str) -> str:
 
 
 def pairs(text: str) -> dict[str, str]:
-    """`a=1;b=2` as a mapping; of a key that comes twice the last value, and nothing of what has no `=`."""
+    """Parse `a=1;b=2` into a mapping. A repeated key keeps its last value; parts without `=` are dropped."""
     return dict(part.split("=", 1) for part in text.split(";") if "=" in part)
 
 
 def seeds(network: str) -> list[tuple[str, int]]:
-    """Host and port of each mesh seed in the answer to `get-config:context=network`, tips among them."""
+    """Return the host and port of each mesh seed, tips included, in the answer to
+    `get-config:context=network`.
+    """
     found = []
     for part in network.split(";"):
         key, _, value = part.partition("=")
@@ -133,22 +138,22 @@ def seeds(network: str) -> list[tuple[str, int]]:
     return found
 
 
-def namespaces(talk: Callable[..., Mapping[str, str]]) -> dict[str, dict[str, str]]:
-    """The statistics of each namespace of a node. talk: sends commands to it. Raises InfoError."""
-    names = checked("namespaces", talk("namespaces")["namespaces"]).split(";")
+def namespaces(send: Callable[..., Mapping[str, str]]) -> dict[str, dict[str, str]]:
+    """Return the statistics of each namespace of a node. `send` sends commands to it. Raises InfoError."""
+    names = checked("namespaces", send("namespaces")["namespaces"]).split(";")
     commands = {name: f"namespace/{name}" for name in names}
-    found = talk(*commands.values())
+    found = send(*commands.values())
     return {name: pairs(checked(command, found[command])) for name, command in commands.items()}
 
 
 def number(facts: Mapping[str, str], key: str, default: int = 0) -> int:
-    """A whole number of the statistics; the default where it is missing or no number."""
+    """Return a whole number of the statistics; the default where it is missing or no number."""
     value = facts.get(key, "")
     return int(value) if value.isascii() and value.isdecimal() else default
 
 
 def _exactly(stream: Stream, size: int) -> bytes:
-    """So many bytes. Raises InfoError if the stream ends before; its own errors pass."""
+    """Read exactly this many bytes. Raises InfoError if the stream ends before; its own errors pass."""
     parts: list[bytes] = []
     left = size
     while left:
@@ -162,7 +167,7 @@ def _exactly(stream: Stream, size: int) -> bytes:
 
 
 def _first_word(found: Mapping[str, str]) -> str:
-    """The node's answer instead of the expected one, such as that it wants a login."""
+    """Return the node's answer instead of the expected one, such as that it wants a login."""
     for command, value in found.items():
         return f"; it answered {command} {value}"[:120]
     return ""

@@ -43,7 +43,7 @@ class NodeView:
     seeds: tuple[tuple[str, int], ...]
 
     def shown(self) -> str:
-        """A description for messages."""
+        """Return a description for messages."""
         if not self.is_member:
             return "forming a cluster"
         left = f", {self.remaining} partitions to move" if self.remaining else ""
@@ -54,7 +54,7 @@ class Nodes:
     """Queries the nodes in parallel, over SSH sessions that are kept open and reopened when they break."""
 
     def __init__(self, nodes: Sequence[Mapping[str, Any]], port: int) -> None:
-        """port: of the nodes that have no `port` of their own."""
+        """`port` applies to the nodes that have no `port` of their own."""
         self._ports = {str(node["node"]): int(node.get("port", port)) for node in nodes}
         self._ssh = {str(node["node"]): node["ssh"] for node in nodes}
         self._links: dict[str, tuple[AbstractContextManager[Session], Session]] = {}
@@ -72,22 +72,22 @@ class Nodes:
             self._drop(name)
 
     def views(self, names: Sequence[str] | None = None) -> dict[str, NodeView]:
-        """The view of each node that answers."""
+        """Return the view of each node that answers."""
         asked = list(self._ssh if names is None else names)
         with ThreadPoolExecutor(max_workers=max(1, len(asked))) as pool:
             found = dict(zip(asked, pool.map(self._view, asked), strict=True))
         return {name: view for name, view in found.items() if view is not None}
 
     def ask(self, name: str, *commands: str) -> dict[str, str]:
-        """A node's answers, including error replies. Raises SshError or InfoError."""
+        """Return a node's answers, including error replies. Raises SshError or InfoError."""
         return over(self.session(name), self._ports[name], name, *commands)
 
-    def tell(self, name: str, command: str) -> str:
+    def run(self, name: str, command: str) -> str:
         """Run one command. Raises RefusedError if the node refuses it, or SshError or InfoError."""
         return checked(command, self.ask(name, command)[command])
 
     def session(self, name: str) -> Session:
-        """The session to a node's server. Raises SshError."""
+        """Return the session to a node's server. Raises SshError."""
         if name not in self._links:
             link = connect(Target.from_inputs(self._ssh[name]), deadline_seconds=CONNECT_SECONDS)
             self._links[name] = (link, link.__enter__())
@@ -154,7 +154,7 @@ def disagreement(
     *,
     size: int | None = None,
 ) -> str | None:
-    """Why the wanted nodes do not form one cluster without pending migrations, or None if they do.
+    """Return why the wanted nodes do not form one cluster without pending migrations, or None if they do.
 
     size: the exact cluster size to expect. By default, any size that includes the wanted nodes will do.
     """

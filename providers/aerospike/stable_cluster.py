@@ -125,7 +125,7 @@ def _names(props: Mapping[str, Any]) -> list[str]:
 
 
 def _outputs(views: Mapping[str, NodeView], names: Sequence[str]) -> dict[str, Any]:
-    """The resource's outputs. For a split cluster, they describe its largest part."""
+    """Return the resource's outputs. For a split cluster, they describe its largest part."""
     largest = max(views.values(), key=lambda view: (view.is_member, view.size), default=None)
     return {
         "size": largest.size if largest else 0,

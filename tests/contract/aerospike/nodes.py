@@ -123,8 +123,8 @@ def cluster(
     """Nodes 1 to `count`, all with the same seeds. `net` is a prefix 127.x.y that no other test uses."""
     listed = "\n".join(f"    mesh-seed-address-port {net}.{seed} 3002" for seed in seeds)
     nodes = []
-    for one in range(1, count + 1):
-        node = Node(one, net, directory / f"{net}.{one}.conf", edition, directory / f"{net}.{one}.work")
+    for index in range(1, count + 1):
+        node = Node(index, net, directory / f"{net}.{index}.conf", edition, directory / f"{net}.{index}.work")
         node.new_container()
         node.conf.write_text(
             _CONF.format(
@@ -132,7 +132,7 @@ def cluster(
                 address=node.address,
                 seeds=listed,
                 copies=copies,
-                number=one,
+                number=number,
                 work=node.work,
             )
         )

@@ -28,7 +28,7 @@ def test_nodes_with_no_seed_become_one_cluster_and_the_departed_is_cleared(
         named.remove(departed.address)
         eventually("a cluster of two", lambda: is_one(all_nodes))
         rounds = [agent.round() for _ in range(3)]
-        assert [len(one.cleared) for one in rounds] == [0, 0, 2]
+        assert [len(result.cleared) for result in rounds] == [0, 0, 2]
         assert rounds[-1].is_whole
         for node in all_nodes:
             known = {host for host, _ in seeds(node.ask("get-config:context=network"))}

@@ -243,8 +243,8 @@ def test_a_refresh_reports_a_lost_node_and_plans_no_change(four: tuple[list[Node
     assert seen.outs is not None
     assert (seen.outs["size"], seen.outs["node_ids"][3]) == (3, "")
     assert StableClusterProvider().diff("aerospike", seen.outs, given).changes is False
-    one = joining(servers, "aerospike-4")
-    read = JoinedNodeProvider().read("aerospike-4", {**one, "state": "joined"})
+    node = joining(servers, "aerospike-4")
+    read = JoinedNodeProvider().read("aerospike-4", {**node, "state": "joined"})
     assert read.outs is not None
     assert read.outs["state"] == "silent"
-    assert JoinedNodeProvider().diff("aerospike-4", read.outs, one).changes is False
+    assert JoinedNodeProvider().diff("aerospike-4", read.outs, node).changes is False
