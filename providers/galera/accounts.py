@@ -30,18 +30,18 @@ POLICY_ADVICE = (
 
 
 def stored_password(connection: "SqlConnection", user: str, host: str) -> str | None:
-    """The account's password hash, or None if there is no such account."""
+    """Return the account's password hash, or None if there is no such account."""
     found = rows(connection, _SELECT, user, host)
     return _text(found[0][0]) if found else None
 
 
 def is_password(password: str, stored: str) -> bool:
-    """Whether `stored` is the password's hash, in MariaDB's or MySQL's format."""
+    """Return whether `stored` is the password's hash, in MariaDB's or MySQL's format."""
     return stored == password_hash(password) or is_form_of(password, stored)
 
 
 def further_hashes(connection: "SqlConnection", user: str, host: str) -> list[str]:
-    """The hashes of the passwords that an existing account accepts after its first; MySQL has none."""
+    """Return the hashes of the passwords that an existing account accepts after its first; MySQL has none."""
     if not is_mariadb(connection):
         return []
     created = _text(rows(connection, "SHOW CREATE USER %s@%s", user, host)[0][0])
@@ -49,7 +49,7 @@ def further_hashes(connection: "SqlConnection", user: str, host: str) -> list[st
 
 
 def restrictions(connection: "SqlConnection", user: str, host: str) -> tuple[bool, int]:
-    """Whether an existing account requires TLS, and its connection limit; 0 is none."""
+    """Return whether an existing account requires TLS, and its connection limit; 0 is none."""
     statement = "SELECT ssl_type, max_user_connections FROM mysql.user WHERE User = %s AND Host = %s"
     ((tls, limit),) = rows(connection, statement, user, host)
     return bool(tls), int(limit)
@@ -77,7 +77,10 @@ def set_password(
 def create_if_missing(
     connection: "SqlConnection", user: str, host: str, passwords: tuple[str, str | None], clauses: str
 ) -> None:
-    """One statement, so that members which have the account keep it as it is. See `set_password`."""
+    """Create the account in one statement, so that members which have the account keep it as it is.
+
+    See `set_password`.
+    """
     password, previous = passwords
     form, *hashes = _prepare(connection, password)
     if previous:
@@ -93,7 +96,7 @@ def set_passwords(connection: "SqlConnection", accounts: Sequence[tuple[object, 
 
 
 def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
-    """The IDENTIFIED clause and its hash. Also keeps this session out of the slow log."""
+    """Return the IDENTIFIED clause and its hash. Also keeps this session out of the slow log."""
     if not is_mariadb(connection):  # MySQL masks it
         return _MYSQL, stored_form(password)
     # The other members would apply the statement that this one refuses, and vote it out.
@@ -105,12 +108,14 @@ def _prepare(connection: "SqlConnection", password: str) -> tuple[str, str]:
 
 
 def is_mariadb(connection: "SqlConnection") -> bool:
-    """Whether the version looks like "10.11.6-MariaDB-0+deb12u1", as opposed to "8.0.43-34.1"."""
+    """Return whether the version looks like "10.11.6-MariaDB-0+deb12u1", as opposed to "8.0.43-34.1"."""
     return "mariadb" in _text(rows(connection, "SELECT VERSION()")[0][0]).lower()
 
 
 def password_hash(password: str) -> str:
-    """The mysql_native_password hash, which keeps the password itself off the server and out of its logs."""
+    """Return the mysql_native_password hash, which keeps the password itself off the server and out of its
+    logs.
+    """
     inner = hashlib.sha1(password.encode(), usedforsecurity=False).digest()
     return "*" + hashlib.sha1(inner, usedforsecurity=False).hexdigest().upper()
 

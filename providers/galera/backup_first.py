@@ -45,7 +45,7 @@ def ensure_backup(
     if health is None or _is_fresh(health.stdout):
         return
     turn = _first_answer(members, "ask turn")
-    taking = [one for one in members if turn and one["member"] == turn.stdout.strip()]
+    taking = [member for member in members if turn and member["member"] == turn.stdout.strip()]
     why = _take_backup(taking[0]) if taking else health.stderr.strip() or "no agent can take one"
     if why:
         message = (
@@ -62,7 +62,7 @@ def _is_fresh(health: str) -> bool:
 
 
 def _first_answer(members: Sequence[Mapping[str, Any]], request: str) -> Completed | None:
-    """The first successful answer of an agent, else the last failure. None if no agent is running."""
+    """Return the first successful answer of an agent, else the last failure. None if no agent is running."""
     refused = None
     for member in members:
         try:

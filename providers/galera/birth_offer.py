@@ -37,7 +37,7 @@ class BirthOffer:
         database: Sequence[str] | None = None,
         accounts: Sequence[Sequence[str]] = (),
     ) -> None:
-        """scripts: file name to path on this machine."""
+        """`scripts` maps file names to paths on this machine."""
         self.permit = permit
         self._scripts = {name: Path(path) for name, path in sorted(scripts.items())}
         self._notes = {
@@ -51,7 +51,10 @@ class BirthOffer:
 
     @cached_property
     def digest(self) -> str:
-        """A digest of everything but the permit. Empty without scripts, which the other files only serve."""
+        """Return a digest of everything but the permit.
+
+        Empty without scripts, which the other files only serve.
+        """
         if not self._scripts:
             return ""
         whole = hashlib.sha256(repr(self._notes).encode())
@@ -62,7 +65,7 @@ class BirthOffer:
 
     @property
     def text(self) -> str:
-        """The content of the file `permit`, which identifies the offer."""
+        """Return the content of the file `permit`, which identifies the offer."""
         return f"{self.permit}\n" + (f"{self.digest}\n" if self.digest else "")
 
     def place(self, server: Session, mountpoint: str, sent: Callable[[str, int], None]) -> None:
@@ -111,7 +114,7 @@ class BirthOffer:
 
 
 def _chunks(path: Path) -> Iterator[bytes]:
-    """The file in chunks. An empty file yields one empty chunk."""
+    """Yield the file in chunks. An empty file yields one empty chunk."""
     with _read(path) as file:
         chunk = file.read(CHUNK_BYTES)
         yield chunk

@@ -101,7 +101,7 @@ class ClusterBirthProvider(StatelessProvider):
         GaleraError reports which volume holds data, what the member waits for, or why it gave up. A failed
         bootstrap is not retried in the same run; the next run uploads the scripts as they are by then.
         """
-        members = {str(one["member"]): one for one in props["ssh_of_members"]}
+        members = {str(member["member"]): member for member in props["ssh_of_members"]}
         first = members[str(props["first"])]
         permit = permit_id(str(props["cluster_name"]), str(first["member"]), str(first["volume"]))
         states = _inspect_volumes(list(members.values()))
@@ -127,7 +127,7 @@ class ClusterBirth(Resource, module="galera", name="ClusterBirth"):
 
 
 def permit_id(cluster_name: str, first: str, volume: str) -> str:
-    """A permit ID that is the same in every attempt with this cluster, member and volume."""
+    """Return a permit ID that is the same in every attempt with this cluster, member and volume."""
     text = json.dumps([cluster_name, first, volume])
     return f"birth-{hashlib.sha256(text.encode()).hexdigest()[:24]}"
 
@@ -185,7 +185,7 @@ class _Bootstrap:
         self._most = 0
 
     def until_primary(self) -> str:
-        """The cluster UUID, once the member has used the permit."""
+        """Return the cluster UUID, once the member has used the permit."""
         with self._stack:
             return self._patience.until(
                 self._poll,
@@ -225,7 +225,7 @@ class _Bootstrap:
             self._patience.report(self._member, message)
 
     def _cluster_uuid(self, server: Session) -> str:
-        """The cluster UUID once the member has recorded the end of this bootstrap, and "" before that.
+        """Return the cluster UUID once the member has recorded the end of this bootstrap, and "" before that.
 
         Raises GaleraError if the member has refused this offer; the refusal of an earlier one is ignored.
         """
@@ -251,7 +251,7 @@ class _Bootstrap:
         )
 
     def _progress_text(self, reason: str) -> str:
-        """The member's last log line, or `reason` if its server is unreachable."""
+        """Return the member's last log line, or `reason` if its server is unreachable."""
         if self._server is None:
             return reason
         lines = last_words(self._server, self._service)

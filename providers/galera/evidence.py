@@ -11,7 +11,7 @@ PREFIX = "galera-swarm: "
 
 
 def last_words(server: Session, service: str, lines: int = 1) -> list[str]:
-    """The last decisions in the log of the member's newest container, without the prefix.
+    """Return the last decisions in the log of the member's newest container, without the prefix.
 
     Empty if there is no container. An SSH failure is returned as a line, not raised.
     """
@@ -27,6 +27,9 @@ def last_words(server: Session, service: str, lines: int = 1) -> list[str]:
 
 
 def evidence(server: Session, service: str) -> str:
-    """The member's last decisions, indented for the end of an error message. Empty if it logged none."""
+    """Return the member's last decisions, indented for the end of an error message.
+
+    Empty if it logged none.
+    """
     lines = last_words(server, service, EVIDENCE_LINES)
     return "".join(f"\n  {PREFIX}{line}" for line in lines)

@@ -34,7 +34,7 @@ _ALL_OF_MYSQL = frozenset({
 
 
 def problem(grant: Mapping[str, Any]) -> str | None:
-    """Why a declared grant cannot be used, or None."""
+    """Return why a declared grant cannot be used, or None."""
     on = _ON.fullmatch(str(grant.get("on")))
     if on is None or (on["database"] == "*" and on["table"] != "*"):
         return f"{grant.get('on')!r} is not something to grant on: write app.*, app.orders or *.*"
@@ -50,7 +50,7 @@ def declared(grants: Iterable[Mapping[str, Any]]) -> dict[str, frozenset[str]]:
     found: dict[str, frozenset[str]] = {}
     for grant in grants:
         on = _grant_object(str(grant["on"]))
-        wanted = frozenset(_privilege(str(one)) for one in grant["privileges"])
+        wanted = frozenset(_privilege(str(privilege)) for privilege in grant["privileges"])
         found[on] = _normalised(found.get(on, frozenset()) | wanted)
     return found
 
@@ -62,7 +62,7 @@ def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
         match = _SHOWN.fullmatch(line.strip())
         if match is None:
             continue
-        privileges = {_privilege(one) for one in match["privileges"].split(",")} - {"USAGE"}
+        privileges = {_privilege(privilege) for privilege in match["privileges"].split(",")} - {"USAGE"}
         if " WITH GRANT OPTION" in match["rest"]:
             privileges.add("GRANT OPTION")
         if privileges:
@@ -71,12 +71,12 @@ def shown(lines: Sequence[str]) -> dict[str, frozenset[str]]:
 
 
 def is_demoted(lines: Sequence[str]) -> bool:
-    """By SHOW GRANTS: whether the account gets READ_ONLY ADMIN back when the cluster accepts writes."""
+    """Return whether SHOW GRANTS says that the account regains READ_ONLY ADMIN once writes are allowed."""
     return DEMOTED in shown(lines) or any(line.startswith(_FORMER_MARK) for line in lines)
 
 
 def beyond(grants: Grants, others: Grants) -> Grants:
-    """The privileges of `grants` that `others` do not include."""
+    """Return the privileges of `grants` that `others` do not include."""
     found = {}
     for on, privileges in grants.items():
         held = others.get(on, frozenset())
@@ -88,12 +88,12 @@ def beyond(grants: Grants, others: Grants) -> Grants:
 
 
 def granting(grants: Grants) -> list[str]:
-    """The statements that add these privileges. The caller appends the account to each."""
+    """Return the statements that add these privileges. The caller appends the account to each."""
     return [f"GRANT {part} ON {on} TO " for on in sorted(grants) for part in _parts(grants[on])]
 
 
 def revoking(grants: Grants, has: Grants) -> list[str]:
-    """The statements that remove these privileges. REVOKE fails on an object without any grant."""
+    """Return the statements that remove these privileges. REVOKE fails on an object without any grant."""
     todo = []
     for on in sorted(grants):
         if held := has.get(on) or has.get(on.lower()):  # lower_case_table_names

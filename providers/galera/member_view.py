@@ -41,17 +41,17 @@ class SqlView:
 
     @property
     def is_synced(self) -> bool:
-        """Synced in a Primary component, and taking queries."""
+        """Return whether the member is Synced in a Primary component, and takes queries."""
         return self.state == "Synced" and self.component == "Primary" and self.is_ready
 
 
 def seated_name(service: str, server: str) -> str:
-    """The name of a member of a shared service. It is named after its server, which holds its data."""
+    """Return the name of a member of a shared service. It is named after its server, which holds its data."""
     return f"{service}-{server}"
 
 
 def _listed(manager: Session, cluster: str, columns: str, doing: str) -> list[str]:
-    """One line for each member service of the cluster, in the Docker format `columns`."""
+    """Return one line for each member service of the cluster, in the Docker format `columns`."""
     label = shlex.quote(f"label={CLUSTER_LABEL}={cluster}")
     output = must_when_led(
         manager,
@@ -63,7 +63,7 @@ def _listed(manager: Session, cluster: str, columns: str, doing: str) -> list[st
 
 
 def expected_size(manager: Session, cluster: str, absent: Sequence[str]) -> int:
-    """The cluster size that its services imply, without the members listed as absent.
+    """Return the cluster size that its services imply, without the members listed as absent.
 
     A pinned service counts as at least one, since a member that was stopped by hand is still a member. A
     service with seats ("max 1 per node") counts its tasks, but no more than its seats: a replacement server
@@ -83,7 +83,7 @@ def expected_size(manager: Session, cluster: str, absent: Sequence[str]) -> int:
 
 
 def _seated_size(manager: Session, services: Mapping[str, int], absent: Sequence[str]) -> int:
-    """The number of members in services with seats, given each service's number of tasks."""
+    """Return the number of members in services with seats, given each service's number of tasks."""
     known = nodes(manager) if services else []
     size = 0
     for service, tasks in services.items():
@@ -111,7 +111,7 @@ def resume_roll(manager: Session, service: str, cluster: str, members: int) -> b
 
 
 def own_tables(server: Session, container: str) -> str:
-    """Whether the member's system tables match its server version (services/galera/server/upgrade.sh).
+    """Return whether the member's system tables match its server version (services/galera/server/upgrade.sh).
 
     Returns "fit", "behind" during their upgrade, or "failed" with the number of attempts and the reason.
     Empty if the member does not report it. Raises CommandFailedError if the container does not answer.
@@ -126,7 +126,7 @@ def own_tables(server: Session, container: str) -> str:
 def awaits_upgrade(
     manager: Session, server: Session, container: str, cluster: str, service: str
 ) -> list[str]:
-    """The members that are missing only because the upgrade has not reached them yet.
+    """Return the members that are missing only because the upgrade has not reached them yet.
 
     A member with an older image cannot join once all present members have the newer one. Empty if members are
     missing for another reason. Assumes one service per member.
@@ -136,14 +136,14 @@ def awaits_upgrade(
     view = server.run(
         f"docker exec {shlex.quote(container)} cat {_RUN_DIR}/view_now", timeout_seconds=READ_SECONDS
     )
-    present = {one.split("/")[1] for one in view.stdout.partition(" ")[2].split(",") if "/" in one}
+    present = {entry.split("/")[1] for entry in view.stdout.partition(" ")[2].split(",") if "/" in entry}
     older = {name for name, image in images.items() if image != images.get(service)}
     missing = images.keys() - present
     return sorted(missing) if missing and missing == older else []
 
 
 def sql_view(connection: "SqlConnection") -> SqlView:
-    """The member's wsrep status. Works even before the member accepts queries."""
+    """Return the member's wsrep status. Works even before the member accepts queries."""
     names = ", ".join(f"'{name}'" for name in _STATUS)
     status = values(connection, f"SHOW GLOBAL STATUS WHERE Variable_name IN ({names})")
     variables = values(
@@ -162,7 +162,7 @@ def sql_view(connection: "SqlConnection") -> SqlView:
 
 
 def data_kilobytes(server: Session, container: str) -> int:
-    """The size of a container's data volume, or 0 if it cannot be measured."""
+    """Return the size of a container's data volume, or 0 if it cannot be measured."""
     mount = '{{range .Mounts}}{{if eq .Destination "/var/lib/mysql"}}{{.Source}}{{end}}{{end}}'
     done = server.run(
         f'du -sk "$(docker inspect -f {shlex.quote(mount)} {shlex.quote(container)})" | cut -f 1',

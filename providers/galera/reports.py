@@ -34,7 +34,9 @@ class Report:
 
 
 def parse_report(line: str) -> Report:
-    """A line of the log, with or without its prefix, or the content of the file `reason` or `incident`."""
+    """Return a line of the log, with or without its prefix, or the content of the file `reason` or
+    `incident`.
+    """
     line = line.removeprefix(PREFIX).rstrip()
     if tagged := _TAGGED.fullmatch(line):
         is_known = int(tagged["version"]) == VERSION

@@ -51,12 +51,12 @@ class RolledMember:
         logged = [line.removeprefix(PREFIX).rstrip() for line in lines]
         reports = [parse_report(line) for line in logged]
         self.words = f"{node}: {reports[-1].text}" if reports else ""
-        self._progress.update(f"{task} {one.text}" for one in reports if one.code in _PROGRESS_CODES)
+        self._progress.update(f"{task} {report.text}" for report in reports if report.code in _PROGRESS_CODES)
         self._tasks[node].add(task)
         if len(self._tasks[node]) > MOST_RESTARTS:
             message = f"{service} on {node} started {len(self._tasks[node])} times, and exited each time"
             raise GaleraError(message + "".join(f"\n  {PREFIX}{line}" for line in logged[-EVIDENCE_LINES:]))
-        failures = [one.text for one in reports if one.code == UPGRADE_FAILED]
+        failures = [report.text for report in reports if report.code == UPGRADE_FAILED]
         if len(failures) > self._failures >= MOST_TRIES:
             failure = f"mariadb-upgrade fails, and no further member is touched: {failures[-1]}"
             message = f"{service} on {node}: {failure}"

@@ -47,7 +47,7 @@ _VERSIONED = (
 
 
 def member_run(server: Session, member: Mapping[str, Any]) -> MemberRun:
-    """What a member (a `MemberVolume`) is running on this server. Raises SshError."""
+    """Return what a member (a `MemberVolume`) is running on this server. Raises SshError."""
     container = find_container(str(member.get("service") or member["member"]))
     done = server.run(
         _INSPECT.format(
@@ -99,13 +99,13 @@ def _parse_run(member: str, text: str) -> MemberRun:
 
 
 def by_seniority(view: str) -> list[str]:
-    """The members of a view in the order in which they joined.
+    """Return the members of a view in the order in which they joined.
 
     Each ID in `ID/NAME/ADDRESS,…` is a version 1 UUID, which contains a timestamp.
     """
     joined = {}
-    for one in view.split(","):
-        identity, name, *_ = (*one.split("/"), "", "")
+    for entry in view.split(","):
+        identity, name, *_ = (*entry.split("/"), "", "")
         low, middle, high, *_ = (*identity.split("-"), "", "", "")
         joined[high[1:] + middle + low] = name
     return [joined[time] for time in sorted(joined)]

@@ -80,7 +80,7 @@ class MemberSeatProvider(StatelessProvider):
         return UpdateResult(outs=self.taken_over(_olds, _news))
 
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Gone if the node does not carry the label any more."""
+        """Report the seat as gone if the node does not carry the label any more."""
         try:
             with any_manager(props["managers"], patience_seconds=1.0) as (manager, _):
                 seated = {node.node_id for node in nodes(manager) if str(props["label"]) in node.labels}
@@ -146,7 +146,7 @@ def _unseat(manager: Session, props: Mapping[str, Any], patience: Patience) -> N
 
 
 def _runs_on(manager: Session, service: str, node_id: str) -> bool:
-    """Whether a task of the service is running, or is meant to run, on that node."""
+    """Return whether a task of the service is running, or is meant to run, on that node."""
     output = must_when_led(
         manager,
         f"docker service ps {shlex.quote(service)} --filter node={shlex.quote(node_id)}"

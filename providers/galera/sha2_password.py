@@ -24,7 +24,7 @@ def stored_form(password: str) -> str:
 
 
 def is_form_of(password: str, stored: str) -> bool:
-    """Whether `stored` is a hash of the password."""
+    """Return whether `stored` is a hash of the password."""
     match = _STORED.fullmatch(stored)
     if match is None:
         return False
@@ -33,7 +33,7 @@ def is_form_of(password: str, stored: str) -> bool:
 
 
 def _crypt(password: bytes, salt: bytes, rounds: int) -> str:
-    """SHA-256 crypt, except that MySQL does not truncate the salt to 16 bytes."""
+    """Compute SHA-256 crypt, except that MySQL does not truncate the salt to 16 bytes."""
     mixed = _sha256(password + salt + password)
     first = password + salt + _filled(mixed, len(password))
     left = len(password)
@@ -59,12 +59,14 @@ def _sha256(data: bytes) -> bytes:
 
 
 def _filled(block: bytes, length: int) -> bytes:
-    """The block repeated up to this length."""
+    """Return the block repeated up to this length."""
     return (block * (length // len(block) + 1))[:length]
 
 
 def _encoded(state: bytes) -> str:
-    """SHA-256 crypt's base 64: its byte order, and four characters for three bytes, lowest bits first."""
+    """Encode in SHA-256 crypt's base 64: its byte order, and four characters for three bytes, lowest bits
+    first.
+    """
     words = []
     a, b, c = 0, 10, 20
     for _ in range(10):

@@ -70,7 +70,7 @@ def sql(
     seconds: float | None = None,
     writes: bool = False,
 ) -> Iterator["SqlConnection"]:
-    """A connection to the member on this server, closed at the end of the block.
+    """Yield a connection to the member on this server, closed at the end of the block.
 
     authority: the CA certificate that verifies the member before it receives a password; by default the one
     stored on its server.
@@ -113,7 +113,7 @@ def sql(
 
 
 def is_read_only(connection: "SqlConnection") -> bool:
-    """Whether the whole cluster is read-only (services/galera/server/read_only.sh)."""
+    """Return whether the whole cluster is read-only (services/galera/server/read_only.sh)."""
     return bool(rows(connection, "SHOW TABLES FROM mysql LIKE 'galera_swarm_read_only'"))
 
 
@@ -168,7 +168,7 @@ def _connect_by_tls(
 
 @contextmanager
 def any_member(props: Mapping[str, Any], *, or_its_own: bool = False) -> Iterator["SqlConnection"]:
-    """A connection to the first member that is ready for queries.
+    """Yield a connection to the first member that is ready for queries.
 
     props: a resource's `members` (SSH inputs), `port` and `root_password`.
     or_its_own: if that password is refused, use the one in the member's own secret. Deletions need this,
@@ -238,7 +238,7 @@ say = execute
 
 
 def _accepted_password(server: Session, port: int, password: str) -> str:
-    """`password` if the member accepts it, otherwise the password in the member's own secret."""
+    """Return `password` if the member accepts it, otherwise the password in the member's own secret."""
     try:
         with sql(server, port, password):
             return password
@@ -252,19 +252,19 @@ def _accepted_password(server: Session, port: int, password: str) -> str:
 
 
 def rows(connection: "SqlConnection", statement: str, *args: object) -> list[tuple[Any, ...]]:
-    """All rows of one statement; arguments are escaped by the client."""
+    """Return all rows of one statement; arguments are escaped by the client."""
     with connection.cursor() as cursor:
         cursor.execute(statement, args or None)
         return [tuple(row) for row in cursor.fetchall()]
 
 
 def values(connection: "SqlConnection", statement: str) -> dict[str, str]:
-    """A two-column result, such as that of SHOW STATUS, as a dictionary."""
+    """Return a two-column result, such as that of SHOW STATUS, as a dictionary."""
     return {str(row[0]): str(row[1]) for row in rows(connection, statement)}
 
 
 def identifier(name: str) -> str:
-    """A name quoted for SQL."""
+    """Return a name quoted for SQL."""
     return "`" + name.replace("`", "``") + "`"
 
 

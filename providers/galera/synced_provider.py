@@ -116,12 +116,12 @@ class SyncedMember(Resource, module="galera", name="SyncedMember"):
 
 
 def _triggers_now(props: Mapping[str, Any]) -> list[Any]:
-    """The recorded triggers, plus one while the service's spec differs from the one that was checked.
+    """Return the recorded triggers, plus one while the service's spec differs from the one that was checked.
 
     Repairing a service that was changed outside the program restarts its member. The extra trigger repeats
     the readiness check, so that the following members wait for it.
     """
-    recorded = [one for one in props.get("triggers") or () if not str(one).startswith(ALTERED)]
+    recorded = [trigger for trigger in props.get("triggers") or () if not str(trigger).startswith(ALTERED)]
     try:
         # The program itself changes a shared service's spec with each member, so that is no drift.
         seen = "" if props.get("node_id") else _spec_now(props)

@@ -57,7 +57,7 @@ class SyncedWait:
         self._node_id = str(props.get("node_id") or "")
 
     def is_there(self) -> bool:
-        """Whether the swarm wants the member to run at all."""
+        """Return whether the swarm wants the member to run at all."""
 
         def poll() -> bool:
             try:
@@ -93,7 +93,7 @@ class SyncedWait:
         return NotYet(self._phase) if found is None else found
 
     def spec(self) -> str:
-        """The digest of the member's service spec. Empty if several members share the service."""
+        """Return the digest of the member's service spec. Empty if several members share the service."""
         if self._node_id or self._manager is None:
             return ""
         try:
@@ -102,7 +102,7 @@ class SyncedWait:
             return ""
 
     def _check(self, server: Session, manager: Session) -> SqlView | None:
-        """The member's wsrep status if it is ready, otherwise None."""
+        """Return the member's wsrep status if it is ready, otherwise None."""
         if not self._is_settled:
             task = task_view(manager, self._service, self._node_id)
             self._track_task(task)
@@ -160,7 +160,7 @@ class SyncedWait:
         return self._has_current_system_tables()
 
     def _is_ahead(self, manager: Session) -> bool:
-        """Whether the only missing members are those that get this member's image after it."""
+        """Return whether the only missing members are those that get this member's image after it."""
         if self._node_id or self._server is None or self._task is None:
             return False
         cluster = str(self._props["cluster_name"])
@@ -197,7 +197,7 @@ class SyncedWait:
     def _track_work(self, manager: Session) -> None:
         """Any member's work counts, since this one may wait for it, unless that member keeps restarting."""
         for text, member, start in recent_work(manager, str(self._props["cluster_name"])):
-            if len({one[2] for one in self._work if one[1] == member}) <= MOST_RESTARTS:
+            if len({step[2] for step in self._work if step[1] == member}) <= MOST_RESTARTS:
                 self._work.add((text, member, start))
         self._patience.saw("work", len(self._work))
 
@@ -224,7 +224,7 @@ class SyncedWait:
         return message + (evidence(self._server, self._service) if self._server is not None else "")
 
     def _sessions(self) -> tuple[Session, Session]:
-        """Sessions to the member's server and to a manager, which may be the same."""
+        """Return sessions to the member's server and to a manager, which may be the same."""
         if self._server is None:
             target = Target.from_inputs(self._props["ssh"])
             self._server = self._stack.enter_context(connect(target, deadline_seconds=RECONNECT_SECONDS))

@@ -152,7 +152,7 @@ class TlsDemand(ResourceOf[TlsFilesArgs], module="galera", name="TlsDemand"):
 
 
 def verified_by(server: Session) -> str:
-    """The CA certificate of the members on a server, in PEM. Empty if the program knows none.
+    """Return the CA certificate of the members on a server, in PEM. Empty if the program knows none.
 
     Docker is asked for its data root only if that may not be the default, because the query takes longer than
     the connection that follows.

@@ -90,7 +90,7 @@ def tried_on(server: Session, member: Mapping[str, Any], props: Mapping[str, Any
 
 
 def _masked(output: str, my_cnf: str) -> str:
-    """The server's output, truncated, and with the values of options that may be secrets masked."""
+    """Return the server's output, truncated, and with the values of options that may be secrets masked."""
     for line in my_cnf.splitlines():
         name, _, value = line.partition("=")
         bare = value.strip().strip("'\"")

@@ -100,7 +100,7 @@ def _validate(
     if verdict.words:
         print(f"warning: the server of {image} starts, but logs: {verdict.words}", file=sys.stderr)
     ensure_backup(props["members"], members, image, verdict.release, has_agents=has_agents)
-    return next((one.oldest for one in members if one.oldest), None)
+    return next((member.oldest for member in members if member.oldest), None)
 
 
 def _refusal_message(verdict: Verdict, image: str, my_cnf: str, members: Sequence[MemberRun]) -> str:
@@ -120,27 +120,31 @@ def _refusal_message(verdict: Verdict, image: str, my_cnf: str, members: Sequenc
 def _tls_change_refusal(
     members: Sequence[MemberRun], props: Mapping[str, Any], tls: Mapping[str, str] | None
 ) -> str:
-    """Why the members cannot change their TLS modes now. Empty if they can, or if nothing changes.
+    """Return why the members cannot change their TLS modes now. Empty if they can, or if nothing changes.
 
     The first member would restart and then wait for an unreachable one until the timeout. A member that is
     down on a reachable server is no obstacle, since this change may be what brings it back.
     """
     wanted = props.get("tls") or {}
     changed = [key for key in sorted(wanted) if tls and tls.get(key) != wanted[key]]
-    down = [one for one in members if one.is_out_of_reach and one.member not in (props.get("absent") or ())]
+    down = [
+        member
+        for member in members
+        if member.is_out_of_reach and member.member not in (props.get("absent") or ())
+    ]
     if not tls or not changed or not down:
         return ""
     changes = " and ".join(f"database.tls.{key} {wanted[key]} instead of {tls.get(key)}" for key in changed)
     return (
-        f"{changes} needs a rolling restart, and {', '.join(f'{one.member} {one.lacks}' for one in down)};"
+        f"{changes} needs a rolling restart, and {', '.join(f'{run.member} {run.lacks}' for run in down)};"
         f" {UNTOUCHED}: bring its server back first (or list permanently lost members in database.absent),"
         " and run `galera-swarm up` again"
     )
 
 
 def _removal_hint(verdict: Verdict, members: Sequence[MemberRun]) -> str:
-    """A hint for an unknown option during an upgrade: the new release series may have removed it."""
-    lines = {one.release.line for one in members if one.release}
+    """Return a hint for an unknown option during an upgrade: the new release series may have removed it."""
+    lines = {member.release.line for member in members if member.release}
     if "unknown" not in verdict.words or not lines or min(lines) >= verdict.release.line:
         return ""
     line = ".".join(map(str, verdict.release.line))
@@ -148,13 +152,13 @@ def _removal_hint(verdict: Verdict, members: Sequence[MemberRun]) -> str:
 
 
 def _all_runs(run: MemberRun, props: Mapping[str, Any]) -> list[MemberRun]:
-    """What all members run, given the one that has already been queried."""
-    others = [one for one in props["members"] if one["member"] != run.member]
+    """Return what all members run, given the one that has already been queried."""
+    others = [member for member in props["members"] if member["member"] != run.member]
     return [run, *member_runs(others)]
 
 
 def _verdict(props: Mapping[str, Any]) -> tuple[Verdict, MemberRun]:
-    """The result from the first server that gives one, and what the member on that server runs."""
+    """Return the result from the first server that gives one, and what the member on that server runs."""
     reasons: list[str] = []
     for member in props["members"]:
         try:

@@ -35,20 +35,20 @@ class Release:
 
     @property
     def line(self) -> Line:
-        """The release series, such as 11.8, within which the data format stays the same."""
+        """Return the release series, such as 11.8, within which the data format stays the same."""
         major, minor, *_ = (*numbers_in(self.server), 0, 0)
         return major, minor
 
     @property
     def is_mariadb(self) -> bool:
-        """Whether the server is MariaDB, whose data no other flavor opens.
+        """Return whether the server is MariaDB, whose data no other flavor opens.
 
         The version recorded in a member's volume has only numbers, and MySQL's are all below 10.
         """
         return "mariadb" in self.server.lower() or self.line >= (10, 0)
 
     def is_older_than(self, other: "Release") -> bool:
-        """Whether the server or the library is older. An unknown library version is not compared."""
+        """Return whether the server or the library is older. An unknown library version is not compared."""
         mine, theirs = numbers_in(self.galera)[-2:], numbers_in(other.galera)[-2:]
         return numbers_in(self.server) < numbers_in(other.server) or bool(mine and theirs and mine < theirs)
 
@@ -84,7 +84,7 @@ class MemberRun:
 
     @property
     def is_there(self) -> bool:
-        """Whether the member exists: it is running or has run before."""
+        """Return whether the member exists: it is running or has run before."""
         return bool(self.image or self.release or self.lacks)
 
 
@@ -96,21 +96,21 @@ def refusal(
     past: Collection[str] = (),
     absent: Collection[str] = (),
 ) -> str:
-    """Why the members cannot move to this image, as a message with a remedy. Empty if they can.
+    """Return why the members cannot move to this image, as a message with a remedy. Empty if they can.
 
     past: long-term releases that the user allows skipping. absent: permanently lost members.
     """
     if not numbers_in(to.server):
         return ""
-    known = [(one, one.release) for one in members if one.release and one.member not in absent]
-    for one, release in known:
+    known = [(member, member.release) for member in members if member.release and member.member not in absent]
+    for member, release in known:
         if release.is_mariadb != to.is_mariadb:
             return (
-                f"{image} is a different flavor than {one.member}'s server, {release}, and cannot open its"
+                f"{image} is a different flavor than {member.member}'s server, {release}, and cannot open its"
                 f" data; {UNTOUCHED}: revert database.flavor and database.image"
             )
-        if to.is_older_than(one.served or release):
-            return _downgrade_refusal(one, one.served or release, image, to)
+        if to.is_older_than(member.served or release):
+            return _downgrade_refusal(member, member.served or release, image, to)
     older = [release for _, release in known if release.is_older_than(to)]
     if not older:
         return ""
@@ -118,32 +118,34 @@ def refusal(
     between = [_text(line) for line in skipped(oldest.line, to.line)] if to.is_mariadb else []
     if not_allowed := [line for line in between if line not in past]:
         return _skip_refusal(oldest, image, to, not_allowed[0], between)
-    versioned = [one.versioned for one in members if one.versioned is not None]
+    versioned = [member.versioned for member in members if member.versioned is not None]
     if oldest.line < OTHER_HISTORY <= to.line and (any(versioned) or not versioned):
         return _versioning_refusal(next(filter(None, versioned), ""), image)
     return "" if _has_begun(known, to) else _unhealthy_refusal(members, image, absent)
 
 
 def skipped(begin: Line, end: Line) -> list[Line]:
-    """The long-term releases strictly between two release series."""
+    """Return the long-term releases strictly between two release series."""
     return [line for line in LONG_TERM if begin < line < end]
 
 
 def _has_begun(known: Sequence[tuple[MemberRun, Release]], to: Release) -> bool:
-    """Whether this upgrade was interrupted. It must then go on with members down: it may be their fix.
+    """Return whether this upgrade was interrupted. It must then go on with members down: it may be their fix.
 
     Moving to a release series that no member runs yet is a new upgrade.
     """
     releases = [release for _, release in known]
-    return len({numbers_in(one.server) for one in releases}) > 1 and to.line in {one.line for one in releases}
+    return len({numbers_in(release.server) for release in releases}) > 1 and to.line in {
+        release.line for release in releases
+    }
 
 
-def _downgrade_refusal(one: MemberRun, release: Release, image: str, to: Release) -> str:
-    has = f"{image} is {to}, older than what {one.member} has run, {release}"
+def _downgrade_refusal(member: MemberRun, release: Release, image: str, to: Release) -> str:
+    has = f"{image} is {to}, older than what {member.member} has run, {release}"
     if numbers_in(to.server) >= numbers_in(release.server):
         remedy = f"use an image whose Galera is {release.galera.partition('(')[0]} or newer"
     else:
-        ran = "" if one.served else one.image
+        ran = "" if member.served else member.image
         remedy = f"set database.image to {ran or 'the one that ran'}, or to a newer one"
     return f"{has}, and a downgrade is not possible; {UNTOUCHED}: {remedy} ({PAGE})"
 
@@ -173,7 +175,11 @@ def _versioning_refusal(table: str, image: str) -> str:
 
 
 def _unhealthy_refusal(members: Sequence[MemberRun], image: str, absent: Collection[str]) -> str:
-    lacking = [f"{one.member} {one.lacks}" for one in members if one.lacks and one.member not in absent]
+    lacking = [
+        f"{member.member} {member.lacks}"
+        for member in members
+        if member.lacks and member.member not in absent
+    ]
     if not lacking:
         return ""
     return (

@@ -205,7 +205,7 @@ def _previous(props: Mapping[str, Any]) -> str | None:
 
 
 def _restricting(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
-    """The clauses of ALTER USER for the restrictions whose declaration has changed."""
+    """Return the clauses of ALTER USER for the restrictions whose declaration has changed."""
     clauses = {
         "require_tls": "REQUIRE SSL" if news.get("require_tls") else "REQUIRE NONE",
         "max_connections": f"WITH MAX_USER_CONNECTIONS {whole(news, 'max_connections', 0)}",
@@ -214,7 +214,7 @@ def _restricting(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
 
 
 def _drift(connection: "SqlConnection", props: Mapping[str, Any]) -> dict[str, Any] | None:
-    """The properties that differ on the server, or None if the account is missing."""
+    """Return the properties that differ on the server, or None if the account is missing."""
     user, host, previous = str(props["user"]), str(props["host"]), _previous(props)
     stored = stored_password(connection, user, host)
     if stored is None:

@@ -63,18 +63,18 @@ class VolumeState:
 
     @property
     def history(self) -> str:
-        """The cluster UUID that the data belongs to, or "" if there is none."""
+        """Return the cluster UUID that the data belongs to, or "" if there is none."""
         if self.uuid and self.uuid != NULL_UUID:
             return self.uuid
         return self.view.split()[0] if self.view else ""
 
     @property
     def is_blank(self) -> bool:
-        """Whether the volume holds nothing that could be a cluster's data."""
+        """Return whether the volume holds nothing that could be a cluster's data."""
         return not (self.has_tables or self.history or self.made_by or self.born or self.permit)
 
     def shown(self) -> str:
-        """A description of the contents, for messages."""
+        """Return a description of the contents, for messages."""
         parts = []
         if self.has_tables:
             parts.append(f"{self.kilobytes} KiB with tables")
@@ -89,13 +89,13 @@ class VolumeState:
 
 
 def locating(member: Mapping[str, Any]) -> str:
-    """Shell code that sets $m to a `MemberVolume`'s data directory, or exits if there is none yet."""
+    """Return shell code that sets $m to a `MemberVolume`'s data directory, or exits if there is none yet."""
     service = str(member.get("service") or member["member"])
     return _LOCATE.format(volume=shlex.quote(str(member["volume"])), service=shlex.quote(service))
 
 
 def look(server: Session, member: Mapping[str, Any]) -> VolumeState:
-    """The state of a member's volume. Raises CommandFailedError if Docker does not answer."""
+    """Return the state of a member's volume. Raises CommandFailedError if Docker does not answer."""
     output = server.must(
         locating(member) + _INSPECT,
         doing=f"inspecting the volume of {member['member']}",

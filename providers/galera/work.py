@@ -10,7 +10,7 @@ from providers.swarm.docker_view import CLUSTER_LABEL
 
 
 def recent_work(manager: Session, cluster: str) -> list[tuple[str, str, str]]:
-    """What the cluster's members have just logged: the text, the member and the ID of its start."""
+    """Return what the cluster's members have just logged: the text, the member and the ID of its start."""
     label = shlex.quote(f"label={CLUSTER_LABEL}={cluster}")
     logs = f"timeout {LOG_SECONDS} docker service logs --raw --since 2m --tail 400"
     command = f"docker service ls -q --filter {label} | xargs -r -n 1 -P 0 {logs}"

@@ -57,8 +57,8 @@ def starts(clock: FakeClock, server: FakeServer, after_seconds: float = 5.0) -> 
         if clock.now < after_seconds or not (offer / "permit").exists():
             return
         was_bootstrapped(server, (offer / "permit").read_text().strip())
-        for one in sorted(offer.rglob("*"), reverse=True):
-            one.rmdir() if one.is_dir() else one.unlink()
+        for path in sorted(offer.rglob("*"), reverse=True):
+            path.rmdir() if path.is_dir() else path.unlink()
         offer.rmdir()
 
     volume(server)

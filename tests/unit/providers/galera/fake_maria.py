@@ -36,7 +36,7 @@ class FakeMaria:
             message = "no member of the cluster takes SQL"
             raise GaleraError(message)
         password = str(props["root_password"])
-        taken = or_its_own or any(accounts.is_password(password, one) for one in self.roots.values())
+        taken = or_its_own or any(accounts.is_password(password, root) for root in self.roots.values())
         if self.roots and not taken:
             message = "the member refuses the password of root"
             raise SqlDeniedError(message)
@@ -107,7 +107,7 @@ def _make_members_own(maria: FakeMaria, _found: re.Match[str], _values: tuple[An
 
 def _grant_members_own(maria: FakeMaria, found: re.Match[str], _values: tuple[Any, ...]) -> None:
     assert maria.of_members is not None, "a grant makes no account"
-    maria.of_members |= {f"{one} ON {found['on']}" for one in found["privileges"].split(", ")}
+    maria.of_members |= {f"{privilege} ON {found['on']}" for privilege in found["privileges"].split(", ")}
 
 
 def _show(maria: FakeMaria, _found: re.Match[str], values: tuple[Any, ...]) -> list[tuple[Any, ...]]:
@@ -137,8 +137,12 @@ def _show_as_mysql(maria: FakeMaria, user: str, host: str) -> list[tuple[Any, ..
     lines = [f"GRANT USAGE ON *.* TO `{user}`@`{host}`"]
     for on, privileges in maria.grants[user, host].items():
         option = " WITH GRANT OPTION" if "GRANT OPTION" in privileges else ""
-        plain = ", ".join(sorted(one for one in privileges if one != "GRANT OPTION" and "_" not in one))
-        added = ",".join(sorted(one for one in privileges if "_" in one))
+        plain = ", ".join(
+            sorted(
+                privilege for privilege in privileges if privilege != "GRANT OPTION" and "_" not in privilege
+            )
+        )
+        added = ",".join(sorted(privilege for privilege in privileges if "_" in privilege))
         if on == "*.*" and plain == "ALL PRIVILEGES":
             plain, added = ALL_OF_MYSQL, "BACKUP_ADMIN,XA_RECOVER_ADMIN"
         if plain or (option and not added):

@@ -49,8 +49,8 @@ def upgraded(
     ]
     versions = running or ("10.11.14", "10.11.14", "10.11.14")
     runs = [
-        MemberRun(member=one["member"], release=Release(server=version))
-        for one, version in zip(members, versions, strict=True)
+        MemberRun(member=member["member"], release=Release(server=version))
+        for member, version in zip(members, versions, strict=True)
     ]
     ensure_backup(members, runs, "mariadb:11.4", Release(server=to), has_agents=has_agents)
     return [(server.root / "taken").exists() for server in network.servers]

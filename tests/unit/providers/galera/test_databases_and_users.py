@@ -246,7 +246,9 @@ class TestUser:
         ],
     )
     def test_accounts_of_the_server_are_refused(self, user: str) -> None:
-        assert [one.property for one in self.provider.check({}, {**USER, "user": user}).failures] == ["user"]
+        assert [failure.property for failure in self.provider.check({}, {**USER, "user": user}).failures] == [
+            "user"
+        ]
 
     def test_grants_that_cannot_be_written_are_refused(self) -> None:
         grants = [{"privileges": ["SELECT"], "on": "shop"}, {"privileges": [], "on": "shop.*"}]

@@ -62,7 +62,9 @@ def test_a_database_name_matches_itself_only(on: str, reach: str) -> None:
     ],
 )
 def test_privileges_are_added_up(privileges: list[str], meaning: set[str]) -> None:
-    assert declared([{"on": "app.*", "privileges": [one]} for one in privileges]) == {"`app`.*": meaning}
+    assert declared([{"on": "app.*", "privileges": [privilege]} for privilege in privileges]) == {
+        "`app`.*": meaning
+    }
 
 
 def test_shown() -> None:

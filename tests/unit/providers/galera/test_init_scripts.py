@@ -26,7 +26,7 @@ def refuses(clock: FakeClock, server: FakeServer, reason: str) -> list[set[str]]
 
     def live() -> None:
         if (keep / "birth" / "permit").exists():
-            tried.append({one.read_text() for one in (keep / "birth" / "initdb.d").iterdir()})
+            tried.append({path.read_text() for path in (keep / "birth" / "initdb.d").iterdir()})
             (keep / "birth" / "reason").write_text(reason)
             (keep / "birth").rename(keep / "refused")
 
@@ -51,7 +51,7 @@ def test_init_scripts_arrive_before_the_permit(
     def look() -> None:
         if (offer / "permit").exists():
             laid = (offer / "initdb.d").iterdir()
-            seen.update({one.name: (one.read_bytes(), os.access(one, os.X_OK)) for one in laid})
+            seen.update({path.name: (path.read_bytes(), os.access(path, os.X_OK)) for path in laid})
             notes.update({name: (offer / name).read_text() for name in ("database", "accounts", "permit")})
         live()
 

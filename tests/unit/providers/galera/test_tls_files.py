@@ -44,7 +44,7 @@ def props(network: FakeNetwork, files: dict[str, str], server: int = 0) -> dict[
 
 def files_on(network: FakeNetwork, server: int = 0) -> dict[str, tuple[str, int]]:
     volume = network.servers[server].root / "volumes" / "galera-tls"
-    return {one.name: (one.read_text(), one.stat().st_mode & 0o777) for one in volume.iterdir()}
+    return {path.name: (path.read_text(), path.stat().st_mode & 0o777) for path in volume.iterdir()}
 
 
 def test_files_come_and_change_and_all_go_at_the_end(network: FakeNetwork) -> None:

@@ -230,7 +230,7 @@ def test_an_upgrade_waits_for_agents_that_have_been_there(
     for server in network.servers:
         runs(server, "10.11.14")
         says(server, "good by 11.4.9-MariaDB 4.24(r2)")
-    olds, news = (props(network, backed_up=one) for one in (had, has))
+    olds, news = (props(network, backed_up=backed_up) for backed_up in (had, has))
     if is_open:
         assert TriedConfigurationProvider().update("tried", olds, news)
     else:

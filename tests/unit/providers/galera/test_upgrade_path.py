@@ -139,15 +139,15 @@ def test_steps_add_up_to_the_way(a: tuple[int, int], b: tuple[int, int], c: tupl
     [("10.11.14", "11.4.9", True), ("11.4.9", "11.8.6", False), ("11.8.2", "11.8.6", True)],
 )
 def test_system_versioned_tables_block_crossing_11_5(running: str, to: str, is_open: bool) -> None:
-    ones = [replace(one, versioned="shop.prices") for one in members(*[running] * 3)]
+    ones = [replace(member, versioned="shop.prices") for member in members(*[running] * 3)]
     message = refusal(ones, "mariadb:x", release(to))
     assert (message == "") is is_open
     assert is_open or message.startswith("shop.prices is a table WITH SYSTEM VERSIONING")
 
 
 def test_a_failed_check_for_such_tables_is_not_taken_for_their_absence() -> None:
-    one, *others = (replace(one, versioned=None) for one in members(*["11.4.9"] * 3))
-    message = refusal([one, *others], "mariadb:11.8", release("11.8.6"))
+    first, *others = (replace(member, versioned=None) for member in members(*["11.4.9"] * 3))
+    message = refusal([first, *others], "mariadb:11.8", release("11.8.6"))
     assert "no member could be checked for them within 30 s; no member was touched" in message
-    assert refusal([replace(one, versioned=""), *others], "mariadb:11.8", release("11.8.6")) == ""
-    assert refusal([one, *others], "mariadb:11.4", release("11.4.11")) == ""
+    assert refusal([replace(first, versioned=""), *others], "mariadb:11.8", release("11.8.6")) == ""
+    assert refusal([first, *others], "mariadb:11.4", release("11.4.11")) == ""
